@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import LongestFirst from './test/setup/sequencer.ts'
 import SkipReporter from './test/setup/skip-reporter.ts'
@@ -6,6 +7,9 @@ import SkipReporter from './test/setup/skip-reporter.ts'
 // Where .ci/run reads the numbers from.
 const json = process.env.NETQ_TEST_JSON
 const shown = ['default', new SkipReporter()] as const
+
+// What Node has compiled of vitest, and of programs that tests start, is kept, as that of the services is.
+process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
 
 export default defineConfig(({ mode }) => ({
   plugins: [
@@ -23,7 +27,7 @@ export default defineConfig(({ mode }) => ({
     include: ['test/**/*.test.ts'],
     // They boot machines for minutes: `npm run test:machines`.
     exclude: mode === 'machines' ? [] : ['test/machines/**'],
-    setupFiles: ['test/setup/transcript.ts'],
+    setupFiles: ['test/setup/transcript.ts', 'test/setup/spent.ts'],
     globalSetup: ['test/setup/leaks.ts'],
     // Servers that elect a master need seconds; a machine with other work on it needs several times as many.
     testTimeout: 240_000,

@@ -1,13 +1,12 @@
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { until } from '../lab/until.ts'
 import type { ShowRequest } from '../src/model/requests.ts'
 import { ask } from '../src/platform/ask.ts'
 import { withFormedInNamespaces } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
-import { HOST, withNodeAgent } from './node-agent.ts'
+import { HOST, withNodeAgent, withPort } from './node-agent.ts'
 import { type Usage, usageOf } from './usage.ts'
 
 const ROUTES = 10_000
@@ -25,13 +24,7 @@ export const agent: Bench = {
   async run({ minutes = 2 }, findings) {
     const windows = Math.max(1, Math.round((minutes * 60) / WINDOW))
     await withFormedInNamespaces(async (cluster, _network, inside) => {
-      const ip = ipIn(inside)
-      await ip([
-        'link add swp1 type veth peer name peer1',
-        'link set peer1 up',
-        'link set swp1 up',
-        'addr add 10.200.0.1/24 dev swp1',
-      ])
+      const ip = await withPort(inside, '10.200.0.1/24')
       await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
         // The full readings of the start are no rest.
         await delay(10_000)
@@ -90,14 +83,6 @@ async function routesOn(socket: string): Promise<number> {
 
 const routeLine = (verb: string, i: number, via: number) =>
   `route ${verb} 10.${100 + (i >> 8)}.${i & 255}.0/24 via 10.200.0.${via + 1} dev swp1`
-
-function ipIn(inside: readonly string[]): (lines: readonly string[]) => Promise<void> {
-  return async (lines) => {
-    const call = promisify(execFile)(inside[0]!, [...inside.slice(1), 'ip', '-batch', '-'])
-    call.child.stdin!.end(`${lines.join('\n')}\n`)
-    await call
-  }
-}
 
 /** Routes that get another gateway, one after the other, through an `ip` that stays. */
 class Churn {

@@ -1,10 +1,13 @@
 import { sentenceOf } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
 import { runMadeUpNodes } from './agents-child.ts'
+import { checks } from './checks.ts'
 import { cli } from './cli.ts'
+import { consoles } from './console.ts'
 import { failover, processLost, switchover } from './failover.ts'
 import { formation } from './formation.ts'
 import { type Asked, type Bench, Findings } from './frame.ts'
+import { fullTable } from './full-table.ts'
 import { history } from './history.ts'
 import { ingest } from './ingest.ts'
 import { latency } from './latency.ts'
@@ -20,9 +23,12 @@ const benches: Record<string, Bench> = {
   latency,
   scale,
   agent,
+  'full-table': fullTable,
   cli,
   tls,
   history,
+  checks,
+  console: consoles,
 }
 
 const usage = `Usage: npm run bench -- <what> [part...] [trials] [--minutes N] [--agents N]

@@ -12,6 +12,8 @@ import { stock } from './stock.ts'
 /** From when all agree to the next trial, in milliseconds. */
 const FAILOVER_PAUSE_MS = 1500
 const SWITCHOVER_PAUSE_MS = 200
+/** A word beside the parts: each server keeps the past meanwhile. */
+const PAST = 'past'
 /** Agents, and changes a second of each. */
 const AGENTS = 5
 const CHANGES = 60
@@ -81,9 +83,11 @@ export const failover: Bench = {
   usage: `  failover [part...] [trials] [--minutes N]   the longest time without an acknowledged write, 50 trials each:
       server, process, switchover     everything of the master's server, or its Redis, killed; a planned change
       stock, stock-defaults           three stock Redis and Sentinel, with usual tuning and without, and ioredis' Sentinel mode
-      quiet-failovers                 whether busy processors and short pauses cause a change of master`,
+      quiet-failovers                 whether busy processors and short pauses cause a change of master
+      past                            with any of the first three: netq-history is at work on each server`,
   async run(asked, findings) {
-    const chosen = asked.parts.length > 0 ? asked.parts : ['server', 'process', 'switchover', 'stock']
+    const named = asked.parts.filter((part) => part !== PAST)
+    const chosen = named.length > 0 ? named : ['server', 'process', 'switchover', 'stock']
     for (const part of chosen) {
       if (!parts[part]) throw new Error(`there is no part ${part}: ${Object.keys(parts).join(', ')}`)
       await parts[part](asked, findings)
@@ -97,8 +101,13 @@ export const processLost = measuring('process', '  process [trials]      failove
  * Runs trials one after the other on one cluster under load, and at the end has every server checked for all
  * of it.
  */
-async function underLoad(mode: Mode, { trials = 50 }: Asked, findings: Findings): Promise<void> {
+async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
+    if (parts.includes(PAST))
+      for (const one of cluster.servers) {
+        one.extras = ['netq-history']
+        await one.services.start('netq-history')
+      }
     const history = new History()
     const agents = Array.from({ length: AGENTS }, (_, i) => agentOf(cluster, history, `load${i + 1}`))
     try {

@@ -1,29 +1,16 @@
-import { mkdirSync } from 'node:fs'
-import { dirname } from 'node:path'
 import type { LabCluster } from '../lab/cluster.ts'
 import { until } from '../lab/until.ts'
-import type { PastAgent } from '../src/history/agents.ts'
 import { HistoryFile } from '../src/history/file.ts'
-import { seal, TABLES } from '../src/history/keeper.ts'
-import { lineOf } from '../src/model/batch.ts'
 import { isBefore } from '../src/model/entry-id.ts'
-import { tableNamed } from '../src/tables/index.ts'
-import { keyOf } from '../src/tables/table.ts'
 import { finish, withAgents } from './agents.ts'
 import { ADDRESSES, adminOf, masterOf, withCluster, withFormed } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
 import { rateOf } from './ingest.ts'
-import { OBJECTS, type Objects, objectRow } from './made-up.ts'
+import { DAYS, plainBytes, writeMonth } from './month.ts'
 import { pidOf, usageOf } from './usage.ts'
 
-const DAY_MS = 86_400_000
-const DAYS = 30
-/** Of each host in those days. */
-const CHANGES = 2000
-/** Changes of an entry of the log: most come by themselves, some with others. */
-const TOGETHER = 5
-/** What of a fabric changes: mostly routes. */
-const NEWS: readonly Objects[] = ['route', 'route', 'route', 'neighbor', 'mac', 'link']
+/** Of each host in those days: 333 a day. */
+const CHANGES = 10_000
 
 export const history: Bench = {
   usage:
@@ -51,6 +38,12 @@ async function followed(trials: number, findings: Findings): Promise<void> {
           what: { kind: 'flood', changesABatch: 50 } as const,
         }
         const begun = performance.now()
+        if (isKept)
+          findings.add(
+            'netq-history at rest, resident',
+            'MB',
+            usageOf(pidOf(master, 'netq-history')).residentBytes / 1e6,
+          )
         const used = isKept ? usageOf(pidOf(master, 'netq-history')).cpuSeconds : 0
         const changes = await withAgents(spec, 4, async (agents) => {
           rates.push((await rateOf(agents, new Map([['master', pidOf(master, 'redis')]]))).rate)
@@ -106,90 +99,70 @@ async function asked(hosts: number, trials: number, findings: Findings): Promise
     await cluster.start()
     const [server] = cluster.servers
     const { paths, name } = server!
-    const now = Date.now()
     const begun = performance.now()
-    const bytes = writeMonth(paths.history, hosts, now)
+    const ofHost = writeMonth(paths.history, hosts, CHANGES, Date.now())
     const changes = hosts * CHANGES
     findings.fact(
-      `${hosts} hosts, ${changes} changes in ${DAYS} days, packed in ${((performance.now() - begun) / 1000).toFixed(0)} s`,
+      `${hosts} hosts, ${changes} changes in ${DAYS} days, made in ${((performance.now() - begun) / 1000).toFixed(0)} s`,
     )
-    findings.add('the past on the disk, a change', 'bytes', bytes / changes)
-    findings.add('the past on the disk', 'MB', bytes / 1e6)
-    const one = `leaf${Math.ceil(hosts / 2)}`
-    const words = { 'one host': [one, 'show', 'interfaces'], 'all hosts': ['show', 'ip', 'routes'] }
-    for (const [what, of] of Object.entries(words)) {
-      const called = `netq ${of.slice(-2).join(' ')} around 14d, ${what}`
-      for (let n = 0; n < (what === 'one host' ? trials : 3); n++) {
-        const since = performance.now()
-        const { out, err, status } = await cluster.typed(name, ...of, 'around', '14d', 'json').done
-        if (status !== 0 || !out.includes(one)) throw new Error(err || 'the past does not know the host')
-        findings.add(called, 'ms', performance.now() - since)
-      }
+    findings.add('the past on the disk, a change', 'bytes', ofHost / CHANGES)
+    findings.add('a plain table of the same changes, a change', 'bytes', plainBytes(100_000))
+    for (const size of [50, 250, 1000]) {
+      const ofYear = (ofHost * size * 365) / DAYS
+      findings.add(`${size} such hosts: years in a GB`, 'years', 1e9 / ofYear)
     }
-    findings.aim(
-      'one host two weeks ago, median',
-      findings.at('netq show interfaces around 14d, one host', 0.5),
-      150,
-      'ms',
-    )
+    const one = `leaf${Math.ceil(hosts / 2)}`
+    for (const { what, words, aim, says = one } of questions(one)) {
+      for (let n = 0; n < trials; n++) {
+        const since = performance.now()
+        const { out, err } = await cluster.typed(name, ...words).done
+        if (!out.includes(says)) throw new Error(`${what}: ${err || out || 'there is no answer'}`)
+        findings.add(what, 'ms', performance.now() - since)
+      }
+      findings.aim(`${what}, median`, findings.at(what, 0.5), aim, 'ms')
+    }
   })
 }
 
-/** Host by host, a day at a time, as netq-history packs it. @returns how large the file is */
-function writeMonth(path: string, hosts: number, now: number): number {
-  mkdirSync(dirname(path), { recursive: true })
-  const file = new HistoryFile(path)
-  const begin = now - DAYS * DAY_MS
-  file.setBegin(begin)
-  const agent: PastAgent = {
-    skew: 0,
-    initialized: begin,
-    info: {
-      version: '0.1.0',
-      systemStart: begin,
-      agentStart: begin,
-      spooledBatches: 0,
-      spooledBytes: 0,
-      heartbeatMs: 30_000,
-    },
-  }
-  for (let n = 1; n <= hosts; n++) {
-    const host = `leaf${n}`
-    file.addAgent(host, begin, JSON.stringify(agent))
-    let seq = 0
-    const append = (ms: number, lines: readonly string[]) =>
-      file.append({ id: `${Math.round(ms)}-${n}`, host, seq: ++seq, changed: ms, text: lines.join('\n') })
-    append(
-      begin,
-      (Object.keys(OBJECTS) as Objects[]).flatMap((name) =>
-        Array.from({ length: OBJECTS[name] }, (_, i) => put(name, i, 9216)),
-      ),
-    )
-    for (let day = 0; day < DAYS; day++) {
-      const entries = CHANGES / DAYS / TOGETHER
-      file.atomically(() => {
-        for (let i = 1; i <= entries; i++)
-          append(
-            begin + (day + i / (entries + 1)) * DAY_MS,
-            Array.from({ length: TOGETHER }, () => somethingNew()),
-          )
-      })
-      seal(file, host, begin + (day + 1) * DAY_MS)
-    }
-  }
-  file.setMarks({ cursor: `${now}-0`, replid: '', restored: '', tables: TABLES, until: now })
-  const bytes = file.bytes()
-  file.close()
-  return bytes
+/** How often each interface has changed in each hour, over all changes that there are. */
+const FLAPS = `select hostname, interface, substr(lastChanged, 1, 13) as hour, count(*) as flaps
+  from link_changes group by 1, 2, 3 order by flaps desc limit 20`
+
+interface Typed {
+  readonly what: string
+  readonly words: readonly string[]
+  /** Milliseconds. */
+  readonly aim: number
+  /** What is in its answer, if not the name of the host: of large ones it has a part. */
+  readonly says?: string
 }
 
-/** Some objects change often, most hardly ever. */
-function somethingNew(): string {
-  const name = NEWS[Math.floor(Math.random() * NEWS.length)]!
-  return put(name, Math.floor(OBJECTS[name] * Math.random() ** 3), Math.floor(Math.random() * 8))
-}
-
-function put(name: Objects, i: number, round: number): string {
-  const row = objectRow(name, i, round)
-  return lineOf.put(name, keyOf(tableNamed(name)!, row), JSON.stringify(row))
-}
+const questions = (one: string): readonly Typed[] => [
+  {
+    what: 'netq show interfaces around 14d, one host',
+    words: [one, 'show', 'interfaces', 'around', '14d'],
+    aim: 150,
+  },
+  {
+    what: 'netq show ip routes around 14d, all hosts',
+    words: ['show', 'ip', 'routes', 'around', '14d'],
+    aim: 1500,
+  },
+  {
+    what: 'netq show changes of an hour two weeks ago, one host',
+    words: [one, 'show', 'changes', 'between', '337h', 'and', '335h'],
+    aim: 250,
+  },
+  {
+    what: 'netq diff 14d 13d, all hosts',
+    words: ['diff', '14d', '13d', 'json'],
+    aim: 3000,
+    says: '"differences"',
+  },
+  {
+    what: 'netq query: flaps by interface and hour in the month, all hosts',
+    words: ['query', FLAPS, 'between', `${DAYS}d`, 'and', 'now', 'json'],
+    aim: 5000,
+    says: '"flaps"',
+  },
+]

@@ -1,6 +1,7 @@
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { until } from '../lab/until.ts'
 import { pathsUnder } from '../src/platform/paths.ts'
 
@@ -36,5 +37,25 @@ export async function withNodeAgent(
   } finally {
     child.kill('SIGTERM')
     await gone
+  }
+}
+
+/** Gives the agents' host a port, swp1, with this address. @returns what runs lines of `ip -batch` there */
+export async function withPort(inside: readonly string[], address: string) {
+  const ip = ipIn(inside)
+  await ip([
+    'link add swp1 type veth peer name peer1',
+    'link set peer1 up',
+    'link set swp1 up',
+    `addr add ${address} dev swp1`,
+  ])
+  return ip
+}
+
+function ipIn(inside: readonly string[]): (lines: readonly string[]) => Promise<void> {
+  return async (lines) => {
+    const call = promisify(execFile)(inside[0]!, [...inside.slice(1), 'ip', '-batch', '-'])
+    call.child.stdin!.end(`${lines.join('\n')}\n`)
+    await call
   }
 }

@@ -4,12 +4,13 @@ import type { LabServer } from '../lab/server.ts'
 import type { ServiceName } from '../src/platform/services.ts'
 
 /**
- * What a process has used: seconds of processor time, with what its ended children used, and resident bytes
- * now.
+ * What a process has used: seconds of processor time, with what its ended children used, and resident bytes,
+ * now and at most.
  */
 export interface Usage {
   readonly cpuSeconds: number
   readonly residentBytes: number
+  readonly mostResidentBytes: number
 }
 
 /** Ticks a second in which the kernel tells processor times, on every Linux that Node runs on. */
@@ -20,8 +21,10 @@ export function usageOf(pid: number): Usage {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   const ticks = [11, 12, 13, 14].reduce((sum, i) => sum + Number(fields[i]), 0)
-  const resident = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]
-  return { cpuSeconds: ticks / TICKS, residentBytes: Number(resident ?? 0) * 1024 }
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+  const bytes = (name: string) =>
+    Number(new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(status)?.[1] ?? 0) * 1024
+  return { cpuSeconds: ticks / TICKS, residentBytes: bytes('VmRSS'), mostResidentBytes: bytes('VmHWM') }
 }
 
 /** The process of a service of a lab server. Throws if it was never started. */

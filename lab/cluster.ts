@@ -100,13 +100,9 @@ export class LabCluster {
 
   /** Resolves when `netq` may be typed on this server: its cts-auth answers. */
   async answers(name: string): Promise<void> {
-    await until(
-      `${name} answers`,
-      async () => {
-        return (await this.netq(name, 'config', 'ts', 'show', 'server')).status === 0
-      },
-      30_000,
-    )
+    await until(`${name} answers`, async () => {
+      return (await this.netq(name, 'config', 'ts', 'show', 'server')).status === 0
+    })
   }
 
   /** The page's command on each of these servers, as soon as its cts-auth answers. */
@@ -139,7 +135,12 @@ export class LabCluster {
   /** The servers in order that a server has, as `netq config ts show server config` says. */
   async listOf(name: string): Promise<string> {
     const { out } = await this.netq(name, 'config', 'ts', 'show', 'server', 'config', 'json')
-    const { servers } = JSON.parse(out) as { servers: { server: string; configured: string[] }[] }
+    const { servers, sentence } = JSON.parse(out) as {
+      servers?: { server: string; configured: string[] }[]
+      sentence?: string
+    }
+    // What to do about it stands in the lines after the first.
+    if (!servers) throw new Error(sentence?.split('\n')[0])
     return servers.find(({ server }) => server === this.named(name).address)!.configured.join(' ')
   }
 

@@ -148,19 +148,15 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
     await ok(cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES))
     await ok(cluster.netq(undefined, 'config', 'add', 'stats'))
     await ok(cluster.netq(undefined, 'config', 'restart', 'agent'))
-    await until(
-      'the agent is fresh',
-      async () => {
-        const { out } = await cluster.netq('ts01', hostname(), 'show', 'agents')
-        return (
-          /Fresh/.test(out) &&
-          /Count of matching link records: [1-9]/.test(
-            (await cluster.netq('ts01', 'show', 'interfaces', 'count')).out,
-          )
+    await until('the agent is fresh', async () => {
+      const { out } = await cluster.netq('ts01', hostname(), 'show', 'agents')
+      return (
+        /Fresh/.test(out) &&
+        /Count of matching link records: [1-9]/.test(
+          (await cluster.netq('ts01', 'show', 'interfaces', 'count')).out,
         )
-      },
-      20_000,
-    )
+      )
+    })
   })
   const whose = process.getuid?.() === 0 ? 'the accounts of this machine' : 'your account on this machine'
   return `
@@ -242,5 +238,8 @@ function relativeTo(path: string): string {
   return path.startsWith(`${checkout}/`) ? path.slice(checkout.length + 1) : path
 }
 
-process.exitCode = await main(process.argv.slice(2))
+process.exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
+  process.stderr.write(`demo: ${sentenceOf(error)}\n`)
+  return 1
+})
 process.exit()

@@ -10,14 +10,10 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
   const lists = await Promise.all(
     cluster.servers.map(async ({ name }) => {
       let list = ''
-      await until(
-        `cts-auth on ${name} answers`,
-        async () => {
-          list = await cluster.listOf(name)
-          return true
-        },
-        20_000,
-      )
+      await until(`cts-auth on ${name} answers`, async () => {
+        list = await cluster.listOf(name)
+        return true
+      })
       return list
     }),
   )
@@ -32,7 +28,7 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
       if (!whole(lists[i]!))
         await ok(cluster.netq(name, 'config', 'ts', 'add', 'server', ...order.split(' ')))
     }
-    await until('all three servers are ok', () => cluster.allOk(cluster.servers[0]!), 30_000)
+    await until('all three servers are ok', () => cluster.allOk(cluster.servers[0]!))
   })
 }
 

@@ -1,8 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:net'
 import { PEER_PORT } from '../src/model/cluster-wire.ts'
-import { SHOW_PORT } from '../src/model/requests.ts'
-import { HEALTH_PORT } from '../src/server/health/server.ts'
+import { HEALTH_PORT, SHOW_PORT } from '../src/model/requests.ts'
 import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../src/store/names.ts'
 
 const OF_THE_STORE = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, tlsPortBeside(port)])

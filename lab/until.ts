@@ -25,7 +25,8 @@ export async function until(
       if (await within(end - performance.now() + LOOK_MS, ready)) return
       last = undefined
     } catch (error) {
-      last = error
+      // What the look before it saw says more than that this one was slow.
+      last = error === SLOW && last !== undefined ? `${SLOW.message}; the one before: ${last}` : error
     }
     if (performance.now() > end)
       throw new Error(`${what}: not within ${ms} ms${last ? ` (${String(last)})` : ''}`)
@@ -36,10 +37,12 @@ export async function until(
   }
 }
 
+const SLOW = new Error('the last look has not ended')
+
 async function within(ms: number, ready: () => Promise<boolean> | boolean): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('the last look has not ended')), ms)
+    timer = setTimeout(() => reject(SLOW), ms)
   })
   try {
     return await Promise.race([ready(), late])

@@ -1,4 +1,5 @@
 import { type Batch, changeIn, type LogEntry, lineOf, linesOf, storedIn } from '../src/model/batch.ts'
+import { timeOfEntry } from '../src/model/entry-id.ts'
 import { StateModel } from './state-model.ts'
 import type { AgentTruth } from './truth.ts'
 
@@ -42,6 +43,14 @@ export interface Walked {
   /** Acknowledged, and in a gap because of a restore. */
   readonly forgotten: number
   readonly faults: readonly string[]
+  /** What was carried out, in this order. */
+  readonly steps: readonly Step[]
+}
+
+/** What an agent made, and when the master took it; ms since the epoch. */
+export interface Step {
+  readonly at: number
+  readonly payload: string
 }
 
 /**
@@ -76,10 +85,12 @@ class Walker {
   duplicated = 0
   forgotten = 0
   readonly faults: string[] = []
+  readonly steps: Step[] = []
   mark: number
   readonly model: StateModel
   private readonly truth: AgentTruth
   private readonly permitted: Permitted
+  private at = 0
 
   constructor(truth: AgentTruth, base: Base, permitted: Permitted) {
     this.truth = truth
@@ -92,6 +103,7 @@ class Walker {
     const { host } = this.truth
     const { prev, seq } = entry
     const lines = linesOf(entry.text)
+    this.at = timeOfEntry(entry.id)
     if (seq <= this.mark || prev < this.mark) {
       this.duplicated += lines.length
       this.faults.push(
@@ -111,7 +123,7 @@ class Walker {
     for (let seq = this.mark + 1; seq <= to; seq++) {
       const made = this.truth.made.get(seq) ?? []
       const silent = made.find(({ payload }) => this.model.preview(payload).length === 0)
-      if (silent) this.model.apply(silent.payload)
+      if (silent) this.carryOut(silent.payload)
       else if (made.length > 0 || !this.truth.unwritten.has(seq)) {
         this.faults.push(`${this.truth.host}: batch ${seq} is not in the log, which goes on behind it`)
         this.lose(seq, seq)
@@ -138,12 +150,12 @@ class Walker {
     const made = truth.made.get(seq) ?? []
     const right = made.find((one) => one.prev === prev && sameLines(model.preview(one.payload), lines))
     if (right) {
-      model.apply(right.payload)
+      this.carryOut(right.payload)
       return
     }
     if (made.length === 0 && truth.unwritten.has(seq)) {
       // Killed between the spool and the journal: nobody knows what it was but the store.
-      model.apply(text)
+      this.carryOut(text)
       return
     }
     const why = made[0]
@@ -151,7 +163,12 @@ class Walker {
       : 'nobody made it'
     this.faults.push(`${truth.host}: batch ${seq} (entry ${id}) is not what it should be: ${why}`)
     if (this.isRepeated(text)) this.duplicated += lines.length
-    model.apply(text)
+    this.carryOut(text)
+  }
+
+  private carryOut(payload: string): void {
+    this.model.apply(payload)
+    this.steps.push({ at: this.at, payload })
   }
 
   private gap(from: number, to: number, reason: string): void {
@@ -165,7 +182,7 @@ class Walker {
     } else if (!permitted.diskFull && !restored) {
       this.faults.push(`${truth.host}: there is a gap ${from}-${to} (${reason}), and no reason for one`)
     }
-    this.model.apply(lineOf.gap(from, to, reason))
+    this.carryOut(lineOf.gap(from, to, reason))
   }
 
   /** Whether these lines are those of a batch that is in the journal under another number. */

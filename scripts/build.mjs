@@ -1,6 +1,6 @@
 /**
  * Bundles the programs: src/cmd/<name>.ts, those of lab and bench/bench.ts to dist/<name>.js (netq.cjs), each
- * with all that it imports but npm packages; and the pages of the console, web/, to dist/web.
+ * with all that it imports; and the pages of the console, web/, to dist/web.
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -56,12 +56,16 @@ export async function build(root) {
             ...(asScript
               ? {
                   format: 'cjs',
+                  // They are for few of its commands, and each reads all of the bundle.
+                  packages: 'external',
                   outExtension: { '.js': '.cjs' },
                   define: { 'import.meta.dirname': '__dirname' },
                 }
-              : { format: 'esm' }),
+              : { format: 'esm', banner: { js: REQUIRE }, plugins: [httpAsNeeded], external: UNBUNDLED }),
             target: 'node24',
-            packages: 'external',
+            // Where node_modules is a link: the same sources give the same bytes.
+            preserveSymlinks: true,
+            metafile: true,
             loader: { '.lua': 'text' },
             logLevel: 'silent',
             write: false,
@@ -73,6 +77,8 @@ export async function build(root) {
         writeFileSync(`${path}.new`, contents)
         renameSync(`${path}.new`, path)
       }
+      const packages = outputs.flatMap(({ metafile }) => (metafile ? packagesIn(metafile) : []))
+      writeFileSync(join(root, 'dist/packages.json'), JSON.stringify(Object.fromEntries(packages)))
     } catch (error) {
       const { errors } = /** @type {{ errors?: import('esbuild').Message[] }} */ (error)
       if (!errors) throw error
@@ -91,6 +97,52 @@ export async function build(root) {
   })
   removeOthers(root, entries)
   writeFileSync(stampIn(root), digest)
+}
+
+/**
+ * Packages that bundles leave to Node to load: koffi has a binary, and a browser is of use to nobody but
+ * developers. With the others in its bundle a daemon starts in 0.7 to 0.8 of the time, and takes 12 to 17 MB
+ * less (decision 04): their files were looked for, read and compiled one by one.
+ */
+const UNBUNDLED = ['koffi', 'playwright-core']
+
+/** What packages in the older form call. */
+const REQUIRE = "import { createRequire } from 'node:module'\nconst require = createRequire(import.meta.url)"
+
+/**
+ * An `import` of node:http reads all that it exports, and so loads what no program here uses: fetch and
+ * WebSocket, a fifteenth of a daemon's start. `require` does not.
+ * @type {import('esbuild').Plugin}
+ */
+const httpAsNeeded = {
+  name: 'http-as-needed',
+  setup(build) {
+    const namespace = 'as-needed'
+    build.onResolve({ filter: /^node:http$/ }, ({ path, namespace: from }) =>
+      from === namespace ? { path, external: true } : { path, namespace },
+    )
+    build.onLoad({ filter: /./, namespace }, ({ path }) => ({
+      contents: `module.exports = require('${path}')`,
+    }))
+  },
+}
+
+/**
+ * The npm packages that are in each bundle, as folders below the checkout, and the names of those that its
+ * sources leave to Node to load.
+ * @param {import('esbuild').Metafile} metafile
+ */
+function packagesIn({ inputs, outputs }) {
+  const folderOf = (/** @type {string} */ path) =>
+    /^.*\bnode_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/.exec(path)?.[0]
+  return Object.entries(outputs).map(([path, output]) => {
+    const files = Object.keys(output.inputs)
+    const own = files.filter((file) => folderOf(file) === undefined)
+    const loaded = own.flatMap((file) => inputs[file]?.imports ?? []).filter(({ external }) => external)
+    const names = loaded.map((one) => one.path).filter((name) => !name.startsWith('node:'))
+    const folders = files.map(folderOf).filter((folder) => folder !== undefined)
+    return [basename(path), { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() }]
+  })
 }
 
 /** What a browser asks for; the others are in console.tsx. */

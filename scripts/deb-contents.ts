@@ -6,7 +6,7 @@ import { gzipSync } from 'node:zlib'
 import { pathsUnder } from '../src/platform/paths.ts'
 import { type ServiceName, serverServicesToStop, service, servicesWhere } from '../src/platform/service.ts'
 import { influxConfig } from '../src/stats/influx-conf.ts'
-import { type Cpu, copyModule, modulesOf, packageFolder } from './deb-modules.ts'
+import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 
 interface Build {
@@ -81,6 +81,8 @@ export function fill(name: Package, place: string, build: Build): void {
   const own = name === 'netq-agent' ? shared : modules(programs).filter((folder) => !shared.includes(folder))
   for (const folder of own) copyModule(root, folder, join(place, LIB), cache)
   for (const file of programs) put(place, `${LIB}/${file}`, readFileSync(join(root, 'dist', file)))
+  const bundles = programs.map((file) => join(root, 'dist', file))
+  put(place, `usr/share/doc/${name}/licences.gz`, zipped(licencesIn(root, bundles)))
   common(name, place, build)
   if (name === 'netq-agent') agent(place, build)
   else server(place, build)

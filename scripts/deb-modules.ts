@@ -1,9 +1,10 @@
 /**
  * The npm packages that go into the Debian packages: those that the programs load, and what these depend on.
+ * Most are in the bundles; of those the licences are here.
  */
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, lstatSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { Sentence } from './sentence.mjs'
 
@@ -70,7 +71,7 @@ export function copyModule(root: string, folder: string, target: string, cache: 
   const source = packageFolder(root, folder, cache)
   const keep = (path: string) => {
     if (leftFolders.test(relative(source, path))) return false
-    if (lstatSync(path).isDirectory() || /licen[cs]e|copying|notice/i.test(basename(path))) return true
+    if (lstatSync(path).isDirectory() || isLicence(basename(path))) return true
     return !left.test(path) && readFileSync(path).subarray(0, 2).toString() !== '#!'
   }
   const place = join(target, folder)
@@ -113,14 +114,28 @@ function lockedIn(root: string): Record<string, Locked> {
   return JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')).packages
 }
 
-/** The packages that a bundle leaves to Node to load: all that esbuild did not put into it. */
-function loadedBy(path: string): string[] {
-  const text = readFileSync(path, 'utf8')
-  const statement = /^(?:import (?:.* from )?|\} from )"([^"./][^"]*)"/gm
-  const call = /\b(?:import|require)\("([^"./][^"]*)"\)/g
-  const names = [statement, call].flatMap((form) => [...text.matchAll(form)].map(([, id = '']) => id))
-  return [...new Set(names.filter((id) => !id.startsWith('node:')).map(packageOf))]
+/** The packages that a bundle leaves to Node to load. */
+const loadedBy = (path: string): string[] => packagesOf(path).loaded.map(packageOf)
+
+/** As scripts/build.mjs writes it down. */
+function packagesOf(bundle: string): { readonly bundled: string[]; readonly loaded: string[] } {
+  return JSON.parse(readFileSync(join(dirname(bundle), 'packages.json'), 'utf8'))[basename(bundle)]
 }
+
+/** The licences of the packages that are in these bundles, as one text. */
+export function licencesIn(root: string, bundles: readonly string[]): string {
+  const folders = [...new Set(bundles.flatMap((path) => packagesOf(path).bundled))].sort()
+  return folders
+    .map((folder) => {
+      const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))
+      const files = readdirSync(join(root, folder)).filter((file) => isLicence(file))
+      const texts = files.map((file) => readFileSync(join(root, folder, file), 'utf8').trim())
+      return `${name} ${version}: ${license}\n\n${texts.join('\n\n')}\n`
+    })
+    .join(`\n${'-'.repeat(80)}\n\n`)
+}
+
+const isLicence = (file: string) => /licen[cs]e|copying|notice/i.test(file)
 
 /** @param id e.g. `zod/mini` */
 const packageOf = (id: string) =>

@@ -48,6 +48,9 @@ const targets = {
   deb: { needs: ['bundles'], run: runs('scripts/deb.ts') },
 }
 
+/** Of the programs here: where the `--` before them is left out, npm keeps them, and what runs lacks them. */
+const OPTIONS = ['check', 'fabric', 'fresh', 'start', 'minutes', 'seed', 'kernel', 'bare']
+
 try {
   process.exitCode = await main(process.argv.slice(2))
 } catch (error) {
@@ -69,6 +72,11 @@ async function main([first = '', ...rest]) {
   const target = Object.hasOwn(targets, name) ? targets[name] : undefined
   if (!target)
     throw new Sentence(`Usage: node scripts/run.mjs <${Object.keys(targets).join('|')}> [arguments...]`)
+  const taken = OPTIONS.find((option) => process.env[`npm_config_${option}`] !== undefined)
+  if (taken)
+    throw new Sentence(
+      `npm took --${taken} for an option of its own. Nothing was started. Put -- before it: npm run ${first} -- --${taken}`,
+    )
   await setUp(target.needs)
   return target.run(args)
 }

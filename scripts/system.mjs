@@ -46,12 +46,14 @@ const zsh = ['zsh', 'zsh']
 const chromium = ['chromium', 'chromium']
 
 /**
- * The routing and the discovery of neighbours of the nodes of the lab's fabric.
+ * The routing and the discovery of neighbours of the nodes of the lab's fabric, and what sends packets there.
  * @type {typeof needed}
  */
 const neededForFabric = [
   ['vtysh', 'frr'],
   ['lldpd', 'lldpd'],
+  ['ping', 'iputils-ping'],
+  ['traceroute', 'traceroute'],
 ]
 
 /**

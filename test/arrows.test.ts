@@ -38,7 +38,7 @@ const below: Record<string, readonly string[]> = {
     'platform',
     'text',
   ],
-  'src/console': ['http', 'model', 'platform', 'text'],
+  'src/console': ['cli', 'http', 'model', 'platform', 'text'],
   'src/cli': ['grammar', 'tables', 'model', 'http', 'config', 'platform', 'text'],
   'src/store': ['model', 'tables', 'config', 'platform', 'text'],
   'src/http': ['model', 'platform', 'text'],

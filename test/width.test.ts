@@ -31,6 +31,12 @@ it('comments and prose are within 110 columns', () => {
   expect(files.flatMap(tooLong)).toEqual([])
 })
 
+it('a heading is a line by itself: the text below it does not go on with it', () => {
+  const joined = (file: string) =>
+    [...read(file).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
+  expect(files.filter((file) => file.endsWith('.md')).flatMap(joined)).toEqual([])
+})
+
 it('a file of more than 300 lines is named in the architecture, with its reason', () => {
   const [, named = ''] = /A file has 300 lines at most([\s\S]*?)\n\n/.exec(read('docs/architecture.md')) ?? []
   const long = files.filter(

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { isoSecond, momentOf } from '../src/text/time.ts'
 
 /** Of every address: the moment that the page is about, as `netq ... around <text-time>` takes it. */
 const MOMENT = 'around'
@@ -6,7 +7,11 @@ const MOVED = 'netq-moved'
 
 export type Words = Readonly<Record<string, string>>
 
+/** How often somebody has gone somewhere, be it to where they were: what is shown there is asked for anew. */
+let visits = 0
+
 export interface Address {
+  readonly visit: number
   readonly path: string
   /** Undefined: now. */
   readonly around: string | undefined
@@ -15,7 +20,7 @@ export interface Address {
 
 const here = (): Address => {
   const query = new URLSearchParams(location.search)
-  return { path: location.pathname, around: query.get(MOMENT) || undefined, query }
+  return { visit: visits, path: location.pathname, around: query.get(MOMENT) || undefined, query }
 }
 
 /** The address of a page, for the same moment; empty words are left out. */
@@ -27,7 +32,8 @@ export function addressOf(path: string, words: Words = {}, around = here().aroun
 
 /** Shows another page, or the same one otherwise. @param kept whether the way back leads here */
 export function go(address: string, kept = true): void {
-  if (kept) history.pushState(null, '', address)
+  if (kept) visits++
+  if (kept && address !== location.pathname + location.search) history.pushState(null, '', address)
   else history.replaceState(null, '', address)
   dispatchEvent(new Event(MOVED))
 }
@@ -43,4 +49,11 @@ export function useAddress(): Address {
     }
   }, [])
   return address
+}
+
+/** `2h` is another time for whoever opens the address later; the name of a moment is not. */
+export function lasting(word: string): string {
+  const text = word.trim()
+  const time = momentOf(text, Date.now())
+  return time === undefined ? text : isoSecond(time)
 }

@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import { useAddress } from './address.ts'
 
 /** Who has not answered by then is silent, in milliseconds: an answer about the past takes its time. */
 const ANSWER_MS = 60_000
@@ -22,16 +23,19 @@ export const whenLoggedOut = (then: () => void) => {
 
 /** The JSON that this server answers. Throws a Refusal. */
 export async function ask<T>(path: string, init: RequestInit = {}, ms = ANSWER_MS): Promise<T> {
-  let response: Response
-  try {
-    response = await fetch(path, { ...init, signal: AbortSignal.timeout(ms) })
-  } catch {
-    throw new Refusal(0, `${location.host} does not answer.`)
-  }
+  const response = await fetched(path, { ...init, signal: AbortSignal.timeout(ms) })
   const answer = await response.json().catch(() => undefined)
-  if (response.ok && answer !== undefined) return answer as T
+  if (answer === undefined) throw new Refusal(response.status, `${location.host} cannot answer.`)
+  return answer as T
+}
+
+/** The answer of this server, which may still be coming. Throws a Refusal. */
+export async function fetched(path: string, init: RequestInit): Promise<Response> {
+  const response = await fetch(path, init).catch(() => undefined)
+  if (!response) throw new Refusal(0, `${location.host} does not answer.`)
+  if (response.ok) return response
   if (response.status === 401) onLoggedOut()
-  const { detail } = (answer ?? {}) as { detail?: unknown }
+  const { detail } = ((await response.json().catch(() => undefined)) ?? {}) as { detail?: unknown }
   throw new Refusal(response.status, typeof detail === 'string' ? detail : `${location.host} cannot answer.`)
 }
 
@@ -42,23 +46,37 @@ export interface Asked<T> {
   readonly waiting: boolean
 }
 
-/** The answer to a question, which is asked when it is another than before. Undefined: nothing is asked. */
-export function useAnswer<T>(path: string | undefined): Asked<T> {
-  const [asked, setAsked] = useState<Asked<T> & { readonly path?: string }>({ waiting: true })
+/** When what is on the page was asked for: an entry for each answer that is not asked for again by itself. */
+const asked = new Set<{ readonly at: number }>()
+
+/** How old the oldest of them is, in milliseconds; undefined: there is none. */
+export const ageOfAnswers = () =>
+  asked.size === 0 ? undefined : performance.now() - Math.min(...[...asked].map(({ at }) => at))
+
+/**
+ * The answer to a question, which is asked when it is another than before, and when the reader goes to this
+ * page once more. Undefined: nothing is asked.
+ * @param round another one asks once more
+ */
+export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
+  const [answered, setAnswered] = useState<Asked<T> & { readonly to?: string | undefined }>({ waiting: true })
+  const { visit } = useAddress()
+  const question = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
-    let wanted = true
-    const take = (one: Asked<T>) => wanted && setAsked({ ...one, path })
+    const own = { at: performance.now() }
+    asked.add(own)
+    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question })
     ask<T>(path).then(
       (answer) => take({ answer, waiting: false }),
       (refusal: Refusal) => take({ refusal, waiting: false }),
     )
     return () => {
-      wanted = false
+      asked.delete(own)
     }
-  }, [path])
+  }, [question, round])
   // What was answered before stays until the next answer is there, and says so.
-  return asked.path === path ? asked : { ...asked, waiting: path !== undefined }
+  return answered.to === question ? answered : { ...answered, waiting: path !== undefined }
 }
 
 export interface Live<T> {
@@ -68,19 +86,29 @@ export interface Live<T> {
   readonly age: number
 }
 
-/** The answer to a question that is asked again and again. */
-export function useLive<T>(path: string, everyMs: number, answerMs: number): Live<T> {
+/**
+ * The answer to a question that is asked again and again.
+ * @param asks how, where it is more than one: it is given the answer before
+ */
+export function useLive<T>(
+  path: string,
+  everyMs: number,
+  answerMs: number,
+  asks: (before: T | undefined) => Promise<T> = () => ask<T>(path, {}, answerMs),
+): Live<T> {
   const [live, setLive] = useState<{ answer?: T; refusal?: Refusal; at: number }>({ at: performance.now() })
   const [now, setNow] = useState(performance.now())
   useEffect(() => {
     let timer: number | undefined
     let wanted = true
+    let last: T | undefined
     const look = async () => {
-      const answered = await ask<T>(path, {}, answerMs).then(
+      const answered = await asks(last).then(
         (answer) => ({ answer, at: performance.now() }),
         (refusal: Refusal) => ({ refusal }),
       )
       if (!wanted) return
+      if ('answer' in answered) last = answered.answer
       setLive((before) => ('answer' in answered ? answered : { ...before, ...answered }))
       timer = window.setTimeout(look, everyMs)
     }
@@ -92,6 +120,8 @@ export function useLive<T>(path: string, everyMs: number, answerMs: number): Liv
       clearInterval(clock)
     }
   }, [path, everyMs, answerMs])
+  // What was asked before is no answer to another question.
+  useEffect(() => () => setLive({ at: performance.now() }), [path])
   const { at, ...rest } = live
   return { ...rest, age: Math.max(0, now - at) }
 }

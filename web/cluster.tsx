@@ -1,19 +1,23 @@
-import { useEffect, useState } from 'preact/hooks'
-import type { ConsoleChanges, ConsoleCluster, ConsoleServer } from '../src/model/console.ts'
+import { useRef, useState } from 'preact/hooks'
+import type { ConsoleCluster, ConsoleServer } from '../src/model/console.ts'
 import { CONSOLE_PORT } from '../src/model/console.ts'
 import { binaryAmount } from '../src/text/amount.ts'
 import { ago } from '../src/text/duration.ts'
-import { isoSecond, momentOf } from '../src/text/time.ts'
+import { Act, type Action } from './act.tsx'
+import { actionsOn, OtherActions } from './actions.tsx'
 import { useAddress } from './address.ts'
 import { useAnswer, useLive } from './ask.ts'
-import { type Grade, Mark, Notes, State } from './parts.tsx'
+import { Changes, Then } from './master.tsx'
+import { type Grade, HostLink, Mark, Notes, State } from './parts.tsx'
+import { useSession } from './session.ts'
 
 /** How often the servers are looked at, and how long one may take to say how they are, in milliseconds. */
 const EVERY_MS = 1000
 const ANSWER_MS = 2500
-/** The same of the changes of master, which cost more to find. */
-const CHANGES_MS = 30_000
-/** From this age on what was seen is told as past: a master may have been lost meanwhile. */
+/**
+ * From this age on what was seen is told as past, and at once where the server refuses to say more: a master
+ * may have been lost meanwhile.
+ */
 const OLD_MS = 4000
 
 const GRADES: readonly Grade[] = ['good', 'coming', 'bad']
@@ -30,16 +34,20 @@ function Now() {
   const { answer, refusal, age } = useLive<ConsoleCluster>('/console/cluster', EVERY_MS, ANSWER_MS)
   const master = answer?.servers.find(({ role }) => role === 'master')?.server
   const names = useNames(answer?.servers.map(({ server }) => server) ?? [])
+  const { administers } = useSession()
+  const [action, setAction] = useState<Action>()
   if (!answer) return <Notes notes={refusal ? [refusal.message] : []} grade="bad" />
-  const old = age > OLD_MS
+  const old = refusal !== undefined || age > OLD_MS
   const now = answer.at * 1000 + age
   return (
     <>
       <div class="title">
         <h1>Cluster</h1>
         <span class={old ? 'live off' : 'live'}>{old ? `as of ${ago(age)} ago` : 'live'}</span>
+        <span class="quiet">as {answer.self} sees it</span>
       </div>
       {old ? <Silent answer={answer} refusal={refusal?.message} age={age} /> : <Verdict answer={answer} />}
+      {action && <Act key={action.title} action={action} close={() => setAction(undefined)} />}
       <ul class="servers" aria-label="Servers">
         {answer.servers.map((server) => (
           <Server
@@ -49,10 +57,13 @@ function Now() {
             answer={answer}
             now={now}
             old={old}
+            actions={administers && !old ? actionsOn(server, answer) : []}
+            act={setAction}
           />
         ))}
       </ul>
       <Changes now={now} master={master} />
+      <OtherActions cluster={answer} act={setAction} />
     </>
   )
 }
@@ -64,9 +75,33 @@ function useNames(servers: readonly string[]): ReadonlyMap<string, string> {
   return new Map(answer?.owners.map(({ address, hostname }) => [address, hostname]))
 }
 
+const VERDICTS: Readonly<Record<ConsoleCluster['state'], Grade>> = {
+  'in order': 'good',
+  degraded: 'coming',
+  'no writes': 'bad',
+  'not known': 'unknown',
+}
+
+/** Over so many answers, a second each, it is reckoned how much is written. */
+const RECKONED = 10
+
+/** How many batches of changes the master takes a second; undefined: that is not known yet. */
+function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
+  const seen = useRef<{ at: number; server: string; applied: number }[]>([])
+  const { server, applied = null } = servers.find(({ role }) => role === 'master') ?? {}
+  if (server === undefined || applied === null) return undefined
+  // A new master counts on from its own copy.
+  const before = seen.current.filter((one) => one.server === server && one.at < at)
+  seen.current = [...before, { at, server, applied }].slice(-RECKONED)
+  const first = seen.current[0]!
+  return first.at < at ? Math.max(0, applied - first.applied) / (at - first.at) : undefined
+}
+
 /** The words of `netq config ts check`. */
-function Verdict({ answer: { state, reasons, agents } }: { readonly answer: ConsoleCluster }) {
-  const grade = state === 'in order' ? 'good' : state === 'degraded' ? 'coming' : 'bad'
+function Verdict({ answer }: { readonly answer: ConsoleCluster }) {
+  const { state, reasons, agents, sentinels } = answer
+  const rate = useWriteRate(answer)
+  const grade = VERDICTS[state]
   return (
     <section class={`verdict ${grade}`} aria-live="polite">
       <Mark grade={grade} />
@@ -76,12 +111,25 @@ function Verdict({ answer: { state, reasons, agents } }: { readonly answer: Cons
           <p key={reason}>{reason}</p>
         ))}
       </div>
-      <p class="agents">
-        <span class="label">Agents</span>
-        {agents ?? 'not known: the store of this server does not answer'}
-      </p>
+      <dl class="whole">
+        <Fact name="Agents">{agents ?? 'not known: the store of this server does not answer'}</Fact>
+        <Fact name="Writes">
+          {rate === undefined ? 'not known yet' : `${rate.toFixed(1)} batches a second`}
+        </Fact>
+        {sentinels && (
+          <Fact name="Sentinels">
+            <Quorum {...sentinels} />
+          </Fact>
+        )}
+      </dl>
     </section>
   )
+}
+
+/** As many as have to agree on a lost master: with fewer nobody takes its place. */
+function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
+  const words = `${agree} of ${all} agree, ${needed} have to`
+  return agree < needed ? <State grade="bad">{words}</State> : words
 }
 
 /** What is on the page is from before; the other servers may know more. */
@@ -119,10 +167,13 @@ interface ServerProps {
   /** Ms since the epoch, by the clock of the server that is asked. */
   readonly now: number
   readonly old: boolean
+  /** What the reader can do there. */
+  readonly actions: readonly Action[]
+  readonly act: (action: Action) => void
 }
 
-function Server({ name, server, answer, now, old }: ServerProps) {
-  const { role, status, since, redis, sentinel, lagSeconds, version, room } = server
+function Server({ name, server, answer, now, old, actions, act }: ServerProps) {
+  const { role, status, since, redis, sentinel, agents, lagSeconds, version, room } = server
   const answers = (yes: boolean | null) =>
     yes === null ? (
       <State grade="unknown">not known</State>
@@ -136,7 +187,7 @@ function Server({ name, server, answer, now, old }: ServerProps) {
     <li class={`server ${old ? 'old' : ''} ${isMaster ? 'master' : ''}`}>
       <div class="who">
         <h2>
-          {server.server} {name !== undefined && <span class="quiet">{name}</span>}
+          {server.server} {name !== undefined && <HostLink name={name} />}
         </h2>
         <span class="role">{old ? `was ${role}` : role}</span>
       </div>
@@ -146,6 +197,9 @@ function Server({ name, server, answer, now, old }: ServerProps) {
         <Fact name="High availability">{highAvailability(answer.formed, isMaster)}</Fact>
         <Fact name="Redis">{answers(redis)}</Fact>
         <Fact name="Sentinel">{answers(sentinel)}</Fact>
+        <Fact name="Agents">
+          {agents === null ? 'not known' : isMaster || !answer.formed ? `${agents} report here` : '-'}
+        </Fact>
         <Fact name="Heard by the master">
           {isMaster ? '-' : lagSeconds === null ? 'not known' : `${lagSeconds} s ago`}
         </Fact>
@@ -155,6 +209,11 @@ function Server({ name, server, answer, now, old }: ServerProps) {
         <Fact name="Disk">{room ? `${binaryAmount(room.diskFree)} free` : 'not known'}</Fact>
         <Fact name="Version">{version ?? 'not known'}</Fact>
       </dl>
+      {actions.map((action) => (
+        <button key={action.title} type="button" onClick={() => act(action)}>
+          {action.title}
+        </button>
+      ))}
     </li>
   )
 }
@@ -171,67 +230,5 @@ function Fact({ name, children }: { readonly name: string; readonly children: pr
       <dt>{name}</dt>
       <dd>{children}</dd>
     </div>
-  )
-}
-
-interface ChangesProps {
-  /** Ms since the epoch; later changes than `until` are left out. */
-  readonly now: number
-  readonly until?: number
-  /** Who is the master now: a new one writes its change down a moment later. */
-  readonly master?: string | undefined
-}
-
-function Changes({ now, until = now, master }: ChangesProps) {
-  const [told, setTold] = useState<string>()
-  const everyMs = master === undefined || told === master ? CHANGES_MS : EVERY_MS
-  const { answer, refusal } = useLive<ConsoleChanges>('/console/changes', everyMs, CHANGES_MS)
-  useEffect(() => setTold(answer?.changes[0]?.to), [answer])
-  if (refusal && !answer) return <Notes notes={[refusal.message]} grade="bad" />
-  const changes = answer?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
-  return (
-    <section>
-      <h2>Changes of master</h2>
-      {answer && changes.length === 0 && <p class="quiet">There was none.</p>}
-      <ol class="changes">
-        {changes.map(({ time, from, to, why, gapSeconds }) => (
-          <li key={time}>
-            <time dateTime={isoSecond(time * 1000)} title={isoSecond(time * 1000)}>
-              {ago(now - time * 1000)} ago
-            </time>
-            <span class="way">
-              {from !== '' && from !== to ? `${from} → ` : ''}
-              <strong>{to}</strong>
-            </span>
-            <span class="quiet">{why}</span>
-            <span class="gap">{gapSeconds === null ? '' : `${gapSeconds.toFixed(2)} s without writes`}</span>
-          </li>
-        ))}
-      </ol>
-    </section>
-  )
-}
-
-/** Of the past of the servers themselves only the changes of master are kept. */
-function Then({ around }: { readonly around: string }) {
-  const { answer } = useAnswer<ConsoleChanges>('/console/changes')
-  const now = Date.now()
-  const until = momentOf(around, now)
-  const last = until === undefined ? undefined : answer?.changes.find(({ time }) => time * 1000 <= until)
-  const said =
-    until === undefined
-      ? `${around} is not known here as a time: 2h, or 2026-11-23T15:00:00Z. These are all changes.`
-      : last
-        ? `${last.to} was the master on ${isoSecond(until)}.`
-        : `Who was the master on ${isoSecond(until)} is not known.`
-  return (
-    <>
-      <div class="title">
-        <h1>Cluster</h1>
-        <span class="live off">the past</span>
-      </div>
-      {answer && <Notes notes={[`${said} How the servers were otherwise is not kept.`]} />}
-      <Changes now={now} {...(until === undefined ? {} : { until })} />
-    </>
   )
 }

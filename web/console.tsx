@@ -1,19 +1,35 @@
 import { render } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/console.ts'
-import { useAddress } from './address.ts'
-import { ask, type Refusal, whenLoggedOut } from './ask.ts'
+import { ago } from '../src/text/duration.ts'
+import { go, useAddress } from './address.ts'
+import { ageOfAnswers, ask, type Refusal, whenLoggedOut } from './ask.ts'
 import { Cluster } from './cluster.tsx'
+import { Compare } from './compare.tsx'
+import { Events } from './events.tsx'
 import { LogIn } from './log-in.tsx'
 import { Moment } from './moment.tsx'
 import { Network } from './network.tsx'
+import { NodePage } from './node.tsx'
 import { Link, Notes } from './parts.tsx'
+import { Session } from './session.ts'
+import { Terminal } from './terminal.tsx'
+import { Topology } from './topology.tsx'
+import { Trace } from './trace.tsx'
 import { Validation } from './validation.tsx'
 
 const PAGES = [
-  { path: '/cluster', title: 'Cluster', Page: Cluster },
+  // These two ask again by themselves.
+  { path: '/cluster', title: 'Cluster', Page: Cluster, isLive: true },
+  { path: '/topology', title: 'Topology', Page: Topology, isLive: true },
   { path: '/network', title: 'Network', Page: Network },
   { path: '/validation', title: 'Validation', Page: Validation },
+  { path: '/events', title: 'Events', Page: Events },
+  { path: '/trace', title: 'Trace', Page: Trace },
+  { path: '/compare', title: 'Compare', Page: Compare },
+  { path: '/terminal', title: 'Terminal', Page: Terminal },
+  // To which the names of hosts lead.
+  { path: '/node', title: 'Node', Page: NodePage, isHidden: true },
 ]
 
 function Console() {
@@ -39,14 +55,14 @@ function Pages({ session }: { readonly session: ConsoleSession }) {
   }, [shown, session])
   const logOut = () => ask('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
-    <>
+    <Session.Provider value={session}>
       <header>
         <Link to="/cluster" class="brand">
           <img src="/icon.svg" alt="" width="24" height="24" />
           netq
         </Link>
         <nav aria-label="Pages">
-          {PAGES.map((page) => (
+          {PAGES.filter(({ isHidden }) => !isHidden).map((page) => (
             <Link key={page.path} to={page.path} current={page === shown}>
               {page.title}
             </Link>
@@ -58,10 +74,43 @@ function Pages({ session }: { readonly session: ConsoleSession }) {
         </button>
       </header>
       <main>
-        <shown.Page />
+        <Shown key={shown.path} page={shown} />
+        {!shown.isLive && <Age />}
       </main>
-    </>
+    </Session.Provider>
   )
+}
+
+/** From this age on it is told, in milliseconds: nobody is to take it for how it is now. */
+const OLD_MS = 15_000
+
+/** How old is what the page shows, where that is so; press it, and all is asked for again. */
+function Age() {
+  const { around } = useAddress()
+  const [age, setAge] = useState(0)
+  useEffect(() => {
+    const clock = setInterval(() => setAge(ageOfAnswers() ?? 0), 1000)
+    return () => clearInterval(clock)
+  }, [])
+  // What was does not change.
+  if (around !== undefined || age < OLD_MS) return null
+  const again = () => {
+    setAge(0)
+    go(location.pathname + location.search)
+  }
+  return (
+    <button type="button" class="age" onClick={again}>
+      As of {ago(age)} ago: ask again
+    </button>
+  )
+}
+
+/** A page, or that it has a fault: it would say for ever that it waits. */
+function Shown({ page }: { readonly page: (typeof PAGES)[number] }) {
+  const [fault] = useErrorBoundary(reportError)
+  if (fault === undefined) return <page.Page />
+  const what = `This page has a fault (${fault}). What it shows can be asked for in the terminal: netq help`
+  return <Notes notes={[what]} grade="bad" />
 }
 
 render(<Console />, document.body)

@@ -1,15 +1,21 @@
 import { useEffect, useState } from 'preact/hooks'
-import { addressOf, go, useAddress } from './address.ts'
+import { momentOf, parseSpan } from '../src/text/time.ts'
+import { addressOf, go, lasting, useAddress } from './address.ts'
 
-/** The moment that every page is about: the same words as after `around` in a command. */
+/** How long ago, from the left end of the slider to the right one: the nearer, the finer. */
+const STOPS = ['1w', '3d', '1d', '12h', '6h', '3h', '2h', '1h', '30m', '15m', '5m', 'now']
+const NOW = STOPS.length - 1
+
+/** The moment that every page is about: the same words as after `around` in a command, or by a slider. */
 export function Moment() {
   const { path, around, query } = useAddress()
   const [text, setText] = useState(around ?? '')
   useEffect(() => setText(around ?? ''), [around])
   const show = (moment: string) => {
     const { around: _, ...words } = Object.fromEntries(query)
-    go(addressOf(path, words, moment === 'now' ? '' : moment.trim()))
+    go(addressOf(path, words, moment === 'now' ? '' : lasting(moment)))
   }
+  const stop = stopOf(text)
   return (
     <form
       class={around === undefined ? 'moment' : 'moment past'}
@@ -18,6 +24,16 @@ export function Moment() {
         show(text)
       }}
     >
+      <input
+        type="range"
+        min="0"
+        max={NOW}
+        value={stop}
+        aria-label="How long ago"
+        aria-valuetext={STOPS[stop]}
+        onInput={(event) => setText(STOPS[event.currentTarget.valueAsNumber]!)}
+        onChange={(event) => show(STOPS[event.currentTarget.valueAsNumber]!)}
+      />
       <label>
         <span>Time</span>
         <input
@@ -35,11 +51,14 @@ export function Moment() {
           <option key={moment} value={moment} />
         ))}
       </datalist>
-      {around !== undefined && (
-        <button type="button" onClick={() => show('now')}>
-          Back to now
-        </button>
-      )}
     </form>
   )
+}
+
+/** The stop of the slider that is next to a moment; that of now for one whose time is not known here. */
+function stopOf(moment: string): number {
+  const now = Date.now()
+  const ago = now - (momentOf(moment || 'now', now) ?? now)
+  const far = STOPS.map((stop) => Math.abs(Math.log1p(parseSpan(stop) ?? 0) - Math.log1p(Math.max(0, ago))))
+  return far.indexOf(Math.min(...far))
 }

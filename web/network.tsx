@@ -1,20 +1,18 @@
 import { useMemo } from 'preact/hooks'
-import { isoSecond, momentOf } from '../src/text/time.ts'
+import { isoSecond } from '../src/text/time.ts'
 import { addressOf, go, useAddress, type Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { Link, Notes, Waiting } from './parts.tsx'
-import { type Answer, csvOf, notesOf, type Row, save, tableOf } from './records.ts'
-import { type Parameter, type Question, useQuestions } from './registry.ts'
-import { Table } from './table.tsx'
+import { type Answer, csvOf, headsOf, linesOf, notesOf, rowsIn, save, tellingFirst } from './records.ts'
+import { momentFor, type Parameter, type Question, useQuestions } from './registry.ts'
+import { spoken, Table } from './table.tsx'
 
 /** What is shown where no question is named. */
 const FIRST = 'agents'
 /** Of the page, and no parameter of a question. */
-const OWN = ['find', 'sort', 'around']
+const OWN = ['find', 'sort', 'columns', 'around']
 /** Those that the page asks for itself, or has another way for. */
 const LEFT_OUT = ['around', 'count']
-/** How long before the moment of the page changes and events are asked for, in milliseconds. */
-const SPAN_MS = 3_600_000
 
 const pathOf = (question: string) => `/network/${question}`
 
@@ -62,6 +60,7 @@ export function Network() {
 function Answered({ question }: { readonly question: Question }) {
   const { path, query, around } = useAddress()
   const words = Object.fromEntries(query)
+  const { find = '', sort = '', columns = '' } = words
   const given = Object.fromEntries(Object.entries(words).filter(([name]) => !OWN.includes(name)))
   const missing = question.parameters.filter(({ name, required }) => required && !given[name])
   const [moment, note] = momentFor(question, given, around)
@@ -77,7 +76,7 @@ function Answered({ question }: { readonly question: Question }) {
         key={query.toString()}
         question={question}
         given={given}
-        onAsk={(asking) => go(addressOf(path, { find: words.find ?? '', sort: words.sort ?? '', ...asking }))}
+        onAsk={(asking) => go(addressOf(path, { find, sort, columns, ...asking }))}
       />
       <Notes notes={[...missed, ...(note === undefined ? [] : [note])]} />
       {refusal && !waiting && <Notes notes={[refusal.message]} grade="bad" />}
@@ -87,23 +86,14 @@ function Answered({ question }: { readonly question: Question }) {
         <Records
           question={question}
           answer={answer}
-          find={words.find ?? ''}
-          sort={words.sort ?? ''}
+          find={find}
+          sort={sort}
+          columns={columns.split(',')}
           onChange={change}
         />
       )}
     </section>
   )
-}
-
-/** The parameters by which a question is asked for the moment of the page, or why it cannot be. */
-function momentFor(question: Question, given: Words, around: string | undefined): [Words, string?] {
-  const takes = (name: string) => question.parameters.some((one) => one.name === name)
-  if (around === undefined || given.between || given.changes) return [{}]
-  if (takes('around')) return [{ around }]
-  const until = takes('between') ? momentOf(around, Date.now()) : undefined
-  if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
-  return [{ between: isoSecond(until - SPAN_MS), and: isoSecond(until) }]
 }
 
 interface ParametersProps {
@@ -167,19 +157,31 @@ interface RecordsProps {
   /** What a row has to have in it. */
   readonly find: string
   readonly sort: string
+  /** The fields that are shown; none: all. */
+  readonly columns: readonly string[]
   readonly onChange: (words: Words) => void
 }
 
-function Records({ question, answer, find, sort, onChange }: RecordsProps) {
+function Records({ question, answer, find, sort, columns, onChange }: RecordsProps) {
   const [[list = '', fields = {}] = []] = question.lists
-  const { heads, rows } = useMemo(
-    () => tableOf(fields, (answer[list] ?? []) as readonly Row[], Date.now()),
-    [fields, list, answer],
+  const records = rowsIn(answer, list)
+  const all = useMemo(() => tellingFirst(headsOf(fields, records), records), [fields, records])
+  const chosen = columns.join()
+  const { heads, rows } = useMemo(() => {
+    const some = all.filter((head) => chosen.split(',').includes(head))
+    const heads = some.length > 0 ? some : all
+    return { heads, rows: linesOf(fields, heads, records, Date.now()) }
+  }, [fields, records, all, chosen])
+  const isLooking = find !== ''
+  // All texts are made once, when somebody begins to look for one.
+  const texts = useMemo(
+    () => isLooking && rows.map((row) => heads.map((_, i) => row(i).text.toLowerCase()).join('\n')),
+    [heads, rows, isLooking],
   )
   const found = useMemo(() => {
     const wanted = find.toLowerCase()
-    return rows.filter((row) => row.some(({ text }) => text.toLowerCase().includes(wanted)))
-  }, [rows, find])
+    return texts ? rows.filter((_, i) => texts[i]!.includes(wanted)) : rows
+  }, [rows, texts, find])
   const file = `${question.name}-${isoSecond(Date.now()).replaceAll(':', '')}`
   return (
     <>
@@ -194,6 +196,7 @@ function Records({ question, answer, find, sort, onChange }: RecordsProps) {
         <span class="quiet" role="status">
           {found.length === rows.length ? rows.length : `${found.length} of ${rows.length}`} rows
         </span>
+        <Columns all={all} shown={heads} choose={(some) => onChange({ columns: some.join() })} />
         <button type="button" onClick={() => save(`${file}.csv`, 'text/csv', csvOf(heads, found))}>
           CSV
         </button>
@@ -214,5 +217,42 @@ function Records({ question, answer, find, sort, onChange }: RecordsProps) {
         />
       )}
     </>
+  )
+}
+
+interface ColumnsProps {
+  readonly all: readonly string[]
+  readonly shown: readonly string[]
+  /** Is told the fields that are to be shown; none: all. */
+  readonly choose: (shown: readonly string[]) => void
+}
+
+/** Which columns there are, on the page and in the CSV; one is always left. */
+function Columns({ all, shown, choose }: ColumnsProps) {
+  const take = (head: string, isShown: boolean) => {
+    const some = all.filter((one) => (one === head ? isShown : shown.includes(one)))
+    choose(some.length === all.length ? [] : some)
+  }
+  return (
+    <details class="columns">
+      <summary>Columns</summary>
+      <fieldset>
+        <legend>Columns</legend>
+        {all.map((head) => {
+          const isShown = shown.includes(head)
+          return (
+            <label key={head}>
+              <input
+                type="checkbox"
+                checked={isShown}
+                disabled={isShown && shown.length === 1}
+                onChange={(event) => take(head, event.currentTarget.checked)}
+              />
+              {spoken(head)}
+            </label>
+          )
+        })}
+      </fieldset>
+    </details>
   )
 }

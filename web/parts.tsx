@@ -56,15 +56,17 @@ interface LinkProps {
   readonly children: ComponentChildren
   readonly current?: boolean
   readonly class?: string
+  readonly title?: string
 }
 
 /** To another page for the same moment, without loading anything again. */
-export function Link({ to, children, current = false, class: name }: LinkProps) {
+export function Link({ to, children, current = false, class: name, title }: LinkProps) {
   const address = to.includes('?') ? to : addressOf(to)
   return (
     <a
       href={address}
       class={name}
+      title={title}
       aria-current={current ? 'page' : undefined}
       onClick={(event) => {
         // In another tab the browser opens it itself.
@@ -77,4 +79,9 @@ export function Link({ to, children, current = false, class: name }: LinkProps) 
       {children}
     </a>
   )
+}
+
+/** A host's name, which leads to its page. */
+export function HostLink({ name }: { readonly name: string }) {
+  return <Link to={addressOf('/node', { hostname: name })}>{name}</Link>
 }

@@ -2,22 +2,29 @@ import { ago } from '../src/text/duration.ts'
 import { isoSecond } from '../src/text/time.ts'
 import type { Grade } from './parts.tsx'
 import { type Fields, isTime } from './registry.ts'
-import type { Cell } from './table.tsx'
+import type { Cell, Line } from './table.tsx'
 
 export type Row = Readonly<Record<string, unknown>>
 
 /** What an answer of the REST API has besides its list. */
 export interface Answer extends Row {
-  readonly notes?: readonly { readonly code: string; readonly sentence: string }[]
+  readonly notes?: readonly { readonly code: string; readonly facts?: Row; readonly sentence: string }[]
 }
+
+/** A list of an answer; empty where there is none. */
+export const rowsIn = (answer: Answer, list: string) => (answer[list] ?? []) as readonly Row[]
+
+/** What a check explains is of a moment ago, and who asks for a while of the past sees it in the page. */
+const OF_MOMENTS = ['as-of', 'changes']
 
 /** What to know before believing an answer. @param around the moment of the page: none is now */
 export function notesOf({ notes = [] }: Answer, around: string | undefined): string[] {
-  // What a check explains is of a moment ago, and says so.
-  return notes.filter(({ code }) => code !== 'as-of' || around !== undefined).map(({ sentence }) => sentence)
+  return notes
+    .filter(({ code }) => around !== undefined || !OF_MOMENTS.includes(code))
+    .map(({ sentence }) => sentence)
 }
 
-/** The words by which an agent and a check are judged. */
+/** The words by which an agent, a check and a session are judged. */
 const GRADES: Readonly<Record<string, Grade>> = {
   Fresh: 'good',
   Waiting: 'coming',
@@ -26,9 +33,11 @@ const GRADES: Readonly<Record<string, Grade>> = {
   failed: 'bad',
   unknown: 'unknown',
 }
-const JUDGED = ['status', 'verdict']
-/** The state is seen without scrolling: what it is of has three columns at most. */
-const STATE_AT = 3
+const JUDGED = ['status', 'verdict', 'state']
+/** Fields that name a host, of which there is a page. */
+const HOSTS = ['hostname', 'peerHostname']
+/** What stands first, if it is there: on a phone three columns are seen. */
+const FIRST = ['hostname', 'state']
 
 const isEmpty = (value: unknown) =>
   value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
@@ -45,26 +54,53 @@ const shown = (value: unknown): string => {
  * @param now ms since the epoch
  */
 export function tableOf(fields: Fields, rows: readonly Row[], now: number) {
-  const heads = Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
-  const state = heads.indexOf('state')
-  if (state > STATE_AT) heads.splice(STATE_AT, 0, ...heads.splice(state, 1))
+  const heads = tellingFirst(headsOf(fields, rows), rows)
+  return { heads, rows: linesOf(fields, heads, rows, now) }
+}
+
+/** The fields that any of the rows has. */
+export const headsOf = (fields: Fields, rows: readonly Row[]) =>
+  Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
+
+/** The same with those last that are the same in all rows, as they tell least. */
+export function tellingFirst(heads: readonly string[], rows: readonly Row[]): string[] {
+  const placeOf = (field: string) => {
+    if (FIRST.includes(field)) return FIRST.indexOf(field)
+    const isSame = rows.length > 1 && rows.every((row) => row[field] === rows[0]![field])
+    return FIRST.length + Number(isSame)
+  }
+  const places = new Map(heads.map((field) => [field, placeOf(field)]))
+  return heads.toSorted((a, b) => places.get(a)! - places.get(b)!)
+}
+
+/** The rows with these columns. */
+export function linesOf(fields: Fields, heads: readonly string[], rows: readonly Row[], now: number): Line[] {
   const cellOf = (field: string, value: unknown): Cell => {
     if (typeof value === 'number' && isTime(fields[field]!))
       return { text: `${ago(now - value * 1000)} ago`, order: value, title: isoSecond(value * 1000) }
     const text = shown(value)
     const grade = JUDGED.includes(field) ? GRADES[text] : undefined
-    return { text, order: typeof value === 'number' ? value : text, ...(grade ? { grade } : {}) }
+    const isHost = HOSTS.includes(field) && !isEmpty(value)
+    return { text, order: typeof value === 'number' ? value : text, ...(grade ? { grade } : {}), isHost }
   }
-  return { heads, rows: rows.map((row) => heads.map((head) => cellOf(head, row[head]))) }
+  return rows.map(
+    (row): Line =>
+      (column) =>
+        cellOf(heads[column]!, row[heads[column]!]),
+  )
 }
 
 /** One that a spreadsheet takes for a formula would be carried out there: names come from the network. */
 const isFormula = (text: string) => /^[=+@\t\r-]/.test(text) && Number.isNaN(Number(text))
 
 /** The same rows as RFC 4180 has them; times are ISO 8601. */
-export function csvOf(heads: readonly string[], rows: readonly (readonly Cell[])[]): string {
+export function csvOf(heads: readonly string[], rows: readonly Line[]): string {
   const quoted = (text: string) => `"${(isFormula(text) ? `'${text}` : text).replaceAll('"', '""')}"`
-  const lines = [heads.map(quoted), ...rows.map((row) => row.map(({ text, title }) => quoted(title ?? text)))]
+  const cells = rows.map((row) => heads.map((_, i) => row(i)))
+  const lines = [
+    heads.map(quoted),
+    ...cells.map((row) => row.map(({ text, title }) => quoted(title ?? text))),
+  ]
   return lines.map((line) => `${line.join()}\r\n`).join('')
 }
 

@@ -1,4 +1,6 @@
 import { EPOCH_SECONDS } from '../src/model/console.ts'
+import { isoSecond, momentOf } from '../src/text/time.ts'
+import type { Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 
 /** What a field or a parameter can be, as the OpenAPI document of the REST API has it. */
@@ -39,7 +41,7 @@ interface OpenApi {
           readonly summary: string
           readonly parameters: readonly Parameter[]
           readonly responses: {
-            readonly 200: { readonly content: { readonly 'application/json': { readonly schema: Schema } } }
+            readonly 200: { readonly content: { readonly 'application/json'?: { readonly schema: Schema } } }
           }
         }
       }
@@ -47,15 +49,22 @@ interface OpenApi {
   >
 }
 
+/** They are others after an upgrade only, and so are the pages then. */
+let questions: readonly Question[] | undefined
+
 /** The questions that the server answers; undefined: it has not said yet. */
 export function useQuestions(): readonly Question[] | undefined {
-  const { answer } = useAnswer<OpenApi>('/api/v1/openapi.json')
-  return answer && Object.values(answer.paths).map(({ get }) => questionOf(get))
+  const { answer } = useAnswer<OpenApi>(questions ? undefined : '/api/v1/openapi.json')
+  questions ??= answer && Object.values(answer.paths).flatMap(({ get }) => questionOf(get) ?? [])
+  return questions
 }
 
-function questionOf(get: OpenApi['paths'][string]['get']): Question {
+/** Undefined: it is no question, such as the stream of what changes in answers. */
+function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined {
   const { operationId: name, summary, parameters, responses } = get
-  const { properties = {} } = responses[200].content['application/json'].schema
+  const json = responses[200].content['application/json']
+  if (!json) return undefined
+  const { properties = {} } = json.schema
   const lists = Object.entries(properties).filter(([key, { type }]) => key !== 'notes' && type === 'array')
   return {
     name,
@@ -67,3 +76,24 @@ function questionOf(get: OpenApi['paths'][string]['get']): Question {
 }
 
 export const isTime = ({ description = '' }: Schema) => description.startsWith(EPOCH_SECONDS)
+
+/** An hour, as where no time is given in a command. */
+const SPAN_MS = 3_600_000
+
+/**
+ * The parameters by which a question is asked for the moment of the page, or why it cannot be.
+ * @param spanMs how long before that changes and events are asked for, in milliseconds
+ */
+export function momentFor(
+  question: Question,
+  given: Words,
+  around: string | undefined,
+  spanMs = SPAN_MS,
+): [Words, string?] {
+  const takes = (name: string) => question.parameters.some((one) => one.name === name)
+  if (around === undefined || given.between || given.changes) return [{}]
+  if (takes('around')) return [{ around }]
+  const until = takes('between') ? momentOf(around, Date.now()) : undefined
+  if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
+  return [{ between: isoSecond(until - spanMs), and: isoSecond(until) }]
+}

@@ -1,8 +1,11 @@
+import { useState } from 'preact/hooks'
 import { addressOf, go, useAddress } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { type Grade, Link, Mark, Notes, State, Waiting } from './parts.tsx'
 import { type Answer, notesOf, type Row, tableOf } from './records.ts'
 import { type Question, useQuestions } from './registry.ts'
+import { DayOf, useStrips } from './strip.tsx'
+import { Suppress } from './suppress.tsx'
 import { Table } from './table.tsx'
 
 type Verdict = 'passed' | 'failed' | 'unknown'
@@ -46,6 +49,7 @@ interface Overview extends Answer {
 function All({ questions }: { readonly questions: readonly Question[] }) {
   const { around } = useAddress()
   const { answer, refusal } = useAnswer<Overview>(addressOf('/api/v1/check-all'))
+  const strips = useStrips(around)
   if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
   if (!answer) return <Waiting />
   const checks = [...answer.checks].sort((a, b) => ORDER.indexOf(a.verdict) - ORDER.indexOf(b.verdict))
@@ -68,6 +72,7 @@ function All({ questions }: { readonly questions: readonly Question[] }) {
               <Mark grade={GRADES[one.verdict]} />
               <strong>{one.check}</strong>
               <span class="quiet">{summaryOf(one.check)}</span>
+              {strips.has(one.check) ? <DayOf strip={strips.get(one.check)!} /> : <span />}
               <span class="verdict-word">{one.verdict}</span>
               <span class="counts">{countsOf(one)}</span>
             </Link>
@@ -86,17 +91,32 @@ interface Explained extends Answer {
 function One({ question }: { readonly question: Question }) {
   const { path, query, around } = useAddress()
   const asked = `/api/v1/${question.name}`
-  const explained = useAnswer<Explained>(addressOf(asked, { explain: 'true' }))
+  const [round, setRound] = useState(0)
+  const explains = question.parameters.some(({ name }) => name === 'explain')
+  const explained = useAnswer<Explained>(explains ? addressOf(asked, { explain: 'true' }) : undefined, round)
   // Where the past is not kept there is a verdict all the same.
   const why = explained.refusal?.message
-  const plain = useAnswer<Explained>(why === undefined ? undefined : addressOf(asked))
-  const { answer, refusal } = why === undefined ? explained : plain
+  const isPlain = !explains || why !== undefined
+  const plain = useAnswer<Explained>(isPlain ? addressOf(asked) : undefined, round)
+  const { answer, refusal } = isPlain ? plain : explained
+  const name = question.name.replace('check-', '')
+  const strip = useStrips(around).get(name)
+  const again = () => {
+    setRound(round + 1)
+    // The copy of this server may have it a moment later.
+    setTimeout(() => setRound(round + 2), 2000)
+  }
   const words = Object.fromEntries(query)
   return (
     <>
       <div class="title">
         <h1>{question.title}</h1>
         {answer && <State grade={GRADES[answer.verdict]}>{answer.verdict}</State>}
+        {strip && (
+          <Link to={addressOf('/network/validation-history', { name })} title="What came of it each time">
+            <DayOf strip={strip} />
+          </Link>
+        )}
         <Link to="/validation">All checks</Link>
       </div>
       <p class="quiet">{question.summary}</p>
@@ -115,6 +135,7 @@ function One({ question }: { readonly question: Question }) {
           </li>
         ))}
       </ul>
+      {answer && around === undefined && <Suppress check={name} answer={answer} then={again} />}
       {answer &&
         Object.entries(LISTS).map(([list, title]) => {
           const fields = Object.entries(question.lists.get(list) ?? {})
@@ -139,6 +160,7 @@ function One({ question }: { readonly question: Question }) {
 
 const LISTS = {
   failedNodes: 'What failed',
+  suppressedNodes: 'What is suppressed',
   unknownNodes: 'What is not known',
   changes: 'What changed around then',
 }

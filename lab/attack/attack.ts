@@ -12,7 +12,7 @@ import { signalled } from '../signalled.ts'
 import { type SyntheticAgent, syntheticAgent } from '../synthetic.ts'
 import { until } from '../until.ts'
 import { type AttackName, attackNames } from './attacks.ts'
-import { attackOnce, type Finding } from './trial.ts'
+import { attackOnce, type Finding, isHarmless } from './trial.ts'
 
 const ADDRESSES = ['127.0.66.5', '127.0.66.6', '127.0.66.7']
 /** Where the rogue host is; the agents are at 127.0.0.1. */
@@ -30,7 +30,7 @@ const usage = `Usage: npm run lab -- attack [name...]
 `
 
 /**
- * @returns the exit status: 0 if every acknowledged change is there once, and no attack changed the master
+ * @returns the exit status: 0 if every acknowledged change is there once, and no attack did harm
  */
 async function main(words: readonly string[]): Promise<number> {
   const names = attackNames.filter((name) => words.length === 0 || words.includes(name))
@@ -100,7 +100,7 @@ async function attacked(
     )
     wrong += lost + duplicated + faults.length
   }
-  return wrong === 0 && findings.every(({ changes }) => changes.length === 0) ? 0 : 1
+  return wrong === 0 && findings.every(isHarmless) ? 0 : 1
 }
 
 function attackLine({

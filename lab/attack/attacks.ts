@@ -9,6 +9,7 @@ import { idleAtRedis, idleAtSentinel } from './idle.ts'
 import { longPassword } from './long-password.ts'
 import { madeUpHosts } from './made-up-hosts.ts'
 import { names } from './names.ts'
+import { questions } from './questions.ts'
 import { sentinelMemory } from './sentinel-memory.ts'
 import { silent } from './silent.ts'
 import type { Sockets, Target } from './sockets.ts'
@@ -18,7 +19,10 @@ import { waiting } from './waiting.ts'
 
 type Attack = (sockets: Sockets, target: Target) => Promise<void>
 
-/** What a host on the network may try against the servers, without a log-in. */
+/**
+ * What a host on the network may try against the servers, without a log-in; `user-...`: and a user of one of
+ * them, who has its address.
+ */
 export const attacks = {
   announce,
   unread,
@@ -33,9 +37,12 @@ export const attacks = {
   flood,
   askers,
   silent,
+  questions,
   handshakes,
   'empty-the-log': emptyTheLog,
   'fill-the-store': fillTheStore,
+  'user-flood': flood,
+  'user-idle': idleAtRedis,
   'made-up-hosts': madeUpHosts,
   vanishing,
 } as const satisfies Record<string, Attack>
@@ -43,3 +50,5 @@ export const attacks = {
 export type AttackName = keyof typeof attacks
 
 export const attackNames = Object.keys(attacks) as AttackName[]
+
+export const isOfUser = (name: AttackName) => name.startsWith('user-')

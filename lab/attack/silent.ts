@@ -1,6 +1,5 @@
 import { PEER_PORT } from '../../src/model/cluster-wire.ts'
-import { SHOW_PORT } from '../../src/model/requests.ts'
-import { HEALTH_PORT } from '../../src/server/health/server.ts'
+import { HEALTH_PORT, SHOW_PORT } from '../../src/model/requests.ts'
 import type { Sockets, Target } from './sockets.ts'
 
 /** More than each of them takes. */

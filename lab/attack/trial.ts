@@ -8,7 +8,7 @@ import type { LabCluster } from '../cluster.ts'
 import type { History } from '../history.ts'
 import type { LabServer } from '../server.ts'
 import { until } from '../until.ts'
-import type { AttackName } from './attacks.ts'
+import { type AttackName, isOfUser } from './attacks.ts'
 import { withLittleMemory } from './little-memory.ts'
 import { startAttack, type Told } from './start.ts'
 
@@ -38,8 +38,19 @@ export interface Finding {
 }
 
 const LOOK_MS = 250
+/** The most that an attack may cost: without an acknowledged change, and until all is in order; ms. */
+export const MOST = { gapMs: 3000, recoveredMs: 60_000 }
+/** A user of this machine by number, who need not exist. */
+const SOMEBODY = 61_234
 
-/** One attack against the master, from this address, and what became of the cluster meanwhile. */
+/** Whether the promise was kept: no other master, and no longer trouble than that. */
+export const isHarmless = ({ changes, gapMs, recoveredMs }: Finding): boolean =>
+  changes.length === 0 && gapMs <= MOST.gapMs && recoveredMs <= MOST.recoveredMs
+
+/**
+ * One attack against the master, from this address or, if a user of a server does it, from that of a replica,
+ * and what became of the cluster meanwhile.
+ */
 export function attackOnce(
   programs: string,
   cluster: LabCluster,
@@ -60,12 +71,11 @@ async function attackAsIs(
   const master = (await cluster.master())!
   const others = cluster.addresses.filter((ip) => ip !== master.address)
   const begun = Date.now()
-  const attacker = startAttack(programs, attack, {
-    servers: [master.address, ...others],
-    agents: history.hosts,
-    from,
-    ms,
-  })
+  const target = { servers: [master.address, ...others], agents: history.hosts, from, ms }
+  const become = ['setpriv', `--reuid=${SOMEBODY}`, `--regid=${SOMEBODY}`, '--clear-groups']
+  const attacker = isOfUser(attack)
+    ? startAttack(programs, attack, { ...target, from: others[0]! }, become)
+    : startAttack(programs, attack, target)
   let over = false
   const ended = attacker.over.finally(() => {
     over = true

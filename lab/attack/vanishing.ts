@@ -6,12 +6,14 @@ import type { Sockets, Target } from './sockets.ts'
 const ROWS = 1000
 const BATCHES = LIMITS.rows.amount / ROWS
 
+const HOSTS = ['vanishing1', 'vanishing2', 'vanishing3', 'vanishing4']
+
 /**
- * A host fills a table as far as it may and reads it as empty, again and again: what deletes all of it is one
- * batch of eight letters, for which the master does nothing else.
+ * Hosts fill a table as far as they may and read it as empty, again and again: what deletes all of it is one
+ * batch of eight letters, for which the master does nothing else, and they send it at about the same time.
  */
 export function vanishing(sockets: Sockets, target: Target): Promise<void> {
-  return pushing(sockets, target, ['vanishing'], (seq) => {
+  return pushing(sockets, target, HOSTS, (seq) => {
     const batch = seq % (BATCHES + 1)
     if (batch === 0) return `${lineOf.begin('t')}\n${lineOf.end('t')}`
     return Array.from({ length: ROWS }, (_, i) => lineOf.put('t', `${batch}.${i}`, '{}')).join('\n')

@@ -13,7 +13,7 @@ const NEXT = '--- next ---'
 const SHOWN = 20
 
 /** Types a question on a telemetry server. */
-type Ask = (...words: string[]) => Promise<Answer>
+export type Ask = (...words: string[]) => Promise<Answer>
 
 /**
  * Waits until netq shows of every node what the node says itself, in each view. Rejects with what is still

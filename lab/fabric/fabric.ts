@@ -10,7 +10,7 @@ import { Progress } from '../progress.ts'
 import { signalled } from '../signalled.ts'
 import { byHand, strikeByHand } from './by-hand.ts'
 import { expectSame } from './compare.ts'
-import { disturb } from './disturb.ts'
+import { disturb, enduring } from './disturb.ts'
 import { FabricNetwork, whyNoFabric } from './network.ts'
 import { type Options, optionsOf, usage } from './options.ts'
 
@@ -50,7 +50,8 @@ async function run(
   const program = join(checkout, 'dist/netq.cjs')
   const { cluster, network } = clusterInNamespaces(`nq${process.pid}-`, folder, program)
   const management = bare ? undefined : { network, servers: cluster.addresses, checkout }
-  const fabric = new FabricNetwork(scenario, sizes, join(folder, 'nodes'), management)
+  const made = faults ? enduring(scenario) : scenario
+  const fabric = new FabricNetwork(made, sizes, join(folder, 'nodes'), management)
   const servers = async () => {
     await progress.step('three telemetry servers start', () => cluster.start())
     await formCluster(cluster, progress)

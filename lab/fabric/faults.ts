@@ -7,6 +7,8 @@ export interface Configured {
   readonly neighbours: readonly Neighbour[]
   readonly configuration: Configuration
   readonly others: readonly Configuration[]
+  /** Whether it has a time daemon. */
+  readonly followsTime: boolean
 }
 
 /** Something that goes wrong in a network, and its mending. */
@@ -41,6 +43,18 @@ const found = (lines: readonly string[], pattern: RegExp) =>
 const bgpNeighbours = ({ configuration }: Configured, pattern: RegExp) =>
   found(configuration.frr?.text.split('\n') ?? [], pattern)
 
+/** The ports on which a switch has neighbours by OSPF. */
+function ospfPorts({ configuration }: Configured): string[] {
+  const ports = /^interface (\S+)\n(?: .*\n)*? ip ospf network point-to-point$/gm
+  return [...(configuration.frr?.text ?? '').matchAll(ports)].flatMap(([, port]) => port ?? [])
+}
+
+/** The router ids of the others that speak OSPF. */
+const otherRouters = ({ configuration, others }: Configured) =>
+  configuration.frr?.daemons.includes('ospfd')
+    ? others.flatMap(({ frr }) => found(frr?.text.split('\n') ?? [], /^ ospf router-id (\S+)$/))
+    : []
+
 /** The addresses that others have beside this one's, in the same network of servers. */
 function addressesBeside({ configuration, others }: Configured): string[] {
   const server = /^addr add (172\.16\.\d+)\.\d+\/24 dev eth1$/
@@ -54,6 +68,8 @@ function addressesBeside({ configuration, others }: Configured): string[] {
 const configure = (...lines: readonly string[]) =>
   ['vtysh', '-c configure', ...lines.map((line) => `-c "${line}"`)].join(' ')
 const inBgp = (...lines: readonly string[]) => configure('router bgp', ...lines)
+/** ospfd goes by another router id once its neighbours are forgotten. */
+const inOspf = (line: string) => `${configure('router ospf', line)} && vtysh -c 'clear ip ospf process'`
 const inIpv4 = (line: string) => inBgp('address-family ipv4 unicast', line)
 
 /**
@@ -61,6 +77,8 @@ const inIpv4 = (line: string) => inBgp('address-family ipv4 unicast', line)
  * of the command line of the shell that looks for it, too: that shell killed itself, or found itself alive.
  */
 const BGPD = '$(cat /run/frr/bgpd.pid)'
+const WATCHFRR = '$(cat /run/frr/watchfrr.pid)'
+const CHRONYD = '/run/chrony/chronyd.pid'
 const AGENT = '$(cut -d" " -f1 /run/netq/pids/netq-agent)'
 
 export const faults: readonly Fault[] = [
@@ -109,11 +127,58 @@ export const faults: readonly Fault[] = [
     heal: (peer) => inBgp(`$(grep 'neighbor ${peer} remote-as' /etc/lab/frr.conf)`),
   },
   {
+    name: 'ospf-hello',
+    summary: 'a port says hello by OSPF more often than its neighbour',
+    places: ospfPorts,
+    begin: (port) => configure(`interface ${port}`, 'ip ospf hello-interval 5'),
+    heal: (port) => configure(`interface ${port}`, 'no ip ospf hello-interval'),
+  },
+  {
+    name: 'ospf-type',
+    summary: 'OSPF takes a port for one with several routers behind it',
+    places: ospfPorts,
+    begin: (port) => configure(`interface ${port}`, 'ip ospf network broadcast'),
+    heal: (port) => configure(`interface ${port}`, 'ip ospf network point-to-point'),
+  },
+  {
+    name: 'ospf-area',
+    summary: 'a port is in another area of OSPF than its neighbour',
+    places: ospfPorts,
+    begin: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 1'),
+    heal: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 0'),
+  },
+  {
+    name: 'ospf-router-id',
+    summary: 'a router speaks OSPF by the router id of another one',
+    places: otherRouters,
+    begin: (id) => inOspf(`ospf router-id ${id}`),
+    heal: () => inOspf(`$(grep '^ ospf router-id' /etc/lab/frr.conf)`),
+  },
+  {
     name: 'address',
     summary: 'a server has the address of another one, too',
     places: addressesBeside,
     begin: (address) => `ip addr add ${address}/24 dev eth1`,
     heal: (address) => `ip addr del ${address}/24 dev eth1 2>/dev/null || :`,
+  },
+  {
+    name: 'mac-misplaced',
+    summary: 'a leaf looks for a host of another one where there is none',
+    places: ({ configuration }) => found(configuration.ip, /^link add (vni[12]0) /),
+    begin: (port) =>
+      `bridge fdb show dev ${port} |
+         sed -n 's/^\\(\\S*\\) dst \\(\\S*\\) .*extern_learn.*/\\1 dev ${port} dst \\2/p' >/run/misplaced
+       while read -r mac rest; do bridge fdb replace $mac dev ${port} dst 192.0.2.1 self extern_learn; done </run/misplaced`,
+    heal: () =>
+      `[ ! -e /run/misplaced ] || while read -r line; do bridge fdb replace $line self extern_learn; done </run/misplaced
+       rm -f /run/misplaced`,
+  },
+  {
+    name: 'flooding-off',
+    summary: 'a leaf floods to no other, and none to it',
+    places: (self) => (self.node.role === 'leaf' ? speaksBgp(self) : []),
+    begin: () => inBgp('address-family l2vpn evpn', 'flooding disable'),
+    heal: () => inBgp('address-family l2vpn evpn', 'flooding head-end-replication'),
   },
   {
     name: 'route-missing',
@@ -129,6 +194,13 @@ export const faults: readonly Fault[] = [
       routes(self) ? self.others.flatMap(({ ip }) => found(ip, /^addr add (10\.0\.0\.\d+)\/32 dev lo$/)) : [],
     begin: (address) => `ip route replace blackhole ${address}/32`,
     heal: (address) => `ip route del blackhole ${address}/32 2>/dev/null || :`,
+  },
+  {
+    name: 'ntp-stopped',
+    summary: 'the time daemon is stopped, and nothing starts it again',
+    places: ({ followsTime }) => (followsTime ? ['node'] : []),
+    begin: () => `kill $(cat ${CHRONYD}) && while [ -e ${CHRONYD} ]; do sleep 0.1; done`,
+    heal: () => `[ -e ${CHRONYD} ] || sh /etc/lab/ntp`,
   },
   {
     name: 'agent-killed',
@@ -149,6 +221,12 @@ export const faults: readonly Fault[] = [
     summary: 'bgpd dies; watchfrr starts it again, after a while if that was not the first time',
     places: speaksBgp,
     begin: () => `kill -KILL ${BGPD}`,
-    heal: () => `kill -0 ${BGPD} 2>/dev/null || /usr/lib/frr/watchfrr.sh start bgpd`,
+    // Two that start it would end each other's: watchfrr is held while we look, and what it began may end.
+    heal: () => `kill -STOP ${WATCHFRR}
+      while ps -C watchfrr.sh -o stat= | grep -qv Z; do sleep 0.1; done
+      kill -0 ${BGPD} 2>/dev/null || /usr/lib/frr/watchfrr.sh start bgpd
+      healed=$?
+      kill -CONT ${WATCHFRR}
+      exit $healed`,
   },
 ]

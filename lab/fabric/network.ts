@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { type LabNetwork, whyNoNetwork } from '../netns.ts'
 import { until } from '../until.ts'
+import { timeClient, timeServer, unpackedChrony } from './chrony.ts'
 import type { Configured } from './faults.ts'
 import { LabNode } from './node.ts'
 import type { Configuration, Scenario } from './scenario.ts'
@@ -20,21 +21,29 @@ export interface Management {
 }
 
 /**
- * Brings a node up by the files in its /etc/lab: its devices, FRR as Debian's service starts it, lldpd, and
- * the agent as an operator starts it.
+ * Brings a node up by the files in its /etc/lab: its devices, chronyd, FRR as Debian's service starts it,
+ * lldpd, and the agent as an operator starts it.
  */
 const UP = `
 ip link set lo up
 ip -batch /etc/lab/ip || exit
+[ ! -e /etc/lab/ntp ] || sh /etc/lab/ntp &
 if [ -e /etc/lab/frr.conf ]; then
   echo 1 >/proc/sys/net/ipv4/ip_forward
   echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+  # As switches do: ports have a say in which of several equal ways is taken, and each packet is answered.
+  echo 1 >/proc/sys/net/ipv4/fib_multipath_hash_policy
+  echo 1 >/proc/sys/net/ipv6/fib_multipath_hash_policy
+  echo 0 >/proc/sys/net/ipv4/icmp_ratelimit
+  echo 0 >/proc/sys/net/ipv6/icmp/ratelimit
   install -o frr -g frr -m 640 /etc/lab/frr.conf /etc/frr/frr.conf
   sed -i -f /etc/lab/daemons /etc/frr/daemons
   /usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1 || { cat /var/log/frr-start.log >&2; exit 1; }
 fi
 mkdir -p /run/lldpd
 lldpd >/dev/null 2>&1
+# An agent that starts before the clock is in sync reports that it is not.
+wait
 [ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
 
 /** Why there can be no fabric here, in a few words; undefined if there can be one. */
@@ -54,6 +63,8 @@ export class FabricNetwork {
   private readonly scenario: Scenario
   private readonly management: Management | undefined
   private readonly configurations: ReadonlyMap<string, Configuration>
+  private readonly folder: string
+  private chrony: string | undefined
 
   /**
    * @param folder where the nodes have their files
@@ -63,6 +74,7 @@ export class FabricNetwork {
     const topology = scenario.topology(sizes)
     this.scenario = scenario
     this.topology = topology
+    this.folder = folder
     this.nodes = topology.nodes.map(({ name }) => new LabNode(name, join(folder, name)))
     this.management = management
     this.configurations = new Map(
@@ -82,6 +94,7 @@ export class FabricNetwork {
       node,
       neighbours: neighboursOf(this.topology, node.name),
       configuration: this.configurations.get(node.name)!,
+      followsTime: this.chrony !== undefined,
       others: [...this.configurations].flatMap(([name, one]) => (name === node.name ? [] : [one])),
     }))
   }
@@ -89,6 +102,7 @@ export class FabricNetwork {
   /** Makes the nodes with their cables, and starts what runs on them. Needs root. */
   async create(): Promise<void> {
     const { topology, nodes, management } = this
+    this.chrony = management && unpackedChrony()
     for (const { name } of nodes) this.prepare(name)
     await Promise.all(nodes.map((node) => node.create()))
     const end = ({ node, port }: { node: string; port: string }) =>
@@ -96,6 +110,10 @@ export class FabricNetwork {
     const cables = topology.cables.map(([a, b]) => `link add ${end(a)} type veth peer name ${end(b)}\n`)
     execFileSync('ip', ['-batch', '-'], { input: cables.join('') })
     management?.network.join(nodes)
+    if (management && this.chrony) {
+      const [program = '', ...argv] = management.network.inside(management.servers[0]!)
+      execFileSync(program, [...argv, ...timeServer(this.chrony, join(this.folder, 'time-server.pid'))])
+    }
     await Promise.all(nodes.map((node) => node.script(UP)))
   }
 
@@ -139,9 +157,11 @@ export class FabricNetwork {
       node.write('etc/lab/daemons', frr.daemons.map((daemon) => `s/^${daemon}=no/${daemon}=yes/\n`).join(''))
     }
     if (management) {
-      const { servers, stats = false } = management
+      const { servers, stats = false, checkout } = management
+      const path = this.chrony ? `PATH=$PATH:${join(this.chrony, 'usr/bin')} ` : ''
       node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${servers}]\n  stats: ${stats}\n`)
-      node.write('etc/lab/agent', `exec ${join(management.checkout, 'bin/netq')} config start agent\n`)
+      node.write('etc/lab/agent', `${path}exec ${join(checkout, 'bin/netq')} config start agent\n`)
+      if (this.chrony) node.write('etc/lab/ntp', timeClient(this.chrony, servers[0]!))
     }
   }
 }

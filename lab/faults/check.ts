@@ -5,6 +5,7 @@ import { until } from '../until.ts'
 import { type Base, NOTHING, type Permitted, stateFaults, type Walked, walk } from '../walk.ts'
 import type { Field } from './field.ts'
 import { JournalReader } from './journal.ts'
+import { Pasts, type Taken } from './pasts.ts'
 import type { RottenWatch } from './rotten.ts'
 import { longestGap, twoWriters } from './writers.ts'
 
@@ -38,6 +39,7 @@ export class Checker {
   /** The last entry of the log that was found right, and how many there were up to it. */
   private after = ''
   private known = 0
+  private readonly pasts = new Pasts()
   private since = monotonic()
 
   constructor(field: Field) {
@@ -89,8 +91,10 @@ export class Checker {
     faults.push(...twoWriters(all), ...rotten.wrong(acknowledgements))
     const copies = await this.copies()
     for (const other of copies.slice(1)) faults.push(...differences(copies[0]!, other))
-    const { walks, ...counts } = this.walkAll(copies[0]!, permitted)
+    const { walks, taken, ...counts } = this.walkAll(copies[0]!, permitted)
     faults.push(...walks.flatMap((one) => one.faults), ...this.strangers(copies[0]!))
+    const restored = permitted.restored !== undefined
+    faults.push(...(await this.pasts.faults(this.field.own, taken, this.after, restored)))
     return { ...counts, gap, faults }
   }
 
@@ -151,6 +155,7 @@ export class Checker {
 
   private walkAll(copy: Copy, permitted: Permitted) {
     const walks: Walked[] = []
+    const taken: Taken[] = []
     let acknowledged = 0
     for (const [host, truth] of this.truths) {
       const own = copy.log.filter((entry) => entry.host === host && entry.seq !== 0)
@@ -162,12 +167,14 @@ export class Checker {
         ...walked,
         faults: [...walked.faults, ...stateFaults(truth, walked, copy.states.get(host)!)],
       })
+      taken.push({ host, before: base.model, steps: walked.steps })
       this.bases.set(host, walked.base)
       truth.forget(walked.base.mark)
     }
     const sum = (of: (one: Walked) => number) => walks.reduce((total, one) => total + of(one), 0)
     return {
       walks,
+      taken,
       acknowledged,
       lost: sum((one) => one.lost),
       duplicated: sum((one) => one.duplicated),

@@ -76,6 +76,7 @@ export class Field {
     cluster.add(
       new LabServer('ts04', SPARE_ADDRESS, spare, network.inside(SPARE_ADDRESS), environment(SPARE_ADDRESS)),
     )
+    for (const server of cluster.servers) server.extras = ['netq-history']
   }
 
   get servers(): readonly LabServer[] {
@@ -162,7 +163,7 @@ export class Field {
 
   /** Freezes the processes of a server that run, or lets them go on. */
   async signal(server: LabServer, signal: 'SIGSTOP' | 'SIGCONT'): Promise<void> {
-    for (const name of ['cts-auth', 'netqd', 'sentinel', 'redis'] as const) {
+    for (const name of ['cts-auth', 'netqd', 'netq-history', 'sentinel', 'redis'] as const) {
       const running = await server.services.running(name)
       if (running) process.kill(running.pid, signal)
     }

@@ -12,6 +12,11 @@ export interface Failed {
  */
 export const failed: readonly Failed[] = [
   {
+    seed: 52,
+    round: 1,
+    was: 'a server that took the place of another had, of before that, the past of the time in which it was alone',
+  },
+  {
     seed: 103,
     round: 81,
     was: 'a master that was back at once had a Sentinel replace it whose clock had been set, and which stood still for 30 s',

@@ -99,7 +99,7 @@ function agentsListing(
 function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[] {
   const { status } = statusOf(agent, health, now)
   const heard = status === 'Fresh' ? now : agent.seen
-  const age = (time: number, at: number) => (time > 0 ? ago(at - time) : '-')
+  const age = (time: number, at: number) => (time > 0 ? uptime(at - time) : '-')
   return [
     agent.hostname,
     status,
@@ -108,9 +108,12 @@ function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[]
     age(start(agent.info.systemStart, agent), heard),
     age(start(agent.info.agentStart, agent), heard),
     age(agent.initialized, heard),
-    age(agent.seen, now),
+    agent.seen > 0 ? ago(now - agent.seen) : '-',
   ]
 }
+
+/** Nobody counts the seconds of days, and with them three such columns do not fit a terminal. */
+const uptime = (ms: number) => ago(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
 function agentRecord(
   agent: AgentRecord,

@@ -3,6 +3,9 @@ import type { AgentRecord, StoreHealth } from '../model/rows.ts'
 import { isStale } from '../store/copy-notes.ts'
 import { ago } from '../text/duration.ts'
 
+/** Who was heard within so many marks of the master, which come every second, is there. */
+const MARKS = 5
+
 export type Status = 'Fresh' | 'Waiting' | 'Rotten'
 
 export interface Freshness {
@@ -31,9 +34,14 @@ export function statusOf(agent: AgentRecord, health: StoreHealth, now: number): 
   }
 }
 
-function statusAt({ seen, info }: AgentRecord, { writableSince }: StoreHealth, at: number): Freshness {
+function statusAt(agent: AgentRecord, health: StoreHealth, at: number): Freshness {
+  const { seen, info } = agent
+  const { writableSince } = health
   const rottenAfter = silentAfter(info.heartbeatMs)
   if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${ago(at - seen)} ago` }
+  // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
+  // every agent rotten until its next mark.
+  if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heard just now' }
   const silent = seen > 0 ? `not heard for ${ago(at - seen)}` : 'never heard'
   const couldHear = at - Math.max(seen, writableSince)
   if (couldHear >= rottenAfter) return { status: 'Rotten', reason: silent }
@@ -41,4 +49,9 @@ function statusAt({ seen, info }: AgentRecord, { writableSince }: StoreHealth, a
     status: 'Waiting',
     reason: `${silent}, but the servers could take data only for ${ago(couldHear)}`,
   }
+}
+
+function isHeard({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
+  const since = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
+  return since >= 0 && since <= MARKS
 }

@@ -14,11 +14,10 @@ import { amount } from '../text/amount.ts'
 import { ago } from '../text/duration.ts'
 import { isPattern } from '../text/glob.ts'
 import { hostMatcher } from '../text/host-name.ts'
-import { jsonText } from '../text/json-text.ts'
 import { byNature } from '../text/natural.ts'
 import { textTable } from '../text/table.ts'
 import { rangeAsked } from './past.ts'
-import { type Answer, type Asked, type Question, type Sources, unknownHost } from './question.ts'
+import { type AnswerValue, type Asked, type Question, type Sources, unknownHost } from './question.ts'
 import { number, numberOrNull, seconds, text } from './schema.ts'
 import { unknownNotes } from './unknown.ts'
 
@@ -92,7 +91,7 @@ async function showInterfaceStats(
   { hostname, args }: Asked,
   { store: reader, statistics }: Sources,
   now: number,
-): Promise<Answer> {
+): Promise<AnswerValue> {
   const range = rangeOf(args, now)
   const fits = hostMatcher(hostname ?? '*')
   const [agents, health, end] = await Promise.all([reader.agents(fits), reader.health(), reader.statsEnd()])
@@ -117,19 +116,27 @@ async function showInterfaceStats(
     ...unknown,
     ...aboutAgents(agents, hostname),
   ]
-  if (args.json === true) return { type: 'json', body: statisticsJson(usages, range, known), notes: known }
-  if (usages.length === 0)
-    return { type: 'text', body: 'No matching interface-stats records found\n', notes: known }
+  if (args.json === true) return { json: statisticsJson(usages, range, known), notes: known }
+  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', notes: known }
   const columns = args.errors === true ? troubles : traffic
   const heads = columns.map(([head]) => head)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
-  return { type: 'text', body: `Matching interface-stats records:\n${textTable(heads, cells)}`, notes: known }
+  return { text: `Matching interface-stats records:\n${textTable(heads, cells)}`, notes: known }
 }
 
 function rangeOf(args: Asked['args'], now: number): { from: number; to: number } {
   const { from, to } = rangeAsked({ args }, now) ?? { from: now - RANGE_MS, to: now }
   // InfluxDB has no times before 1677.
   return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
+}
+
+/** What all interfaces did in the range that is asked for. Rejects as the question does. */
+export async function usagesLately(
+  { args }: Asked,
+  { statistics }: Sources,
+  now: number,
+): Promise<readonly Usage[]> {
+  return (await read(statistics, rangeOf(args, now), {})).found
 }
 
 async function read(database: Database, range: { from: number; to: number }, asked: object) {
@@ -166,7 +173,7 @@ function statisticsJson(
   usages: readonly Usage[],
   range: { from: number; to: number },
   known: readonly Note[],
-) {
+): object {
   const records = usages.map((usage) => ({
     hostname: usage.hostname,
     interface: usage.interface,
@@ -177,12 +184,11 @@ function statisticsJson(
     firstSample: usage.from / 1000,
     lastSample: usage.to / 1000,
   }))
-  const answer = {
+  return {
     ...notesJson(known),
     'interface-stats': records,
     from: range.from / 1000,
     to: (range.to - 1) / 1000,
     truncatedResult: false,
   }
-  return `${jsonText(answer, 4)}\n`
 }

@@ -1,15 +1,63 @@
 import { sizesOf } from '../history/room.ts'
+import { GB, pastBytes, pastDays } from '../model/limits.ts'
 import { notes } from '../model/note.ts'
 import { ownLines } from '../model/questions.ts'
+import { shownAs, shownNames } from '../tables/index.ts'
 import { binaryAmount } from '../text/amount.ts'
 import { byNature } from '../text/natural.ts'
 import { isoSecond } from '../text/time.ts'
 import { answerOf, fitting, type Question, unknownHost } from './question.ts'
-import { number, seconds, text } from './schema.ts'
+import { number, numberOrNull, seconds, text } from './schema.ts'
 
 const DAY_MS = 86_400_000
+const NOTHING = { markerTime: 0, writableSince: 0 }
 /** What came in less is no measure of a day, in milliseconds. */
 const SHORT_MS = 3_600_000
+
+/** How far back this server can be asked of each table, and what sets an end to that. */
+export const retentionQuestion: Question = {
+  name: ownLines.retention.name,
+  command: {
+    line: ownLines.retention,
+    records: {
+      name: 'retention',
+      fields: {
+        ...{ table: text, days: number, gigabytes: numberOrNull, since: seconds, bytes: number },
+        bytesPerDay: numberOrNull,
+      },
+    },
+  },
+  async answer(asked, { past }, now) {
+    const { begin, file } = past.kept(now)
+    const limits = file.limits()
+    const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
+    const sizes = Map.groupBy(file.sizesOfTables(), ({ table }) => shownAs(table))
+    const tables = shownNames.map((table) => {
+      const parts = sizes.get(table) ?? []
+      const since = Math.max(begin, ...parts.map((part) => known.get(part.table) ?? 0))
+      const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)
+      return {
+        ...{ table, days: pastDays(limits, table), since: since / 1000, bytes },
+        gigabytes: (pastBytes(limits, table) ?? 0) / GB || null,
+        bytesPerDay: now - since < SHORT_MS ? null : Math.round((bytes * DAY_MS) / (now - since)),
+      }
+    })
+    const listing = {
+      name: 'retention',
+      count: tables.length,
+      heads: ['Table', 'Kept For', 'Kept Since', 'Size', 'More A Day'],
+      cells: () =>
+        tables.map(({ table, days, gigabytes, since, bytes, bytesPerDay }) => [
+          table,
+          `${days}d${gigabytes === null ? '' : `, ${gigabytes} GB`}`,
+          ...[isoSecond(since * 1000), binaryAmount(bytes)],
+          bytesPerDay === null ? '-' : binaryAmount(bytesPerDay),
+        ]),
+      records: () => tables,
+    }
+    return answerOf(listing, asked, [], { ...NOTHING, markerTime: now }, now)
+  },
+}
 
 /** How far back this server can be asked, and which hosts take the room of it. */
 export const pastQuestion: Question = {
@@ -52,6 +100,6 @@ export const pastQuestion: Question = {
       cells: () => hosts.map((one) => [one.hostname, isoSecond(one.since), binaryAmount(one.bytes)]),
       records: () => hosts.map((one) => ({ ...one, since: one.since / 1000 })),
     }
-    return answerOf(listing, asked, known, { markerTime: now, writableSince: 0 }, now)
+    return answerOf(listing, asked, known, { ...NOTHING, markerTime: now }, now)
   },
 }

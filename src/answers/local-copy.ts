@@ -27,7 +27,12 @@ export class LocalCopy {
   constructor(paths: Paths, address: string | undefined) {
     const place = { paths, address }
     this.own = new OwnSources(place)
-    this.lanes = { now: this.own, past: new Apart(place), compared: new Apart(place) }
+    this.lanes = {
+      now: this.own,
+      past: new Apart(place),
+      compared: new Apart(place),
+      queried: new Apart(place),
+    }
   }
 
   /** Rejects with a sentence while the store does not answer. */

@@ -1,13 +1,12 @@
-import { NAMES, ownLines } from '../model/questions.ts'
-import type { StoreReader } from '../model/rows.ts'
+import { MOMENT, NAMES, ownLines } from '../model/questions.ts'
 import { namedBy, word } from '../tables/arguments.ts'
 import { tableOf } from '../tables/index.ts'
 import { link } from '../tables/link.ts'
 import { mac } from '../tables/mac.ts'
 import { hostMatcher } from '../text/host-name.ts'
-import { jsonText } from '../text/json-text.ts'
 import { byNature } from '../text/natural.ts'
-import type { Asked, Question } from './question.ts'
+import { views } from './query/views.ts'
+import type { Asked, Question, Sources } from './question.ts'
 
 /** Names in an answer: more are no choice to make at a prompt. */
 const MOST = 200
@@ -19,13 +18,13 @@ const HOSTS = 20
 
 export const namesQuestion: Question = {
   name: NAMES,
-  async answer(asked, { store }) {
-    return { type: 'json', body: `${jsonText(await names(asked, store))}\n`, notes: [] }
+  async answer(asked, from) {
+    return { json: await names(asked, from), notes: [] }
   },
 }
 
 /** In natural order. */
-async function names({ args, hostname }: Asked, reader: StoreReader): Promise<string[]> {
+async function names({ args, hostname }: Asked, { store: reader, moments }: Sources): Promise<string[]> {
   const [prefix = '', argument] = [word(args, 'prefix'), word(args, 'argument')]
   const beginning = (name: string) => name.startsWith(prefix)
   const firstOf = (all: readonly string[]) => [...new Set(all)].sort(byNature).slice(0, MOST)
@@ -33,8 +32,10 @@ async function names({ args, hostname }: Asked, reader: StoreReader): Promise<st
     const agents = await reader.agents(beginning)
     return firstOf(agents.map((agent) => agent.hostname))
   }
+  if (argument === MOMENT) return firstOf((await moments()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
   const of = word(args, 'of') ?? ''
+  if (of === ownLines['query-fields'].name) return firstOf(views.map(({ name }) => name).filter(beginning))
   const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
   const named = namedBy(table, argument)
   if (!named) return []

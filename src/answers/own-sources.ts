@@ -1,19 +1,23 @@
 import { serviceSecrets } from '../config/secrets.ts'
 import type { ApiToken } from '../model/api-token.ts'
+import { clusterViewSchema } from '../model/cluster-view.ts'
 import { laneOf } from '../model/questions.ts'
 import type { ShowRequest } from '../model/requests.ts'
+import { ask } from '../platform/ask.ts'
 import type { Paths } from '../platform/paths.ts'
 import { Database } from '../stats/database.ts'
 import { influxOf } from '../stats/login.ts'
 import { tokenIn } from '../store/api-tokens.ts'
+import { blueprintIn, operatorsChecksIn } from '../store/checks.ts'
 import { NotConnected } from '../store/connection.ts'
-import { momentIn } from '../store/moments.ts'
+import { momentIn, momentsIn } from '../store/moments.ts'
 import { type Opened, type OwnRedis, redisForReader } from '../store/own-redis.ts'
 import { LocalReader } from '../store/reader.ts'
 import { suppressionsIn } from '../store/suppressions.ts'
+import { ended } from '../text/sentence.ts'
 import { isMomentName } from '../text/time.ts'
 import { Past } from './past.ts'
-import type { Answer } from './question.ts'
+import type { Answer, Sources } from './question.ts'
 import { answer } from './registry.ts'
 
 /** A telemetry server: its files, and its address if it has one. */
@@ -37,20 +41,29 @@ export class OwnSources {
   private readonly own: OwnRedis
   private readonly past: Past
   private readonly statistics: Database
+  private readonly servers: Sources['servers']
 
   constructor({ paths, address }: Place) {
     this.own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     this.past = new Past(paths.history)
     this.statistics = new Database(influxOf(paths))
+    this.servers = () => ask(paths.ctsAuthSocket, '/v1/view', {}, undefined, { as: clusterViewSchema })
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
   async answer({ request, at, now }: DatedQuestion): Promise<Answer> {
-    const store = laneOf(request) === 'past' ? this.past.at(at, now) : new LocalReader(this.own)
-    const suppressions = () => this.read(suppressionsIn)
-    return readable(
-      answer(request, { store, past: this.past, statistics: this.statistics, suppressions }, at),
-    )
+    const isPast = at !== now || laneOf(request) === 'past'
+    const store = isPast ? this.past.at(at, now) : new LocalReader(this.own)
+    const { past, statistics, servers } = this
+    const from = {
+      ...{ store, past, statistics, servers },
+      suppressions: () => this.read(suppressionsIn),
+      moments: () => this.read(momentsIn),
+      blueprint: () => this.read(blueprintIn),
+      ownChecks: () => this.read(operatorsChecksIn),
+    }
+    // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
+    return readable(answer(request, from, isPast ? at : Date.now()))
   }
 
   /** The question with times in the place of the names that moments have: nobody else has to know them. */
@@ -86,7 +99,7 @@ async function readable<T>(reading: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof NotConnected)) throw error
     throw new Error(
-      `the Redis of this server cannot be asked: ${error.message}. What is done about it: netq config ts show server config`,
+      `the Redis of this server cannot be asked: ${ended(error.message)} What is done about it: netq config ts show server config`,
     )
   }
 }

@@ -1,3 +1,4 @@
+import type { Note } from '../model/note.ts'
 import { ownLines } from '../model/questions.ts'
 import { copyNotes } from '../store/copy-notes.ts'
 import { address } from '../tables/address.ts'
@@ -9,6 +10,7 @@ import { byNature } from '../text/natural.ts'
 import { agentNotes } from './notes.ts'
 import { answerOf, fitting, hostNotes, type Question } from './question.ts'
 import { text } from './schema.ts'
+import { unknownValue } from './unknown.ts'
 import { Missing } from './unreadable.ts'
 
 const FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
@@ -25,9 +27,9 @@ export const ownersQuestion: Question = {
     const hostnames = agents.map(({ hostname }) => hostname).sort(byNature)
     const inVrf = nameAsked(asked.args, 'vrf')
     const missing = new Missing()
-    const rows = await store.rows([address.name, link.name], hostnames, missing.tell)
+    const rows = (await store.rows([address.name, link.name], hostnames, missing.tell)).flat()
     const owners = Map.groupBy(
-      rows.flat().filter(({ row }) => inVrf(row.vrf)),
+      rows.filter(({ row }) => inVrf(row.vrf)),
       addressOf,
     )
     const found = [...new Set((word(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
@@ -43,14 +45,22 @@ export const ownersQuestion: Question = {
       cells: () => found.map((owner) => FIELDS.map((field) => owner[field])),
       records: () => found,
     }
-    const notes = [
+    const about = [
       ...copyNotes(health, at),
       ...hostNotes(agents, asked.hostname, health),
       ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.notes,
+      ...(owners.size > 0 ? [] : unknownVrf(word(asked.args, 'vrf'), rows)),
     ]
-    return answerOf(listing, asked, notes, health, at)
+    return answerOf(listing, asked, about, health, at)
   },
+}
+
+/** What is to be said where nobody has an interface in the VRF that was named. */
+function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Note[] {
+  const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
+  if (value === undefined || vrfs.size === 0) return []
+  return [unknownValue('VRF', value, vrfs)]
 }
 
 /** Of an interface its MAC address, of an address this itself, without the length of its prefix. */

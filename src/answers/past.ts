@@ -3,7 +3,7 @@ import type { Span } from '../history/changes.ts'
 import { HistoryFile } from '../history/file.ts'
 import { PastReader } from '../history/past.ts'
 import { roomFor, usedBytes } from '../history/room.ts'
-import { LIMITS } from '../model/limits.ts'
+import { limitsOf } from '../model/limits.ts'
 import { notes } from '../model/note.ts'
 import { Declined, refusals } from '../model/refusal.ts'
 import type { StoreReader } from '../model/rows.ts'
@@ -32,14 +32,15 @@ function timeOf(word: unknown, now: number): number {
 
 /**
  * The range of `between <text-time> and <text-endtime>`, in either order, in ms since the epoch; undefined:
- * none is asked for. Throws Declined if it is none, or all of it is still to come.
+ * none is asked for, as with `around <text-time>`. Throws Declined if it is none, or all of it is still to
+ * come.
  */
 export function rangeAsked(
   { args }: Pick<Asked, 'args'>,
   now: number,
 ): { from: number; to: number } | undefined {
   const words = [args['text-time'], args['text-endtime']]
-  if (words.every((word) => word === undefined)) return undefined
+  if (args.around === true || words.every((word) => word === undefined)) return undefined
   const times = words.map((word) => timeOf(word, now))
   const [from, to] = [Math.min(...times), Math.max(...times)]
   if (from > now) throw new Declined(refusals.of('times-to-come', { now: isoSecond(now) }))
@@ -66,7 +67,7 @@ export class Past implements PastKept {
   kept(now: number): KeptFile {
     const begin = this.beginOf(now, now)
     const file = this.opened()
-    const days = file.days() ?? LIMITS['past-days'].amount
+    const days = limitsOf(file.limits())['past-days']
     return { file, begin, days, bytes: usedBytes(file), most: roomFor(file, this.path) }
   }
 
@@ -74,13 +75,7 @@ export class Past implements PastKept {
     const begin = this.beginOf(to, now)
     const file = this.opened()
     const since = Math.max(from, begin)
-    const shortened = file.shortened().map(({ host, since: until }) => ({
-      ...{ from: since, until: Math.min(until, to) },
-      why: `${host} changed so much that its past took most of the room`,
-    }))
-    const gaps = [...file.gaps(), ...shortened.slice(0, NAMED)].filter(
-      (gap) => gap.from < to && gap.until > since,
-    )
+    const gaps = file.gaps().filter((gap) => gap.from < to && gap.until > since)
     return {
       from: since,
       to,
@@ -120,8 +115,5 @@ export class Past implements PastKept {
     return this.file
   }
 }
-
-/** Hosts with a shorter past that are named. */
-const NAMED = 5
 
 const isoOf = (ms: number) => new Date(ms).toISOString()

@@ -1,14 +1,16 @@
 import type { Span } from '../history/changes.ts'
 import type { HistoryFile } from '../history/file.ts'
+import type { Moment } from '../model/moment.ts'
 import { type Note, notes, notesJson } from '../model/note.ts'
-import type { ShowRequest } from '../model/requests.ts'
+import type { OwnCheck } from '../model/own-check.ts'
+import type { ClusterView, ShowRequest } from '../model/requests.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../model/rows.ts'
 import type { Suppression } from '../model/suppression.ts'
 import type { Database } from '../stats/database.ts'
 import { isStale } from '../store/copy-notes.ts'
 import type { QuestionLine } from '../tables/table.ts'
+import type { Cable } from '../text/cable.ts'
 import { hostMatcher } from '../text/host-name.ts'
-import { jsonText } from '../text/json-text.ts'
 import { textTable } from '../text/table.ts'
 import type { Listing } from './listing.ts'
 import type { Records } from './schema.ts'
@@ -29,7 +31,7 @@ export interface Question {
    * makes no sense as it was asked, and with the reader's error if that does not answer.
    * @param at the moment for which it is asked, milliseconds since the epoch by this server's clock
    */
-  answer(asked: Asked, from: Sources, at: number): Promise<Answer>
+  answer(asked: Asked, from: Sources, at: number): Promise<AnswerValue>
 }
 
 /** What is asked besides the question's name. */
@@ -42,6 +44,14 @@ export interface Sources {
   readonly statistics: Database
   /** What the checks are not to count. Rejects while the store does not answer. */
   suppressions(): Promise<readonly Suppression[]>
+  /** The moments that have a name. Rejects while the store does not answer. */
+  moments(): Promise<readonly Moment[]>
+  /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
+  blueprint(): Promise<readonly Cable[] | undefined>
+  /** The checks that operators have written. Rejects while the store does not answer. */
+  ownChecks(): Promise<readonly OwnCheck[]>
+  /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
+  servers(): Promise<ClusterView>
 }
 
 /** The past as a whole: since when, for how many days at most, and bytes: taken, and at most. */
@@ -73,14 +83,23 @@ export interface KnownSpan extends Span {
   readonly notes: readonly Note[]
 }
 
-export interface Answer {
-  readonly type: 'text' | 'json'
-  /** Ends with a line end. JSON carries the notes too. */
-  readonly body: string
-  /** What the operator has to know before believing the answer. */
+/** A screen, which ends with a line end, or a value for programs. */
+export type Content = { readonly text: string } | { readonly json: object }
+
+interface Besides {
+  /** What the operator has to know before believing the answer. A value for programs carries it too. */
   readonly notes: readonly Note[]
   /** The exit status of the command (exit.ts), if it is not that of an answer. */
   readonly exit?: number
+}
+
+/** An answer before it is sent: registry.ts makes a text of its value. */
+export type AnswerValue = Content & Besides
+
+export interface Answer extends Besides {
+  readonly type: 'text' | 'json'
+  /** Ends with a line end. */
+  readonly body: string
 }
 
 export const fitting = (pattern: string | undefined) =>
@@ -110,10 +129,10 @@ export function answerOf(
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[] = [],
-): Answer {
+): AnswerValue {
   return args.json === true
-    ? { type: 'json', body: listingJson(listing, args, known, health, at, unreadable), notes: known }
-    : { type: 'text', body: listingText(listing, args), notes: known }
+    ? { json: listingJson(listing, args, known, health, at, unreadable), notes: known }
+    : { text: listingText(listing, args), notes: known }
 }
 
 function listingText(listing: Listing, args: Asked['args']): string {
@@ -133,8 +152,8 @@ function listingJson(
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[],
-): string {
-  const answer = {
+): object {
+  return {
     ...notesJson(known),
     ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
     truncatedResult: listing.isCut === true,
@@ -145,5 +164,4 @@ function listingJson(
       ? { unreadable: unreadable.map((one) => ({ hostname: one.hostname, ...unreadableRecord(one) })) }
       : {}),
   }
-  return `${jsonText(answer, 4)}\n`
 }

@@ -2,6 +2,7 @@ import type { ownLines } from '../model/questions.ts'
 import { Declined, refusals } from '../model/refusal.ts'
 import type { ShowRequest } from '../model/requests.ts'
 import { tables } from '../tables/index.ts'
+import { jsonText } from '../text/json-text.ts'
 import { printable } from '../text/table.ts'
 import { agentsQuestion } from './agents.ts'
 import { changesQuestion } from './changes/all.ts'
@@ -12,18 +13,23 @@ import { allQuestion } from './checks/all.ts'
 import { questionOf } from './checks/answer.ts'
 import { checks } from './checks/index.ts'
 import { interfaceStatsQuestion } from './interface-stats.ts'
-import { pastQuestion } from './kept.ts'
+import { pastQuestion, retentionQuestion } from './kept.ts'
 import { namesQuestion } from './names.ts'
 import { notificationsQuestion } from './notifications.ts'
 import { ownersQuestion } from './owners.ts'
+import { queryFieldsQuestion, queryTablesQuestion } from './query/fields.ts'
+import { queryQuestion } from './query/question.ts'
 import type { Answer, Question, Sources } from './question.ts'
 import { questionAbout } from './tables.ts'
 import { traceQuestion } from './trace/question.ts'
+import { validationHistoryQuestion, validationQuestion } from './validations.ts'
 
 /** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
 const own: Readonly<Record<keyof typeof ownLines, Question>> = {
   agents: agentsQuestion,
   notifications: notificationsQuestion,
+  validation: validationQuestion,
+  'validation-history': validationHistoryQuestion,
   'interface-stats': interfaceStatsQuestion,
   changes: changesQuestion,
   events: eventsQuestion,
@@ -31,8 +37,12 @@ const own: Readonly<Record<keyof typeof ownLines, Question>> = {
   'address-history': addressHistoryQuestion,
   diff: diffQuestion,
   past: pastQuestion,
+  retention: retentionQuestion,
   trace: traceQuestion,
   resolve: ownersQuestion,
+  query: queryQuestion,
+  'query-tables': queryTablesQuestion,
+  'query-fields': queryFieldsQuestion,
 }
 
 /** Every question there is, by its name. */
@@ -53,5 +63,13 @@ export async function answer(request: ShowRequest, from: Sources, at: number): P
   const question = questions.get(request.question)
   if (!question)
     throw new Declined(refusals.of('unknown-question', { question: printable(request.question) }))
-  return question.answer(request, from, at)
+  const value = await question.answer(request, from, at)
+  if ('text' in value) {
+    const { text, ...besides } = value
+    return { type: 'text', body: text, ...besides }
+  }
+  const { json, ...besides } = value
+  // Somebody who has typed `json` reads it. Half of a large answer would be indentation.
+  const isRead = request.args.json === true && request.inOneLine !== true
+  return { type: 'json', body: `${jsonText(json, isRead ? 4 : undefined)}\n`, ...besides }
 }

@@ -94,7 +94,11 @@ async function matching(
   const { table, show } = about
   const missing = new Missing()
   const names = [table, ...(show.completedBy ?? [])].map(({ name }) => name)
-  const [all = [], ...others] = await store.rows(names, hostnames, missing.tell)
+  // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
+  const read = show.relates ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
+  const [everyone = [], ...others] = await store.rows(names, read, missing.tell)
+  const isAsked = new Set(hostnames)
+  const all = everyone.filter(({ hostname }) => isAsked.has(hostname))
   const part = show.part?.(args) ?? ((stored: StoredRow) => stored)
   const rows = all.flatMap((stored) => {
     try {
@@ -106,22 +110,19 @@ async function matching(
     }
   })
   const alone = others.reduce((so, other) => completed(table, so, other), rows)
-  const complete = show.relates && rows.length > 0 ? await related(table, show.relates, alone, store) : alone
+  const complete = show.relates && rows.length > 0 ? related(show.relates, alone, everyone) : alone
   const links = async () => (await store.rows([link.name], hostnames)).flat()
   const unknown = rows.length > 0 ? [] : await unknownNotes(about, args, all, links)
   return { rows: complete, unknown, missing }
 }
 
 /** The rows with what follows for each from those of all hosts, whichever were asked for. */
-async function related(
-  table: Table,
+function related(
   { to }: NonNullable<Show['relates']>,
   rows: readonly StoredRow[],
-  store: StoreReader,
-): Promise<StoredRow[]> {
-  const everyone = await store.agents()
-  const hostnames = everyone.map(({ hostname }) => hostname)
-  const fieldsOf = to((await store.rows([table.name], hostnames)).flat())
+  everyone: readonly StoredRow[],
+): StoredRow[] {
+  const fieldsOf = to(everyone)
   return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...fieldsOf(stored) } }))
 }
 

@@ -36,15 +36,15 @@ export async function unknownNotes(
     const alone = show.filter?.({ [argument]: value }) ?? (() => true)
     const fits = nameAsked(args, argument)
     if (rows.some(alone) || everywhere.some(({ row }) => fits(row[field]))) continue
-    found.push(notes.of('unknown-value', { what, value, ...others(everywhere, field) }))
+    const known = everywhere.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])]))
+    found.push(unknownValue(what, value, new Set(known)))
   }
   return found
 }
 
-/** What there is instead: nothing where it would be a long list. */
-function others(rows: readonly StoredRow[], field: string): { instead: string[]; more: number } {
-  const values = new Set(rows.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])])))
-  if (values.size > 10 * NAMED) return { instead: [], more: 0 }
-  const sorted = [...values].sort(byNature)
-  return { instead: sorted.slice(0, NAMED), more: Math.max(0, sorted.length - NAMED) }
+/** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
+export function unknownValue(what: string, value: string, known: ReadonlySet<string>): Note {
+  const sorted = known.size > 10 * NAMED ? [] : [...known].sort(byNature)
+  const more = Math.max(0, sorted.length - NAMED)
+  return notes.of('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })
 }

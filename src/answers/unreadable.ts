@@ -20,18 +20,21 @@ export interface UnreadableTable {
   /** When it was last read; undefined: not since the agent was started. */
   readonly read?: number
   readonly why: string
+  /** Its past is not kept that far back: there are no rows. */
+  readonly forgotten: boolean
 }
 
 /** What these agents cannot read, the longest first; of this table, or of all. */
 export function unreadableOf(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
   return agents
     .flatMap((agent) =>
-      Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why }]) => ({
+      Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why, forgotten = false }]) => ({
         hostname: agent.hostname,
         table: name,
         since: corrected(since, agent),
         ...(read === undefined ? {} : { read: corrected(read, agent) }),
-        why: clipped(why),
+        why: forgotten ? why : clipped(why),
+        forgotten,
       })),
     )
     .filter((one) => table === undefined || one.table === table)
@@ -44,7 +47,8 @@ export function isCurrent(agent: AgentRecord, table: string, health: StoreHealth
 }
 
 /** What cannot be read, where, for how long and why: a note for each table and reason. */
-export function unreadableNotes(unreadable: readonly UnreadableTable[], now: number): Note[] {
+export function unreadableNotes(all: readonly UnreadableTable[], now: number): Note[] {
+  const unreadable = all.filter(({ forgotten }) => !forgotten)
   const groups = [...Map.groupBy(unreadable, ({ table, why }) => `${table}\t${why}`).values()]
   const named = groups.slice(0, NAMED).map((group) => {
     const { table, why } = group[0]!
@@ -54,7 +58,18 @@ export function unreadableNotes(unreadable: readonly UnreadableTable[], now: num
     return notes.of('unreadable', { table, why, ...firstFew(group, facts) })
   })
   const left = groups.slice(NAMED).flat().length
-  return left > 0 ? [...named, notes.of('more-unreadable', { tables: left })] : named
+  const more = left > 0 ? [notes.of('more-unreadable', { tables: left })] : []
+  return [...forgottenNotes(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))), ...named, ...more]
+}
+
+/** Of what less is kept than of the rest. @param why as `forgottenAt` says it */
+export function forgottenNotes(why: readonly string[]): Note[] {
+  const each = [...new Set(why)]
+  const more = each.length - NAMED
+  return [
+    ...each.slice(0, NAMED).map((one) => notes.of('forgotten', { why: one })),
+    ...(more > 0 ? [notes.of('more-forgotten', { more })] : []),
+  ]
 }
 
 /** Whose agents do not collect all rows of this table, or of any. */

@@ -1,5 +1,6 @@
 import { createServer } from 'node:http'
 import type { FastifyInstance } from 'fastify'
+import { ChecksFolder } from '../answers/checks/own-file.ts'
 import { statusOf } from '../answers/freshness.ts'
 import {
   ensureSecrets,
@@ -9,14 +10,19 @@ import {
   readSecrets,
   type Secrets,
 } from '../config/secrets.ts'
-import { PEER_PORT } from '../model/cluster-wire.ts'
+import { shareAmongUsers } from '../http/places.ts'
+import type { ServerReport } from '../model/cluster.ts'
+import { PAST_BYTES, PEER_PORT } from '../model/cluster-wire.ts'
+import { FIGURES, pastFigures } from '../model/past-figures.ts'
 import { reasons } from '../model/reason.ts'
-import type { ClusterView } from '../model/requests.ts'
+import { type ClusterView, HEALTH_PORT } from '../model/requests.ts'
 import { notifierApi } from '../notifier/api.ts'
 import { LocalStore } from '../notifier/connection.ts'
 import { answerNotifier, otherMasterStore, ownMasterStore } from '../notifier/master-store.ts'
 import { masterAddress } from '../notifier/notifier.ts'
 import { SettingsKeeper } from '../notifier/settings.ts'
+import { silenceOf } from '../notifier/status.ts'
+import { ask } from '../platform/ask.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon.ts'
 import { DamagedFile, putAside } from '../platform/files.ts'
 import { administratorsGroup, servicesAccount } from '../platform/groups.ts'
@@ -27,30 +33,36 @@ import { passedSockets } from '../platform/notify.ts'
 import type { Paths } from '../platform/paths.ts'
 import { makeServices, type Services } from '../platform/services.ts'
 import { listenForEveryone, listenForGroup } from '../platform/sockets.ts'
+import { BackupWatch } from '../server/backup/watch.ts'
 import { configurationApi } from '../server/commands/api.ts'
 import { chooseHere, clearTextApi } from '../server/commands/clear-text.ts'
 import { clusterView } from '../server/commands/cluster-view.ts'
 import { removeHere } from '../server/commands/decommission.ts'
 import { enrolHere, enrolmentApi } from '../server/commands/enrolment.ts'
+import { judgedByApi, OwnChecks } from '../server/commands/judged-by.ts'
 import { limitHere, limitsApi } from '../server/commands/limits.ts'
 import { momentsApi } from '../server/commands/moments.ts'
+import type { AgentsSeen } from '../server/commands/show-servers.ts'
 import { stageFor } from '../server/commands/staging.ts'
 import { suppressionsApi } from '../server/commands/suppressions.ts'
 import { editHere, tokensApi } from '../server/commands/tokens.ts'
+import { validationsApi } from '../server/commands/validations.ts'
 import { Actor } from '../server/control/act.ts'
 import { Controller } from '../server/control/controller.ts'
 import { CrowdWatch } from '../server/control/crowd.ts'
 import type { View } from '../server/control/decision.ts'
+import { reportsOf } from '../server/control/picture.ts'
 import { StorePolicing } from '../server/control/policing.ts'
 import { feeding } from '../server/control/watchdog.ts'
 import { LocalConnections } from '../server/engine/local.ts'
 import { outdatedIn } from '../server/engine/outdated.ts'
 import { checkOf } from '../server/health/check.ts'
-import { HEALTH_PORT, healthServer } from '../server/health/server.ts'
+import { healthServer } from '../server/health/server.ts'
 import { HealthStore } from '../server/health/store.ts'
 import type { Situation } from '../server/health/types.ts'
 import { Watch } from '../server/health/watch.ts'
 import { onlyAdministratorsChange } from '../server/machine/access.ts'
+import { Callers } from '../server/machine/callers.ts'
 import { logInApi } from '../server/machine/log-in.ts'
 import { Sessions } from '../server/machine/sessions.ts'
 import { loadIdentity } from '../server/members/identity.ts'
@@ -70,6 +82,11 @@ import { situationOf } from './situation.ts'
 
 /** How often netq.yml and the settings of all servers are compared, in milliseconds. */
 const KEEP_SETTINGS_MS = 1000
+/** How long who asks for the metrics waits for netq-history, in milliseconds. */
+const PAST_MS = 900
+
+/** What a user of this server may ask in a second: for some of it all servers look how they are. */
+const USERS_QUESTIONS = 50
 
 /** What shows a certificate, and goes on with that one until it is restarted. */
 const RUNNING = ['redis', 'sentinel'] as const
@@ -120,8 +137,10 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const { fingerprint, certificate } = identity
   const watch = new Watch<View>()
   const members = () => [self, ...(state.desired?.order ?? [])]
-  const crowd = new CrowdWatch(local, members, log)
-  const policing = new StorePolicing(address, members, () => crowd.late, log)
+  const crowd = new CrowdWatch(local, log)
+  const policing = new StorePolicing(paths, address, members, () => crowd.late, log)
+  const backups = new BackupWatch(paths)
+  const sessions = new Sessions(() => controller.secrets.key)
   const controller = new Controller({
     self,
     version: VERSION,
@@ -133,7 +152,16 @@ async function start(parts: CtsAuthParts): Promise<void> {
     peers,
     actor,
     log,
-    crowding: () => ({ ...(crowd.refuses ? { refuses: crowd.refuses } : {}), policed: policing.policed }),
+    besides: () => {
+      const silent = silenceOf(paths)
+      return {
+        ...(crowd.refuses ? { refuses: crowd.refuses } : {}),
+        ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
+        ...(backups.told ? { backups: backups.told } : {}),
+        ...(watch.last ? loggedOutAmong(sessions, reportsOf(watch.last.view).values()) : {}),
+        policed: policing.policed,
+      }
+    },
     watch: feeding(watch, () => manager.alive(reasons.words(controller.decision.why))),
   })
 
@@ -167,16 +195,21 @@ async function start(parts: CtsAuthParts): Promise<void> {
     return ip === self || !peers ? own() : otherMasterStore((question) => peers.notifier(ip, question))
   }
   notifierApi(api, { paths, local: notifierStore, services, log, keeper, view, master })
-  logInApi(api, paths, new Sessions(() => controller.secrets.key))
-  const peerOf = await peerReader()
-  const tokens = { self, paths, controller, local, peers, view, peerOf }
+  logInApi(api, paths, sessions)
+  const callers = new Callers({ paths, sessions, log, peerOf: await peerReader() })
+  const userOf = callers.userOf.bind(callers)
+  const tokens = { self, controller, local, peers, view, userOf }
   tokensApi(api, tokens)
   momentsApi(api, tokens)
   suppressionsApi(api, tokens)
+  validationsApi(api, tokens)
+  const folder = new ChecksFolder(paths.checks)
+  const ownChecks = new OwnChecks(tokens, () => folder.checks(), log)
+  judgedByApi(api, tokens, ownChecks)
   enrolmentApi(api, tokens)
   limitsApi(api, tokens)
   clearTextApi(api, tokens)
-  await openSockets(api, peerOf, parts)
+  await openSockets(api, callers, parts)
   const statistics = new Database(influxOf(paths))
   const server = peerServer(identity, state, {
     report: () => controller.report(),
@@ -227,6 +260,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
       await limitHere({ local, controller }, edit)
     },
     stats: (question) => statisticsFor(statistics, question),
+    past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
   })
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
@@ -241,6 +275,10 @@ async function start(parts: CtsAuthParts): Promise<void> {
   releasers.add('the look at the settings of the notifier', () => keeping.stop())
   const keepingRoom = new Loop('room for connections', log, () => crowd.look())
   releasers.add('the look at the connections', () => keepingRoom.stop())
+  const backupsLoop = new Loop('the look at the backups', log, () => backups.look())
+  releasers.add('the look at the backups', () => backupsLoop.stop())
+  const ownChecksLoop = new Loop('the look at the checks of the operators', log, () => ownChecks.look())
+  releasers.add('the look at the checks of the operators', () => ownChecksLoop.stop())
   const policingLoop = new Loop('policing', log, () => policing.look())
   releasers.add('the rules of the kernel', async () => {
     await policingLoop.stop()
@@ -258,12 +296,13 @@ async function start(parts: CtsAuthParts): Promise<void> {
  */
 async function openSockets(
   api: FastifyInstance,
-  peerOf: Awaited<ReturnType<typeof peerReader>>,
+  callers: Callers,
   { paths, log, releasers }: CtsAuthParts,
 ): Promise<void> {
   const changes = createServer((request, reply) => api.routing(request, reply))
   const services = servicesAccount(paths)?.uid ?? process.getuid?.()
-  onlyAdministratorsChange(api, changes, peerOf, log, services)
+  onlyAdministratorsChange(api, changes, callers, log, services)
+  shareAmongUsers(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
   const passed = passedSockets()
@@ -275,6 +314,17 @@ async function openSockets(
     for (const server of [changes, api.server]) server.closeAllConnections()
     return api.close()
   })
+}
+
+/** Which sessions nobody has any more, by this server and by what the others have told. */
+function loggedOutAmong(
+  sessions: Sessions,
+  reports: Iterable<ServerReport>,
+): Pick<ServerReport, 'loggedOut'> {
+  const now = Date.now()
+  for (const { loggedOut = [] } of reports) sessions.hear(loggedOut, now)
+  const ended = sessions.ended(now)
+  return ended.length > 0 ? { loggedOut: ended } : {}
 }
 
 /** What a member can get from the others it does not have to have. */
@@ -302,11 +352,14 @@ async function logInAnew(paths: Paths, services: Services, log: Log): Promise<st
   return password
 }
 
-async function agentsOf(store: HealthStore): Promise<string | undefined> {
+async function agentsOf(store: HealthStore): Promise<AgentsSeen | undefined> {
   const figures = await store.figures().catch(() => undefined)
   if (!figures) return undefined
   const { fresh, waiting, rotten } = figures.agents
-  return `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${count(figures.spooledSum, 'batch', 'batches')} in their spools`
+  return {
+    words: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${count(figures.spooledSum, 'batch', 'batches')} in their spools`,
+    reporting: figures.reporting,
+  }
 }
 
 /**
@@ -317,9 +370,10 @@ async function serveHealth(
   store: HealthStore,
   situation: () => Situation,
   address: string | undefined,
-  { log, releasers }: CtsAuthParts,
+  { paths, log, releasers }: CtsAuthParts,
 ): Promise<void> {
-  const server = healthServer({ version: VERSION, store, situation })
+  const past = () => ask(paths.historySocket, FIGURES, {}, PAST_MS, { as: pastFigures })
+  const server = healthServer({ version: VERSION, store, situation, past })
   releasers.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })

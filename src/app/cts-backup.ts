@@ -4,11 +4,12 @@ import { readServiceSecrets } from '../config/secrets.ts'
 import { EXIT } from '../model/exit.ts'
 import { isJournal, type Log, makeLog, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
+import { wasAskedFor } from '../server/backup/now.ts'
 import { takeBackup } from '../server/backup/take.ts'
 
 /**
  * `cts-backup` makes a backup now; `cts-backup --due`, which the timer runs every 5 minutes, if the last is
- * old enough.
+ * old enough, or `netq config ts backup` has asked for one.
  * @param address of this server; undefined: it has none yet
  * @returns the exit status
  */
@@ -23,7 +24,7 @@ export async function backUp(
   }
   const log = makeLog('cts-backup', 'info', (line) => keepLine(paths, line))
   try {
-    return await make(paths, address, log, words.includes('--due'))
+    return await make(paths, address, log, words.includes('--due') && !wasAskedFor(paths))
   } catch (error) {
     log.error(`no backup was made: ${sentenceOf(error)}`)
     return EXIT.no

@@ -8,6 +8,7 @@ import { readSample } from '../node/stats.ts'
 import { UserCommands } from '../node/user-commands.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon.ts'
 import { type Level, sentenceOf } from '../platform/log.ts'
+import { forgetCode } from '../platform/resident.ts'
 import { boundVrf } from '../platform/vrf.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
@@ -19,6 +20,8 @@ interface AgentDaemonParts extends Omit<DaemonParts, 'address'> {
 
 /** How often it looks whether netq.yml has changed, in milliseconds. */
 const LOOKS_EVERY_MS = 2000
+/** When it has read everything once, in milliseconds after its start. */
+const STARTED_MS = 10_000
 
 /** The netq-agent of one node. */
 export class AgentDaemon extends Daemon<AgentDaemonParts> {
@@ -68,6 +71,7 @@ export class AgentDaemon extends Daemon<AgentDaemonParts> {
     commands.start()
     releasers.add('the commands of user-commands', () => commands.stop())
     this.followLogLevel()
+    setTimeout(() => void forgetCode().catch(() => {}), STARTED_MS).unref()
     await manager.ready()
     log.info(`started, version ${VERSION}, for ${config.servers.join(' ')}`)
   }

@@ -1,12 +1,16 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { serviceSecrets } from '../config/secrets.ts'
+import { Backfill } from '../history/backfill.ts'
 import { isDamage, openAnother, openHistory } from '../history/damaged.ts'
+import { pastDoor } from '../history/door.ts'
 import { Follower } from '../history/follower.ts'
-import { forgetOld, makeRoom } from '../history/room.ts'
-import { limitsOf } from '../model/limits.ts'
+import { forgetOld, oldestKept } from '../history/forget.ts'
+import { othersBy } from '../history/others.ts'
+import { makeRoom } from '../history/room.ts'
 import { Daemon } from '../platform/daemon.ts'
 import { Loop } from '../platform/loop.ts'
+import { listenForGroup } from '../platform/sockets.ts'
 import { redisForReader } from '../store/own-redis.ts'
 import { VERSION } from '../version.ts'
 
@@ -40,7 +44,7 @@ export class HistoryDaemon extends Daemon {
     releasers.add('the look at the log', () => following.stop())
     const forgetting = new Loop('what is old of the past', log, async () => {
       const { redis, keys } = await own.get()
-      forgetOld(file, limitsOf(await redis.hgetall(keys.limits))['past-days'], Date.now())
+      forgetOld(file, await redis.hgetall(keys.limits), Date.now())
       return OLD_MS
     })
     releasers.add('the look at its age', () => forgetting.stop())
@@ -49,6 +53,17 @@ export class HistoryDaemon extends Daemon {
       return ROOM_MS
     })
     releasers.add('the look at the disk', () => clearing.stop())
+    const door = pastDoor(() => file, paths.history)
+    await listenForGroup(door, paths.historySocket, undefined)
+    releasers.add('the socket', () => {
+      door.close()
+      door.closeAllConnections()
+    })
+    const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
+    const filling = new Loop('the past of other servers', log, () =>
+      backfill.step(file, oldestKept(file, Date.now())),
+    )
+    releasers.add('the look at the other servers', () => filling.stop())
     await manager.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -1,24 +1,29 @@
-import type { LogInAnswer, LogInRequest } from '../model/requests.ts'
+import type { AccountAnswer, AccountRequest, LogInAnswer, LogInRequest } from '../model/log-in.ts'
 import { mayAdminister } from '../platform/groups.ts'
 import { accountOf } from '../platform/native.ts'
-import { logInProblem } from '../platform/pam.ts'
+import { logInProblem, WRONG } from '../platform/pam.ts'
 import type { Paths } from '../platform/paths.ts'
 
-/** Answers a LogInRequest, as JSON. Rejects with a sentence if it cannot find out. */
-export async function answerLogIn(json: string, paths: Paths): Promise<LogInAnswer> {
-  const { user, password } = questionIn(json)
+/** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */
+export async function answerLogIn(json: string, paths: Paths): Promise<LogInAnswer | AccountAnswer> {
+  const question = questionIn(json)
+  if ('account' in question) return { administers: await administers(question.account, paths) }
+  const { user, password } = question
   // The C library would read a text with a NUL only up to there.
-  if (/\0/.test(user + password)) return { ok: false, why: 'the user or the password is wrong' }
+  if (/\0/.test(user + password)) return { ok: false, why: WRONG }
   const why = await logInProblem(user, password, paths.pam)
   if (why !== undefined) return { ok: false, why }
-  const account = await accountOf(user)
-  const administers = account !== undefined && mayAdminister(account.uid, account.groups, paths)
-  return { ok: true, user, administers }
+  return { ok: true, user, administers: await administers(user, paths) }
 }
 
-function questionIn(json: string): LogInRequest {
+async function administers(user: string, paths: Paths): Promise<boolean> {
+  const account = await accountOf(user)
+  return account !== undefined && mayAdminister(account.uid, account.groups, paths)
+}
+
+function questionIn(json: string): LogInRequest | AccountRequest {
   try {
-    return JSON.parse(json) as LogInRequest
+    return JSON.parse(json) as LogInRequest | AccountRequest
   } catch {
     // The parser's own message would quote the password.
     throw new Error('what it was asked is not JSON')

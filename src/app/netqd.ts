@@ -2,8 +2,10 @@ import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { LocalCopy } from '../answers/local-copy.ts'
 import { byPath, networkDoor } from '../answers/network-door.ts'
+import { Followed } from '../answers/rest/followed.ts'
 import { restListener } from '../answers/rest/listener.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
+import { shareAmongUsers, whoAsks } from '../http/places.ts'
 import { type Reply, refusal } from '../http/reply.ts'
 import { showListener } from '../http/show-listener.ts'
 import { Unread } from '../http/unread.ts'
@@ -15,12 +17,16 @@ import { serversNow } from '../node/relay/servers.ts'
 import { ask } from '../platform/ask.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon.ts'
 import { Loop } from '../platform/loop.ts'
+import { peerReader } from '../platform/native.ts'
 import { listenForEveryone } from '../platform/sockets.ts'
 import { boundVrf } from '../platform/vrf.ts'
 import { VERSION } from '../version.ts'
 
 /** How often netqd asks itself whether it answers, in milliseconds. */
 const ASK_MYSELF_MS = 2000
+
+/** What a user of this machine may ask in a second: a script may start hundreds of `netq`. */
+const USERS_QUESTIONS = 500
 
 /**
  * The netqd of one machine: it answers questions, of a telemetry server's copy or, on a node, of a server.
@@ -39,14 +45,18 @@ export class Netqd extends Daemon {
     releasers.add('the connection to Redis', () => this.copy.close())
     const unread = new Unread()
     const listener = showListener({ show: (request) => this.show(request), log, unread })
-    // Everybody on this machine may ask what is shown: who it is, is only for taking turns.
+    const peerOf = await peerReader()
+    const own = process.getuid?.()
+    // Everybody on this machine may ask what is shown: who it is, is only for taking turns. The console,
+    // which runs as the same user, says for whom it asks; the others are who they are.
     const local = restListener({
       show: (request) => this.show(request),
-      token: async (name) => ({ name }),
+      token: async (name, socket) => ({ name: peerOf(socket)?.uid === own ? name : whoAsks(socket) }),
       log,
       unread,
     })
     const server = createServer(byPath(listener, local))
+    shareAmongUsers(server, peerOf, own, USERS_QUESTIONS)
     await listenForEveryone(server, paths.netqdSocket)
     releasers.add('the socket', () => {
       server.close()
@@ -57,6 +67,8 @@ export class Netqd extends Daemon {
       token: (text) => this.copy.token(text),
       log,
       unread,
+      // Not on the socket: the console, which asks there, cannot tell when its user logs out.
+      followed: new Followed(),
     })
     const door = networkDoor(paths, address, listener, rest)
     releasers.add('the port for the nodes', () => door.close())

@@ -6,7 +6,7 @@ import { type Refused, refusedIn } from '../text/refused.ts'
 import { ended } from '../text/sentence.ts'
 import type { Command, Context } from './command.ts'
 import { type Answer, BrokenOff, NoAnswer, post } from './http.ts'
-import { type Place, type Places, placeNamed, titleOf } from './places.ts'
+import { type Place, placeNamed, titleOf } from './places.ts'
 import { notSure, refuse } from './refuse.ts'
 import { Said } from './said.ts'
 
@@ -53,6 +53,7 @@ export async function ask(command: RemoteCommand, args: Arguments, context: Cont
 
 async function askOnce(command: RemoteCommand, args: Arguments, context: Context): Promise<number> {
   const { io, places, on } = context
+  const session = command.changes ? context.session : undefined
   const candidates = on === undefined ? places.servers : [placeNamed(places, on)]
   const servers = command.changes ? candidates.slice(0, 1) : candidates
   const { path, body } = command.request(args)
@@ -60,10 +61,13 @@ async function askOnce(command: RemoteCommand, args: Arguments, context: Context
   for (const place of servers) {
     const paths = pathsUnder(place.root)
     const own = command.where === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
-    const sockets = command.changes ? [paths.ctsAdminSocket, own] : [own]
+    // Who asks by the console has the rights of the session, and not those of this process.
+    const sockets = command.changes && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
     let answer: Answer
     try {
-      answer = await postAgain(sockets, path, body, command.withinMs ?? firstByteMs)
+      answer = await postAgain(sockets, (to) =>
+        post(to, path, body, command.withinMs ?? firstByteMs, session),
+      )
     } catch (error) {
       if (!(error instanceof NoAnswer)) throw error
       failures.push({ place, why: error.message, idle: error.idle })
@@ -90,25 +94,23 @@ async function askOnce(command: RemoteCommand, args: Arguments, context: Context
     await io.out(unknown.text)
     return unknown.status
   }
-  const sentence = summaryOf(command, failures, places)
+  const sentence = summaryOf(command, failures, context)
   const exit = mayHaveChanged(command, failures) ? EXIT.unjudged : EXIT.failed
   return refuse(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
 }
 
+/** Asks the daemon that listens there. Throws NoAnswer. */
+type Send = (socket: string) => Promise<Answer>
+
 /** A daemon that restarts with what it was told is asked again; nobody else has to know. */
-async function postAgain(
-  sockets: readonly string[],
-  path: string,
-  body: unknown,
-  ms: number,
-): Promise<Answer> {
-  let answer = await postToFirst(sockets, path, body, ms)
+async function postAgain(sockets: readonly string[], send: Send): Promise<Answer> {
+  let answer = await postToFirst(sockets, send)
   for (
     const end = performance.now() + startsAnewMs;
     answer.status === ASK_AGAIN && performance.now() < end;
   ) {
     for await (const _ of answer.body);
-    answer = await untilThere(end, () => postToFirst(sockets, path, body, ms))
+    answer = await untilThere(end, () => postToFirst(sockets, send))
   }
   return answer
 }
@@ -120,20 +122,15 @@ const REFUSED = 403
  * On the first socket that is for this user. Who may not use the one for administrators is refused on the
  * other, in cts-auth's words and with a line in its log; a cts-auth of version 0.1.0 has only the other.
  */
-async function postToFirst(
-  [socket = '', ...others]: readonly string[],
-  path: string,
-  body: unknown,
-  ms: number,
-): Promise<Answer> {
+async function postToFirst([socket = '', ...others]: readonly string[], send: Send): Promise<Answer> {
   try {
-    return await post(socket, path, body, ms)
+    return await send(socket)
   } catch (error) {
     if (!(error instanceof NoAnswer) || !error.closed || others.length === 0) throw error
-    const answer = await postToFirst(others, path, body, ms)
+    const answer = await postToFirst(others, send)
     if (answer.status !== REFUSED || !error.idle) return answer
     // A cts-auth that starts opens one after the other: root was refused where it asked in between.
-    const again = await post(socket, path, body, ms).catch(() => undefined)
+    const again = await send(socket).catch(() => undefined)
     if (!again) return answer
     for await (const _ of answer.body);
     return again
@@ -178,8 +175,34 @@ function startOf(place: Place | undefined): string {
   return `To start it again in the demo: npm run demo -- --start ${place.name}. To start the demo: npm run demo`
 }
 
+/** What shows whether these have changed anything; of the others it has the same name (shownBy). */
+const SHOWN: Readonly<Record<string, string>> = {
+  decommission: 'show agents',
+  'check all save': 'config ts show moment',
+  'config ts accept agent': 'config ts show enrolment',
+  'config ts add enrolment-token': 'config ts show enrolment',
+  'config ts del enrolment-token': 'config ts show enrolment',
+  'config ts restore': 'config ts show backups',
+  // (start|stop ...) notifier
+  'config ts': 'config ts show notifier',
+}
+
+/** `config ts show limits` for `config ts set limit`; what has no screen of its own is about the servers. */
+function shownBy({ usage }: RemoteCommand, commands: readonly Command[]): string {
+  const fixed = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
+  const [, , third, fourth] = fixed(usage).split(' ')
+  const screens = commands.map((command) => fixed(command.usage))
+  const called = [fourth, third].flatMap((name) => {
+    const beginning = `config ts show ${name}`
+    return screens.find((screen) => screen === beginning || screen === `${beginning}s`) ?? []
+  })
+  return SHOWN[fixed(usage)] ?? called[0] ?? 'config ts show server'
+}
+
 /** Why there is no answer, and what to do. */
-function summaryOf(command: RemoteCommand, failures: readonly Failure[], { named, demo }: Places): string {
+function summaryOf(command: RemoteCommand, failures: readonly Failure[], context: Context): string {
+  const { commands } = context
+  const { named, demo } = context.places
   const daemon = command.where
   const only = failures.length === 1 ? failures[0] : undefined
   const lines = only
@@ -190,7 +213,7 @@ function summaryOf(command: RemoteCommand, failures: readonly Failure[], { named
       ]
   const idle = failures.every(({ idle }) => idle)
   if (mayHaveChanged(command, failures)) {
-    lines.push('Whether anything was changed is not known. To see it: netq config ts show server')
+    lines.push(`Whether anything was changed is not known. To see it: netq ${shownBy(command, commands)}`)
   } else if (command.changes) lines.push('Nothing was changed.')
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
   if (!idle && only) lines.push(`Its log may say why: ${pathsUnder(only.place.root).logs[daemon]}`)

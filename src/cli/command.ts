@@ -16,6 +16,8 @@ export interface Context {
   readonly places: Places
   /** The place that `--on` named. */
   readonly on?: string
+  /** Of the console: by it cts-auth knows who asks. */
+  readonly session?: string
   readonly commands: readonly Command[]
 }
 
@@ -48,6 +50,8 @@ export type Command = Line &
          * with it.
          */
         readonly confirms?: true
+        /** It reads a file of who types it: in the console that would be one of the server's. */
+        readonly readsFile?: true
         /** How long a daemon may take to begin its answer, in milliseconds; else as long as any. */
         readonly withinMs?: number
         /**
@@ -110,13 +114,15 @@ const hostname = '[<hostname>] '
  * start.
  */
 export function mayBe(command: Command, words: readonly string[]): boolean {
-  const takesHostname = command.usage.startsWith(hostname)
-  const line = takesHostname ? command.usage.slice(hostname.length) : command.usage
-  const tokens = line.split(' ')
+  return begins(command, words) || (command.usage.startsWith(hostname) && begins(command, words.slice(1)))
+}
+
+/** The same of words that do not begin with the name of a host. */
+function begins({ usage }: Command, words: readonly string[]): boolean {
+  const tokens = (usage.startsWith(hostname) ? usage.slice(hostname.length) : usage).split(' ')
   const special = tokens.findIndex((token) => /[[(<|]/.test(token))
   const plain = special < 0 ? tokens : tokens.slice(0, special)
-  const fits = (skip: number) => plain.every((word, index) => (words[index + skip] ?? word) === word)
-  return fits(0) || (takesHostname && fits(1))
+  return plain.every((word, index) => (words[index] ?? word) === word)
 }
 
 /**
@@ -127,6 +133,6 @@ export type IsTaken = (words: readonly string[]) => boolean
 export function takenBy(commands: readonly Command[]): IsTaken {
   return (words) => {
     const text = words.join(' ')
-    return commands.some((command) => mayBe(command, words) && grammarOf(command).beginnings.includes(text))
+    return commands.some((command) => begins(command, words) && grammarOf(command).beginnings.includes(text))
   }
 }

@@ -12,13 +12,19 @@ import { serverCommands } from './server-commands.ts'
 
 /** Every command, in the order of the help. */
 export function commandsFor(tables: readonly Table[]): Command[] {
-  return [
-    ...questionLines(tables).map(showCommand),
-    ...[...serverCommands, ...keptCommands, ...notifierCommands].map(ofCtsAuth),
-    ...nodeCommands,
-    ...ownCommands,
-  ]
+  return [...daemonCommands(tables), ...nodeCommands, ...shellCommands, ...helpCommands]
 }
+
+/** Those that can be typed far from a shell: nothing is read or changed but what the daemons answer. */
+export function commandsAfar(tables: readonly Table[]): Command[] {
+  const asking = daemonCommands(tables).filter((command) => !('readsFile' in command))
+  return [...asking, ...helpCommands]
+}
+
+const daemonCommands = (tables: readonly Table[]) => [
+  ...questionLines(tables).map(showCommand),
+  ...[...serverCommands, ...keptCommands, ...notifierCommands].map(ofCtsAuth),
+]
 
 function showCommand({ name: question, usage, summary }: QuestionLine): Command {
   return {
@@ -116,7 +122,7 @@ const nodeCommands: readonly Command[] = [
   },
 ]
 
-const ownCommands: readonly Command[] = [
+const shellCommands: readonly Command[] = [
   {
     usage: 'resolve [vrf <vrf>] [around <text-time>]',
     summary: 'Write behind each address in a text whose it is: ip route | netq resolve',
@@ -127,16 +133,6 @@ const ownCommands: readonly Command[] = [
     },
   },
   {
-    usage: 'help [<keywords>...]',
-    summary: 'The commands that have these words',
-    values: { keywords: { about: 'words, or parts of them: netq help notifier add' } },
-    where: 'here',
-    run: help,
-  },
-  { usage: 'help list', summary: 'Every command', where: 'here', run: helpList },
-  { usage: 'help verbose', summary: 'Every command, and what it does', where: 'here', run: helpVerbose },
-  { usage: exampleUsage, summary: 'What to type for a task, step by step', where: 'here', run: example },
-  {
     usage: 'completion (bash|zsh)',
     summary: 'The completion for a shell: source <(netq completion bash)',
     where: 'here',
@@ -145,4 +141,17 @@ const ownCommands: readonly Command[] = [
       return EXIT.done
     },
   },
+]
+
+const helpCommands: readonly Command[] = [
+  {
+    usage: 'help [<keywords>...]',
+    summary: 'The commands that have these words, or else those that are for them',
+    values: { keywords: { about: 'words, or parts of them: netq help notifier add' } },
+    where: 'here',
+    run: help,
+  },
+  { usage: 'help list', summary: 'Every command', where: 'here', run: helpList },
+  { usage: 'help verbose', summary: 'Every command, and what it does', where: 'here', run: helpVerbose },
+  { usage: exampleUsage, summary: 'What to type for a task, step by step', where: 'here', run: example },
 ]

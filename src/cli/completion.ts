@@ -1,4 +1,4 @@
-import { NAMES } from '../model/questions.ts'
+import { MOMENT, NAMES } from '../model/questions.ts'
 import type { Names, ShowRequest } from '../model/requests.ts'
 import { pathsUnder } from '../platform/paths.ts'
 import { printable } from '../text/table.ts'
@@ -112,11 +112,13 @@ function questionOf({ command, name, before, typed }: Asked): Question | undefin
     'servers',
     'backups',
     'tokens',
-    'moments',
     'suppressions',
+    'validations',
     'enrolmentTokens',
     'asking',
   ] as const
+  // These are wherever times are asked, so also on nodes, where there is no cts-auth.
+  if (names === 'moments') return netqd({ prefix: typed, argument: MOMENT })
   const ofServers = kept.find((one) => one === names)
   if (ofServers) return { daemon: 'cts-auth', path: '/v1/names', of: ofServers }
   const path = '/v1/notifier/names'

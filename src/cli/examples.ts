@@ -22,7 +22,10 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'ha-setup': {
     about: 'Make a cluster of three telemetry servers',
     steps: [
-      ['config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', 'on one of them; the first becomes the master'],
+      [
+        'config ts add server 10.0.0.5 10.0.0.6 10.0.0.7',
+        'on each of the three, in any order; the first becomes the master',
+      ],
       ['config ts show server', 'their roles, and whether all are in order'],
       ['config ts check', 'the same as an exit status, for scripts'],
       ['config ts step-down', 'before work on the master: the next one takes over'],
@@ -42,9 +45,18 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   'check upgrade': {
     about: 'Find out whether a change of the network did harm',
     steps: [
-      ['config ts add moment before-upgrade', 'before it; any time does as well, such as 2h'],
+      ['check all save before-upgrade', 'before it; any time does as well, such as 2h'],
       ['check all against before-upgrade', 'after it: what fails since, what has healed, what is as it was'],
       ['diff before-upgrade now', 'what has changed besides'],
+    ],
+  },
+  'check schedule': {
+    about: 'Have the servers check by themselves, and tell when something fails',
+    steps: [
+      ['show validation', 'what came of every check the last time; each is made every hour'],
+      ['config ts add validation peering type bgp every 5m', 'more often, and with a notification'],
+      ['show validation peering', 'its last verdict, when that was, and how much was judged'],
+      ['config ts add blueprint topology.dot', 'how the cables should be, for check topology'],
     ],
   },
   'check mtu': {
@@ -102,6 +114,19 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
       ['diff 2h now', 'what is different from 2 hours ago, whatever was in between'],
       ['config ts add moment before-upgrade', 'on a server: a name for this moment'],
       ['diff before-upgrade now', 'the name stands wherever a time can'],
+    ],
+  },
+  query: {
+    about: 'Ask what no other command answers, in SQL',
+    steps: [
+      [`query "select hostname, peerName, reason from bgp where state = 'failed'"`, 'any table as it is now'],
+      ['query show tables', 'the tables; each has one of its changes besides, such as bgp_changes'],
+      ['query show fields link_changes', 'the fields of one'],
+      [
+        `query "select hostname, interface, count(*) from link_changes where stateAfter = 'down' group by 1, 2" between 1d and now`,
+        'how often each link went down since yesterday',
+      ],
+      ['query "select * from bgp" around 2h csv', 'all sessions of 2 hours ago, for a spreadsheet'],
     ],
   },
   regexp: {

@@ -3,6 +3,7 @@ import { kindOf } from '../grammar/values.ts'
 import type { Arguments } from '../tables/table.ts'
 import { printable } from '../text/table.ts'
 import { type Command, grammarOf, type IsTaken, mayBe, takenBy, usageLinesOf } from './command.ts'
+import { distance, fuller, meantBy, nearest } from './nearness.ts'
 
 /** What was typed, understood; or what to tell who typed it. */
 export type Found = { readonly command: Command; readonly args: Arguments } | Problem
@@ -27,6 +28,11 @@ const shownLines = 6
 
 /** Finds the command that the words (without `netq`) are. Words typed in full win over abbreviated ones. */
 export function find(commands: readonly Command[], words: readonly string[]): Found {
+  return read(commands, words) ?? unknown(commands, words)
+}
+
+/** Undefined: they are no command. */
+function read(commands: readonly Command[], words: readonly string[]): Found | undefined {
   const isTaken = takenBy(commands)
   for (const abbreviate of [false, true]) {
     const candidates = abbreviate ? commands : commands.filter((command) => mayBe(command, words))
@@ -43,7 +49,7 @@ export function find(commands: readonly Command[], words: readonly string[]): Fo
     if (doubt) return doubt
     return { command: best[0]!.command, args: best[0]!.reading.args }
   }
-  return unknown(commands, words, isTaken)
+  return undefined
 }
 
 /** The keywords that may follow the words, which are complete; abbreviated words are understood. */
@@ -142,21 +148,48 @@ function doubtful(
   return { problem: `${quoted(words)} can be read in more than one way.`, usage }
 }
 
-function unknown(commands: readonly Command[], words: readonly string[], isTaken: IsTaken): Found {
+function unknown(commands: readonly Command[], words: readonly string[]): Problem {
   if (words.length === 0) return { problem: 'a command is missing.', usage: [] }
-  if (words.length === 1) {
+  const isTaken = takenBy(commands)
+  if (words.length === 1 && !isTaken(words)) {
     const [word = ''] = words
     // One that looks like a host's name may be one; who asks the servers knows.
     const host = kindOf('hostname')!.accepts(word) ? { host: word } : {}
     const beginnings = new Set(commands.flatMap((command) => grammarOf(command).beginnings))
-    const near = suggestion(word, [...beginnings], (text) => text.split(' ').at(-1)!)
-    return { problem: `there is no command ${quoted(words)}.${near}`, usage: [], ...host }
+    const near = meantBy(word, [...beginnings], (text) => text.split(' ').at(-1)!)
+    return { problem: `there is no command ${quoted(words)}.${meaning(near)}`, usage: [], ...host }
+  }
+  const small = words.map((word) => word.toLowerCase())
+  const inSmall = small.join() === words.join() ? undefined : read(commands, small)
+  if (inSmall && 'command' in inSmall)
+    return {
+      problem: `there is no command ${quoted(words)}.${meaning(small.join(' '))}`,
+      usage: usageLinesOf(inSmall.command),
+    }
+  const [first = '', ...rest] = words
+  const without = kindOf('hostname')!.accepts(first) ? read(commands, rest) : undefined
+  if (without && 'command' in without && !grammarOf(without.command).takesHostname) {
+    const problem = `${quoted(rest)} is not asked of a host: leave out ${quoted([first])}.`
+    return { problem, usage: usageLinesOf(without.command) }
   }
   const mistyped = isSlip(commands, words)
+  const whole = mistyped ? [] : lackingOf(commands, words, isTaken)
+  if (whole.length > 0) {
+    const named = (command: Command) =>
+      grammarOf(command).beginnings.some((one) => whole.some((path) => path.endsWith(one)))
+    return {
+      problem: `there is no command ${quoted(words)}.${meaning(...whole.slice(0, 3))}`,
+      usage: commands.filter(named).flatMap(usageLinesOf).slice(0, shownLines),
+    }
+  }
   const ranked = commands
     .map((command) => {
-      const misread = mistyped && grammarOf(command).takesHostname
-      const outcome = misread ? nothing : match(grammarOf(command), words, isTaken)
+      const { takesHostname, beginnings } = grammarOf(command)
+      // The slip would be read as the name of a host.
+      const outcome =
+        mistyped && takesHostname
+          ? { ...nothing, words: beginnings.slice(0, 1) }
+          : match(grammarOf(command), words, isTaken)
       const cost = distance(command, words, mistyped ? 3 : 0.25)
       return { command, outcome, rank: cost - 1.5 * outcome.understood }
     })
@@ -166,96 +199,66 @@ function unknown(commands: readonly Command[], words: readonly string[], isTaken
   const closest = near.filter(({ outcome }) => outcome.understood === understood)
   const usage = near.flatMap(({ command }) => usageLinesOf(command))
   const shown = usage.slice(0, shownLines)
-  if (usage.length > shownLines) shown.push(`... and ${usage.length - shownLines} more`)
+  if (usage.length > shownLines) {
+    const more = ['netq', ...words.slice(0, understood), '--help'].join(' ')
+    shown.push(`... and ${usage.length - shownLines} more: ${printable(more)}`)
+  }
   return {
     problem: explain(
       words,
       understood,
       closest.map(({ outcome }) => outcome),
+      (count) => expectedAfter(commands, words.slice(0, count)).next,
     ),
     usage: shown,
   }
 }
 
+/** The commands of which a word was left out, behind the name of a host too. */
+function lackingOf(commands: readonly Command[], words: readonly string[], isTaken: IsTaken): string[] {
+  const [host = '', ...rest] = words
+  const plain = isTaken(words.slice(0, 2)) ? [] : fuller(commands, words)
+  const isHost = !isTaken([host]) && kindOf('hostname')!.accepts(host)
+  if (plain.length > 0 || !isHost || isTaken(rest.slice(0, 2))) return plain
+  const asked = commands.filter((command) => grammarOf(command).takesHostname)
+  return fuller(asked, rest).map((one) => `${host} ${one}`)
+}
+
 const nothing: Outcome = { readings: [], understood: 0, words: [], values: [], faults: [] }
 
-function explain(words: readonly string[], understood: number, outcomes: readonly Outcome[]): string {
+/** @param following what may follow so many of the words, of any command */
+function explain(
+  words: readonly string[],
+  understood: number,
+  outcomes: readonly Outcome[],
+  following: (count: number) => readonly string[],
+): string {
   const unique = (pick: (outcome: Outcome) => readonly string[]) => [...new Set(outcomes.flatMap(pick))]
   const next = [...unique((outcome) => outcome.words), ...unique((outcome) => outcome.values)]
   const typed = words[understood]
   if (typed === undefined) {
     return `${quoted(words)} is not complete${next.length > 0 ? `: ${either(next)} is missing` : ''}.`
   }
-  const faults = unique((outcome) => outcome.faults)
-  if (faults.length > 0) return `${quoted([typed])} is not ${either(faults)}.`
-  const meant = suggestion(
+  const near = meantBy(
     typed,
     unique((outcome) => outcome.words),
   )
-  if (understood < 2) return `there is no command ${quoted(words)}.${meant}`
-  return `${quoted([typed])} is not understood after ${quoted(words.slice(0, understood))}.${meant}`
+  const faults = unique((outcome) => outcome.faults)
+  if (faults.length > 0) return `${quoted([typed])} is not ${either(faults)}.${meaning(near)}`
+  if (understood < 2) return `there is no command ${quoted(words)}.${meaning(near)}`
+  // A slip may have been taken for a value: in `show bgp arround 1h` for the name of a peer.
+  const before = words[understood - 1]!
+  const instead = meantBy(before, following(understood - 1))
+  const meant = near ?? (instead === before ? undefined : instead)
+  const [alone, another] = following(understood)
+  const only = meant === undefined && alone && !another ? `: only ${alone} may follow` : ''
+  return `${quoted([typed])} is not understood after ${quoted(words.slice(0, understood))}${only}.${meaning(meant)}`
 }
 
-/** ` Did you mean ...?`, or nothing where no word is near to what was typed. */
-function suggestion(typed: string, words: readonly string[], part = (word: string) => word): string {
-  const near = nearest(typed, words, part)
-  return near && near.distance <= Math.max(1, Math.min(typed.length, part(near.word).length) / 3)
-    ? ` Did you mean ${quoted([near.word])}?`
-    : ''
-}
-
-/** The word that is the fewest slips away from what was typed, by the part of it that counts. */
-function nearest(
-  typed: string,
-  words: readonly string[],
-  part = (word: string) => word,
-): { readonly word: string; readonly distance: number } | undefined {
-  const [first] = words
-    .map((word) => ({ word, distance: edits(typed, part(word)) }))
-    .sort((a, b) => a.distance - b.distance)
-  return first
-}
-
-/**
- * How far the words are from a command's fixed words, in letters; a word that is merely missing costs little.
- */
-function distance(command: Command, words: readonly string[], hostnameCost: number): number {
-  const { beginnings: all, takesHostname } = grammarOf(command)
-  const longest = Math.max(...all.map((text) => text.split(' ').length))
-  const costs = all
-    .map((text) => text.split(' '))
-    .filter((path) => path.length === longest)
-    .flatMap((path) =>
-      (takesHostname ? [0, 1] : [0]).map((skip) => along(path, words.slice(skip)) + skip * hostnameCost),
-    )
-  return Math.min(...costs)
-}
-
-function along(path: readonly string[], words: readonly string[]): number {
-  return path.reduce((sum, word, index) => {
-    const typed = words[index]
-    if (typed === undefined) return sum + 0.1
-    if (word.startsWith(typed) && typed !== '') return sum + (word === typed ? 0 : 0.1)
-    // Beyond a slip or two one wrong word is as wrong as another.
-    return sum + Math.min(2, edits(typed, word))
-  }, 0)
-}
-
-/** Insertions, deletions, replacements and swaps of neighbours that make one word of the other. */
-function edits(from: string, to: string): number {
-  const rows: number[][] = [Array.from({ length: to.length + 1 }, (_, column) => column)]
-  for (let i = 1; i <= from.length; i++) {
-    const row = [i]
-    for (let j = 1; j <= to.length; j++) {
-      const same = from[i - 1] === to[j - 1] ? 0 : 1
-      let least = Math.min(rows[i - 1]![j]! + 1, row[j - 1]! + 1, rows[i - 1]![j - 1]! + same)
-      if (i > 1 && j > 1 && from[i - 1] === to[j - 2] && from[i - 2] === to[j - 1])
-        least = Math.min(least, rows[i - 2]![j - 2]! + 1)
-      row.push(least)
-    }
-    rows.push(row)
-  }
-  return rows[from.length]![to.length]!
+/** ` Did you mean ...?`, or nothing where that is not known. */
+const meaning = (...meant: readonly (string | undefined)[]) => {
+  const known = meant.flatMap((one) => (one === undefined ? [] : [quoted([one])]))
+  return known.length === 0 ? '' : ` Did you mean ${either(known)}?`
 }
 
 /** Words as they stand in a sentence. */

@@ -32,10 +32,14 @@ export async function help(args: Arguments, { io, commands }: Context): Promise<
     return EXIT.done
   }
   const keywords = args.keywords.toLowerCase().split(' ')
-  const found = commands.filter((command) => {
-    const text = usageLinesOf(command).join(' ').toLowerCase()
-    return keywords.every((keyword) => text.includes(keyword))
-  })
+  const having = (textOf: (command: Command) => string) =>
+    commands.filter((command) => {
+      const text = textOf(command).toLowerCase()
+      return keywords.every((keyword) => text.includes(keyword))
+    })
+  const named = having((command) => usageLinesOf(command).join(' '))
+  // Who does not know what a command is called says what it is for.
+  const found = named.length > 0 ? named : having(({ summary }) => summary)
   if (found.length > 0) return show(found, io)
   await io.err(`netq: no command has ${JSON.stringify(args.keywords)} in it. All commands: netq help list\n`)
   return EXIT.no

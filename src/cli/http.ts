@@ -44,6 +44,7 @@ const AT_WORK_MS = 60_000
  * loading node:http would double the start-up time of the command.
  * @param firstByteMs how long the daemon may take to begin its answer, or to say that it is at work on it, in
  * milliseconds
+ * @param session of the console, if it asks for somebody
  * @throws NoAnswer before the answer has begun
  */
 export async function post(
@@ -51,6 +52,7 @@ export async function post(
   path: string,
   json: unknown,
   firstByteMs: number,
+  session?: string,
 ): Promise<Answer> {
   const body = Buffer.from(JSON.stringify(json))
   const socket = connect(socketPath)
@@ -61,6 +63,7 @@ export async function post(
     `Accept: ${PROBLEM_TYPE}`,
     `Content-Length: ${body.length}`,
     'Connection: close',
+    ...(session === undefined ? [] : [`Authorization: Bearer ${session}`]),
   ]
   const late = (ms: number) =>
     setTimeout(() => socket.destroy(new NoAnswer(`no answer within ${ms / 1000} s`)), ms)

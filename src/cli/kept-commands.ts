@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs'
 import { checkNames } from '../model/checks.ts'
+import { Refusal } from '../model/exit.ts'
+import { sentenceOf } from '../platform/log.ts'
 import { momentOf, parseSpan } from '../text/time.ts'
 import type { Administering } from './command.ts'
 
@@ -36,6 +39,15 @@ export const keptCommands: readonly Administering[] = [
     },
   },
   {
+    // As the past is kept, only the moment has to be.
+    usage: 'check all save <name>',
+    summary: 'Name this moment, to hold the network against it later: netq check all against <name>',
+    values: { name: { about: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' } },
+    examples: ['netq check all save before-upgrade'],
+    changes: true,
+    request: ({ name }) => ({ path: '/v1/moments/add', body: { name } }),
+  },
+  {
     usage: 'config ts show moment',
     summary: 'The moments that have a name, the earliest first',
     request: () => ({ path: '/v1/moments/show' }),
@@ -48,21 +60,22 @@ export const keptCommands: readonly Administering[] = [
     request: (args) => ({ path: '/v1/moments/delete', body: { name: args.name } }),
   },
   {
-    usage: 'config ts add suppression <name> check <check> [hostname <hostname>] [about <text>] [for <span>]',
+    usage:
+      'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]',
     summary: 'Have a check not count known failures, for a while or until they change',
     values: {
       name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
       check: { about: 'one of the checks', choices: checkNames },
-      text: { about: "what fails, or why, or a pattern: swp51, 'spine*'" },
+      text: { about: "what fails, or why, or a pattern, also of one column: swp51, 'peerName=swp5*'" },
     },
     examples: [
       'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
       "netq config ts add suppression spare-links check interfaces about 'swp3*'",
     ],
     changes: true,
-    request: ({ name, check, hostname, text, span }) => ({
+    request: ({ name, check, tests, hostname, text, span }) => ({
       path: '/v1/suppressions/add',
-      body: { name, check, hostname, about: text, forMs: parseSpan(String(span)) },
+      body: { name, check, tests, hostname, about: text, forMs: parseSpan(String(span)) },
     }),
   },
   {
@@ -77,4 +90,71 @@ export const keptCommands: readonly Administering[] = [
     changes: true,
     request: (args) => ({ path: '/v1/suppressions/delete', body: { name: args.name } }),
   },
+  {
+    usage:
+      'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]',
+    summary: 'Have the servers make a check again and again, and tell when it fails',
+    values: {
+      name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
+      check: { about: 'one of the checks', choices: checkNames },
+    },
+    examples: [
+      'netq config ts add validation peering type bgp every 5m',
+      'netq config ts add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
+    ],
+    changes: true,
+    request: ({ name, check, span, include, exclude, tests, hostnames }) => ({
+      path: '/v1/validations/add',
+      body: { name, check, every: parseSpan(String(span)), args: { include, exclude, tests, hostnames } },
+    }),
+  },
+  {
+    usage: 'config ts show validation',
+    summary: 'The checks that the servers make again and again, how often, and by whom',
+    request: () => ({ path: '/v1/validations/show' }),
+  },
+  {
+    usage: 'config ts del validation <name>',
+    summary: 'Have the servers not make this check by themselves any more',
+    values: { name: { about: 'one of them', names: 'validations' } },
+    changes: true,
+    request: (args) => ({ path: '/v1/validations/delete', body: { name: args.name } }),
+  },
+  {
+    usage: 'config ts add blueprint <file>',
+    summary: 'Say how the cables should be, for check topology: a graph in DOT, or JSON',
+    values: { file: { about: 'a path; edges are as in "leaf01":"swp51" -- "spine01":"swp1"' } },
+    examples: ['netq config ts add blueprint topology.dot'],
+    changes: true,
+    readsFile: true,
+    request: ({ file }) => ({
+      path: '/v1/blueprint/add',
+      body: { file, text: fileNamed(String(file)) },
+    }),
+  },
+  {
+    usage: 'config ts show blueprint',
+    summary: 'The cables as they should be',
+    request: () => ({ path: '/v1/blueprint/show' }),
+  },
+  {
+    usage: 'config ts del blueprint',
+    summary: 'Forget how the cables should be',
+    changes: true,
+    request: () => ({ path: '/v1/blueprint/delete' }),
+  },
+  {
+    usage: 'config ts show checks',
+    summary: 'The checks that operators have written, and what is wrong in the files here',
+    request: () => ({ path: '/v1/checks/show' }),
+  },
 ]
+
+/** Throws a sentence if it cannot be read. */
+function fileNamed(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (error) {
+    throw new Refusal(`${path} cannot be read (${sentenceOf(error)}). Nothing was changed.`)
+  }
+}

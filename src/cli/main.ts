@@ -7,14 +7,14 @@ import { VERSION } from '../version.ts'
 import { NeedsRoot, runAsRoot } from './as-root.ts'
 import type { Command, Context } from './command.ts'
 import { commandsFor } from './commands.ts'
-import { complete, completionWord, isHost } from './completion.ts'
-import { explainProblem, find } from './find.ts'
+import { complete, completionWord } from './completion.ts'
 import { helpAfter } from './help.ts'
 import type { Io } from './io.ts'
 import { readOptions } from './options.ts'
 import { paged } from './pager.ts'
 import { placeNamed, readPlaces } from './places.ts'
 import { refuse } from './refuse.ts'
+import { meantForProgram, understand } from './understand.ts'
 
 /**
  * Does what the operator typed after `netq`. Resolves to the exit status. Whatever goes wrong is told on
@@ -22,7 +22,7 @@ import { refuse } from './refuse.ts'
  */
 export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: Io): Promise<number> {
   const commands = commandsFor(tables)
-  let asked: Arguments = {}
+  let asked: Arguments = meantForProgram(words)
   try {
     if (words[0] === completionWord) {
       const candidates = await complete(commands, words.slice(1), readPlaces(env))
@@ -35,18 +35,9 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
       await io.out(`netq ${VERSION}\n`)
       return EXIT.done
     }
-    const found = find(commands, rest)
-    if ('problem' in found) {
-      const { host, ...problem } = found
-      const places = host === undefined ? undefined : readPlaces(env)
-      const known = host !== undefined && (await isHost(host, places!.servers[0]!))
-      const what = known
-        ? `${host} is a host; what to show of it is missing: netq ${host} show interfaces`
-        : undefined
-      await io.err(what === undefined ? explainProblem(problem) : `netq: ${what}\n`)
-      return EXIT.failed
-    }
-    const { command, args } = found
+    const understood = await understand(commands, rest, () => readPlaces(env), io)
+    if (!understood) return EXIT.failed
+    const { command, args } = understood
     asked = args
     const places = readPlaces(env)
     if (on !== undefined) placeNamed(places, on)

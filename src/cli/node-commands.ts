@@ -4,7 +4,7 @@ import { configFiles, type NetqConfig, readNetqConfig, vrfName } from '../config
 import { type AgentServers, writeAgentServers } from '../config/netq-yml-edit.ts'
 import { validateServers } from '../config/servers.ts'
 import { EXIT, Refusal } from '../model/exit.ts'
-import { replaceFile } from '../platform/files.ts'
+import { publishFile, replaceFile } from '../platform/files.ts'
 import { sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { makeServices, type ServiceName } from '../platform/services.ts'
@@ -13,9 +13,8 @@ import { ago } from '../text/duration.ts'
 import { jsonText } from '../text/json-text.ts'
 import { textTable } from '../text/table.ts'
 import { agentJson, readAgent, remarks, serverStatus } from './agent-status.ts'
-import { NeedsRoot } from './as-root.ts'
 import type { Context } from './command.ts'
-import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf } from './node-files.ts'
+import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './node-files.ts'
 
 /** The mode of a file that holds a secret. */
 const OWN_ONLY = 0o600
@@ -51,60 +50,63 @@ export async function addServers(args: Arguments, context: Context): Promise<num
     ...(port === undefined ? {} : { port }),
     ...(vrf === undefined ? {} : { vrf }),
   }
-  return change(context, `config add server ${words.join(' ')}`, wanted, ({ agentToken }) => {
-    if (token !== undefined) replaceFile(agentToken, `${token}\n`, OWN_ONLY)
-  })
+  return change(context, `config add server ${words.join(' ')}`, wanted, token)
 }
 
 /** `netq config del server` */
 export function deleteServers(_args: Arguments, context: Context): Promise<number> {
-  return change(context, 'config del server', {}, ({ agentToken }) => rmSync(agentToken, { force: true }))
+  return change(context, 'config del server', {})
 }
 
 async function change(
   context: Context,
   command: string,
   wanted: AgentServers,
-  keepToken: (paths: Paths) => void,
+  token?: string,
 ): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
   mustBeRoot(paths, command)
+  let changed: boolean
+  // All that a full disk prevents comes first: the token takes its place once the servers are written.
+  const fresh = `${paths.agentToken}.new`
   try {
-    keepToken(paths)
-    const changed = await writeAgentServers(paths, wanted)
-    if (!changed && wanted.servers === undefined) {
-      await io.out(`${paths.netqConfig} names no server: nothing was changed.\n`)
-    }
+    if (token !== undefined) replaceFile(fresh, `${token}\n`, OWN_ONLY)
+    changed = await writeAgentServers(paths, wanted)
   } catch (error) {
+    rmSync(fresh, { force: true })
     await io.err(`${refusalOf(error, paths)}\n`)
     return EXIT.no
+  }
+  if (token !== undefined) publishFile(fresh, paths.agentToken)
+  if (wanted.servers === undefined) {
+    rmSync(paths.agentToken, { force: true })
+    if (!changed) await io.out(`${paths.netqConfig} names no server: nothing was changed.\n`)
   }
   const services = makeServices(paths)
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
   const answers = (await services.running('netqd')) !== undefined
   const status = answers ? await perform(io, 'Restarting netqd', () => services.restart('netqd')) : EXIT.done
-  return status | (await tellWhatIsUsed(paths, wanted, answers, context))
+  return status | (await tellWhatIsUsed(paths, wanted, { brief: answers, changed }, context))
 }
 
 /**
  * What the agent will read, which is not what was written where another file has the last word.
- * @param brief whether nothing is said if it is: the restart of netqd is then all that there is to say, as on
- * the page
+ * @param said `brief`: nothing is said if it is: the restart of netqd is then all that there is to say, as on
+ * the page; `changed`: whether anything was written
  */
 async function tellWhatIsUsed(
   paths: Paths,
   wanted: AgentServers,
-  brief: boolean,
+  { brief, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
   { io }: Context,
 ): Promise<number> {
   let agent: NetqConfig['agent']
   try {
     agent = (await readNetqConfig(paths)).agent
   } catch (error) {
-    await io.err(
-      `The servers are written, but netq-agent will refuse its configuration:\n${sentencesOf(error)}\n`,
-    )
+    const said = changed ? 'That is written, but netq-agent' : 'netq-agent'
+    await io.err(`${said} will refuse its configuration:\n${sentencesOf(error)}\n`)
     return EXIT.no
   }
   const asWanted =
@@ -135,9 +137,7 @@ export async function showServers(args: Arguments, context: Context): Promise<nu
   try {
     agent = await configuredAgent(paths, 'config show server')
   } catch (error) {
-    if (error instanceof NeedsRoot) throw error
-    await io.err(`netq-agent cannot use its configuration:\n${sentencesOf(error)}\n`)
-    return EXIT.no
+    return unusable(error, args, io)
   }
   const view = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
   const { port, vrf } = agent

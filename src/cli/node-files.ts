@@ -1,10 +1,14 @@
 import { type NetqConfig, readNetqConfig } from '../config/netq-yml.ts'
 import { ConfigMistakes } from '../config/yml-file.ts'
+import { EXIT } from '../model/exit.ts'
 import { sentenceOf } from '../platform/log.ts'
 import { type Paths, pathsUnder } from '../platform/paths.ts'
+import type { Arguments } from '../tables/table.ts'
 import { NeedsRoot } from './as-root.ts'
 import type { Context } from './command.ts'
+import type { Io } from './io.ts'
 import { placeNamed } from './places.ts'
+import { refuse } from './refuse.ts'
 
 /** The files of the node that a command is for. */
 export const pathsOf = ({ places, on }: Context) =>
@@ -45,3 +49,10 @@ export function refusalOf(error: unknown, paths: Paths): string {
 /** What is wrong with a configuration; one line a mistake. */
 export const sentencesOf = (error: unknown) =>
   error instanceof ConfigMistakes ? error.message : sentenceOf(error)
+
+/** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
+export async function unusable(error: unknown, args: Arguments, io: Io): Promise<number> {
+  if (error instanceof NeedsRoot) throw error
+  const sentence = `netq-agent cannot use its configuration:\n${sentencesOf(error)}`
+  return refuse(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.no)
+}

@@ -2,7 +2,7 @@ import type { Value } from '../grammar/values.ts'
 import { RULE_KEYS, SEVERITIES } from '../model/notifications.ts'
 import type { NotifierEdit, NotifierExplain, NotifierService, NotifierTest } from '../model/requests.ts'
 import { type Arguments, EVENT_TYPES } from '../tables/table.ts'
-import { momentOf, parseSpan } from '../text/time.ts'
+import { parseIso, parseSpan } from '../text/time.ts'
 import type { Administering } from './command.ts'
 
 const text = (args: Arguments, name: string): string => String(args[name] ?? '')
@@ -199,19 +199,19 @@ export const notifierCommands: readonly Administering[] = [
     },
   ),
   edits(
-    'config ts add notifier silence <key> <value> (for <span>|until <time>)',
+    'config ts add notifier silence <key> <value> (for <span>|until <end>)',
     'Tell nobody of what fits for a while, e.g. during maintenance; for a year at most',
     (args) => ({
       do: 'add-silence',
       rule: [text(args, 'key'), text(args, 'value')],
       ...(args.for ? { forMs: parseSpan(text(args, 'span'))! } : {}),
-      ...(args.until ? { until: momentOf(text(args, 'time'), Date.now())! } : {}),
+      ...(args.until ? { until: parseIso(text(args, 'end'))! } : {}),
     }),
     {
       values: {
         key: keyValue,
         value: patternValue,
-        time: { about: '2026-11-23T18:00:00Z; UTC where no zone is given' },
+        end: { about: '2026-11-23T18:00:00Z; UTC where no zone is given' },
       },
       examples: ['netq config ts add notifier silence hostname leaf01 for 2h'],
     },

@@ -23,7 +23,9 @@ export async function refuse(
   exit: number,
   by = '',
 ): Promise<number> {
-  if (args.json) await io.out(`${jsonText({ ...refused, exit })}\n`)
-  else await io.err(`${by}${refused.sentence}\n`)
+  const words = () => io.err(`${by}${refused.sentence}\n`)
+  // Where the standard output cannot be written, that is why, or the reason is lost with it.
+  if (args.json) await io.out(`${jsonText({ ...refused, exit })}\n`).catch(words)
+  else await words()
   return exit
 }

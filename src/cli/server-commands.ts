@@ -1,6 +1,6 @@
 import { checkOutput, unknownCheck } from '../model/check.ts'
 import { CHOICES } from '../model/enrolment.ts'
-import { limitNames, MOST_OF_A_LIMIT } from '../model/limits.ts'
+import { LIMITED, limitNames, MOST_OF_A_LIMIT, pastTables } from '../model/limits.ts'
 import type {
   AcceptRequest,
   AddServersRequest,
@@ -157,15 +157,17 @@ export const serverCommands: readonly Administering[] = [
     },
   },
   {
-    usage: `config ts set limit (${limitNames.join('|')}) (<1-${MOST_OF_A_LIMIT}>|default)`,
+    usage: `config ts set limit (${limitNames.join('|')}) (<1-${MOST_OF_A_LIMIT}>|default) [${pastTables.join('|')}]`,
     summary: 'How much one host may have or send, and all together; what is more waits with its agent',
-    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit rows default'],
+    values: { [`1-${MOST_OF_A_LIMIT}`]: { about: LIMITED } },
+    examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit past-days 7 route'],
     changes: true,
     request(args) {
       const amount = args[`1-${MOST_OF_A_LIMIT}`]
       const body = {
         name: limitNames.find((name) => args[name]),
         ...(amount ? { amount: Number(amount) } : {}),
+        table: pastTables.find((name) => args[name]),
       }
       return { path: '/v1/limits/set', body }
     },
@@ -174,6 +176,12 @@ export const serverCommands: readonly Administering[] = [
     usage: 'config ts show limits',
     summary: 'How much one host may have or send, and all together',
     request: () => ({ path: '/v1/limits/show' }),
+  },
+  {
+    usage: 'config ts backup',
+    summary: 'Make a backup of the store of this server now, besides those that are made by themselves',
+    changes: true,
+    request: () => ({ path: '/v1/backup' }),
   },
   {
     usage: 'config ts restore <file> [yes]',

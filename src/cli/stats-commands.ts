@@ -4,9 +4,8 @@ import { EXIT } from '../model/exit.ts'
 import { makeServices } from '../platform/services.ts'
 import type { Arguments } from '../tables/table.ts'
 import { readAgent } from './agent-status.ts'
-import { NeedsRoot } from './as-root.ts'
 import type { Context } from './command.ts'
-import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf } from './node-files.ts'
+import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './node-files.ts'
 
 /** `netq config (add|del) [agent] stats` */
 export async function setStats(args: Arguments, context: Context): Promise<number> {
@@ -85,9 +84,7 @@ export async function showStats(args: Arguments, context: Context): Promise<numb
   try {
     configured = (await configuredAgent(paths, 'config show agent stats')).stats
   } catch (error) {
-    if (error instanceof NeedsRoot) throw error
-    await io.err(`netq-agent cannot use its configuration:\n${sentencesOf(error)}\n`)
-    return EXIT.no
+    return unusable(error, args, io)
   }
   const { status } = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
   const collecting = status?.stats === true

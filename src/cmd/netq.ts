@@ -1,7 +1,11 @@
 import { processIo } from '../cli/io.ts'
 import { run } from '../cli/main.ts'
+import { EXIT } from '../model/exit.ts'
 
 // Not awaited here: the bundle is CommonJS, which starts faster than a module, and has no top-level await.
-run(process.argv.slice(2), process.env, processIo()).then((status) => {
-  process.exitCode = status
-})
+run(process.argv.slice(2), process.env, processIo())
+  // The standard error cannot be written: there is nobody to be told.
+  .catch(() => EXIT.failed)
+  .then((status) => {
+    process.exitCode = status
+  })

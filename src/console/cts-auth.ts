@@ -10,7 +10,7 @@ export async function askCtsAuth<T>(paths: Paths, path: string, body: object, ms
     return await ask<T>(paths.ctsAuthSocket, path, body, ms)
   } catch (error) {
     // The system's own words name a file, which helps nobody in a browser.
-    const { syscall } = error as NodeJS.ErrnoException
+    const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
     throw syscall === undefined ? error : new Error('cts-auth does not run on this server: ask another')
   }
 }

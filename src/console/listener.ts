@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { Rate } from '../http/rate.ts'
-import type { ConsoleSession } from '../model/console.ts'
+import { send, unanswered } from '../http/reply.ts'
+import type { ConsoleCompletion, ConsoleSession } from '../model/console.ts'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
 import { textWithin } from '../platform/body.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
@@ -8,7 +9,8 @@ import type { Paths } from '../platform/paths.ts'
 import { jsonText } from '../text/json-text.ts'
 import { ended } from '../text/sentence.ts'
 import { VERSION } from '../version.ts'
-import type { Accounts } from './accounts.ts'
+import type { Accounts, Person } from './accounts.ts'
+import { Commands } from './commands.ts'
 import { askCtsAuth } from './cts-auth.ts'
 import { answerFrom } from './netqd.ts'
 import type { Pages } from './pages.ts'
@@ -36,14 +38,15 @@ const RULES = {
 
 export interface ConsoleParts {
   readonly paths: Paths
-  readonly accounts: Accounts
+  readonly accounts: Pick<Accounts, 'logIn' | 'personOf' | 'logOut'>
   readonly pages: Pages
   readonly log: Log
 }
 
 /**
  * The console: its pages, who is logged in, how the servers are, and below /api/ the REST API of netqd, for
- * which the session is the token. It can do nothing that netqd and cts-auth do not let everybody do.
+ * which the session is the token. It can do nothing that netqd and cts-auth do not let everybody do; what an
+ * administrator asks for cts-auth does by the session, which it has made.
  */
 export function consoleListener(parts: ConsoleParts): RequestListener {
   const door = new Door(parts)
@@ -51,9 +54,10 @@ export function consoleListener(parts: ConsoleParts): RequestListener {
     for (const [name, value] of Object.entries(RULES)) response.setHeader(name, value)
     door.answer(call, response).catch((error: unknown) => {
       // A browser that has hung up is no trouble.
-      if (!response.destroyed) parts.log.warning(sentenceOf(error))
-      if (response.headersSent) response.destroy()
-      else refuse(response, 503, 'unavailable', ended(sentenceOf(error)))
+      if (response.destroyed) return
+      if (!response.headersSent) return void send(response, unanswered(error, parts.log)).catch(() => {})
+      parts.log.warning(sentenceOf(error))
+      response.destroy()
     })
   }
 }
@@ -61,10 +65,15 @@ export function consoleListener(parts: ConsoleParts): RequestListener {
 /** So long an answer is good for everybody who looks, in milliseconds: one question serves them all. */
 const SHARED_MS = 900
 
+type Act = (call: IncomingMessage, response: ServerResponse, session: string | undefined) => Promise<void>
+
+const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
+
 class Door {
   private readonly parts: ConsoleParts
   private readonly shared = new Map<string, { readonly at: number; readonly answer: Promise<object> }>()
   private readonly tries = new Rate(TRIES.burst, TRIES.perSecond)
+  private readonly commands = new Commands()
 
   constructor(parts: ConsoleParts) {
     this.parts = parts
@@ -73,14 +82,13 @@ class Door {
   async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
     const { paths, accounts, pages } = this.parts
     const session = sessionIn(call)
-    const [path = ''] = (call.url ?? '').split('?')
-    if (call.method === 'POST' || call.method === 'DELETE') {
-      if (path !== '/console/session') return refuse(response, 405, 'only-get', 'This can only be looked at.')
+    const [path = '', query = ''] = (call.url ?? '').split('?')
+    if (call.method !== 'GET' && call.method !== 'HEAD') {
+      const act = this.acts[`${call.method} ${path}`]
+      if (!act) return refuse(response, 405, 'only-get', 'This can only be looked at.')
       if (!isOwnPage(call)) return refuse(response, 403, 'other-page', 'That came from a page of others.')
-      return call.method === 'POST' ? this.logIn(call, response) : this.logOut(response, session)
+      return act(call, response, session)
     }
-    if (call.method !== 'GET' && call.method !== 'HEAD')
-      return refuse(response, 405, 'only-get', 'This can only be looked at.')
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
       const file = pages.of(path, call.headers)
@@ -88,12 +96,17 @@ class Door {
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    const user = session === undefined ? undefined : await accounts.userOf(session)
-    if (user === undefined) return refuse(response, 401, 'no-session', 'You are not logged in.')
-    if (isRest) return answerFrom(paths, user, call, response)
+    const person = session === undefined ? undefined : await accounts.personOf(session, addressOf(call))
+    if (!person || session === undefined) return refuse(response, ...NO_SESSION)
+    if (isRest) return answerFrom(paths, person.user, call, response)
     switch (path) {
       case '/console/session':
-        return json(response, { user, server: call.socket.localAddress ?? '', version: VERSION })
+        return json(response, sessionOf(person, call))
+      case '/console/completion': {
+        const words = new URLSearchParams(query).getAll('word')
+        const candidates = await this.commands.complete(words, { root: paths.root, session })
+        return json(response, { candidates } satisfies ConsoleCompletion)
+      }
       case '/console/cluster':
         return json(response, await this.seen('/v1/console'))
       case '/console/changes':
@@ -101,6 +114,19 @@ class Door {
       default:
         return refuse(response, 404, 'no-page', 'There is no such page.')
     }
+  }
+
+  /** What is more than to look. */
+  private readonly acts: Readonly<Record<string, Act>> = {
+    'POST /console/session': (call, response) => this.logIn(call, response),
+    'DELETE /console/session': (call, response, session) => this.logOut(call, response, session),
+    'POST /console/command': async (call, response, session) => {
+      const { accounts, paths } = this.parts
+      const person = session !== undefined && (await accounts.personOf(session, addressOf(call)))
+      if (!person) return refuse(response, ...NO_SESSION)
+      const why = await this.commands.run({ root: paths.root, session }, person.user, call, response)
+      if (why !== undefined) refuse(response, 400, 'no-command', why)
+    },
   }
 
   /** What cts-auth says to everybody. Rejects with a sentence if it does not answer. */
@@ -115,7 +141,7 @@ class Door {
 
   private async logIn(call: IncomingMessage, response: ServerResponse): Promise<void> {
     const { accounts, log } = this.parts
-    const from = call.socket.remoteAddress ?? ''
+    const from = addressOf(call)
     if (!this.tries.takes(from, performance.now())) {
       const wait = String(1 / TRIES.perSecond)
       response.setHeader('retry-after', wait)
@@ -130,17 +156,27 @@ class Door {
     }
     log.info(`${user} logged in from ${from}`)
     response.setHeader('set-cookie', `${COOKIE}=${answer.session}; ${COOKIE_RULES}`)
-    const server = call.socket.localAddress ?? ''
-    json(response, { user, server, version: VERSION } satisfies ConsoleSession)
+    json(response, sessionOf(answer, call))
   }
 
-  private async logOut(response: ServerResponse, session: string | undefined): Promise<void> {
+  private async logOut(
+    call: IncomingMessage,
+    response: ServerResponse,
+    session: string | undefined,
+  ): Promise<void> {
     // The browser forgets it in any case.
     response.setHeader('set-cookie', `${COOKIE}=; Max-Age=0; ${COOKIE_RULES}`)
-    if (session !== undefined) await this.parts.accounts.logOut(session)
+    if (session !== undefined) await this.parts.accounts.logOut(session, addressOf(call))
     json(response, {})
   }
 }
+
+const sessionOf = ({ user, administers }: Person, { socket }: IncomingMessage): ConsoleSession => ({
+  ...{ user, administers, version: VERSION },
+  server: socket.localAddress ?? '',
+})
+
+const addressOf = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
 
 /** Whether a page of this server sent it: browsers say so of themselves, and no page can say otherwise. */
 function isOwnPage({ headers }: IncomingMessage): boolean {

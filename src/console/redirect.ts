@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http'
 import { LOOK_FOR_SLOW_MS, sharePlaces } from '../http/places.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/console.ts'
 
-const PLACES = { all: 64, each: 16, eachPerSecond: 20, strangersPerSecond: 100 }
+const PLACES = { all: 64, each: 16, eachPerSecond: 20, strangersPerSecond: 100, questionsPerSecond: 50 }
 const QUESTION_MS = 5000
 /** A name, an IPv4 or an IPv6 address, without its port. */
 const HOST = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/

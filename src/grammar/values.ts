@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { STATES } from '../tables/link.ts'
 import { fingerprintTyped } from '../text/fingerprint.ts'
 import { parsePrefix } from '../text/ip.ts'
-import { isMomentName, MOMENTS, momentOf, NAMED_MOMENTS, parseSpan, SPANS } from '../text/time.ts'
+import { isMomentName, MOMENTS, momentOf, NAMED_MOMENTS, parseIso, parseSpan, SPANS } from '../text/time.ts'
 
 /** What help and completion know of a value. */
 export interface Value {
@@ -16,6 +16,7 @@ export interface Value {
     | 'tokens'
     | 'moments'
     | 'suppressions'
+    | 'validations'
     | 'enrolmentTokens'
     | 'asking'
     | 'integrations'
@@ -39,7 +40,7 @@ export interface Kind {
   readonly resembles?: RegExp
 }
 
-const addressLike = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/\d*)?$/i
+const addressLike = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
 
 const host: Kind = {
   accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
@@ -71,11 +72,19 @@ const kinds: Readonly<Record<string, Kind>> = {
   time,
   'text-time': moment,
   'text-endtime': moment,
+  end: {
+    accepts: (word) => parseIso(word) !== undefined,
+    is: 'a time to come such as 2026-11-23T18:00:00Z',
+  },
   span: { accepts: (word) => parseSpan(word) !== undefined, is: `a length of time: ${SPANS}` },
   hostname: host,
   hostnames: {
     accepts: (word) => word.split(',').every((one) => host.accepts(one)),
     is: 'host names with commas between them',
+  },
+  sql: {
+    accepts: (word) => /\S\s+\S/.test(word),
+    is: 'SQL in quotes, such as "select * from bgp"',
   },
   addresses: {
     accepts: (word) => word.split(',').every((one) => isIP(one) !== 0 || mac.accepts(one)),
@@ -116,7 +125,7 @@ const values: Readonly<Record<string, Value>> = {
   kind: { about: "the kernel's name of a kind: ipip, tun, ipvlan" },
   vrf: { about: 'the name of a VRF; default is the one without a name' },
   ip: { about: 'an IPv4 or IPv6 address' },
-  'ip/prefixlen': { about: 'a prefix: 10.0.0.0/24; everything within it' },
+  'ip/prefixlen': { about: 'a prefix: 10.0.0.0/24' },
   mac: { about: 'a MAC address: 00:02:00:00:00:11' },
   'bgp-session': { about: 'a peer: its interface, its address, or its host name' },
   'area-id': { about: 'an area: 0.0.0.1, or 1' },
@@ -131,6 +140,7 @@ const values: Readonly<Record<string, Value>> = {
   transport: { about: 'how it is attached: sata, nvme, usb' },
   image: { about: "an image, or a pattern: 'nginx:*'" },
   network: { about: 'a network as the screen has it: bridge, host' },
+  table: { about: 'a table of netq query show tables' },
   'memory-type': { about: 'as the screen has it: DDR4' },
 }
 

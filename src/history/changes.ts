@@ -26,9 +26,13 @@ export interface Span {
   readonly to: number
 }
 
+type Of = Pick<Transition, 'hostname' | 'table'>
 type Effect = Omit<Transition, 'hostname' | 'table'>
 
-/** Tells what changed in these tables of a host, table by table, each in the order of the log. */
+/**
+ * Tells what changed in these tables of a host, table by table, each in the order of the log: as far back as
+ * each is kept.
+ */
 export function eachTransition(
   file: HistoryFile,
   hostname: string,
@@ -37,14 +41,21 @@ export function eachTransition(
   tell: (transition: Transition) => void,
 ): void {
   file.atOnce(() => {
+    const keptSince = file.keptSince(hostname)
     const recent = turnsByTable(file.firstEntriesOf(hostname, span.to))
-    for (const table of tables)
-      for (const one of effects(file, { hostname, table }, span, recent(table)))
-        tell({ hostname, table, ...one })
+    for (const table of withRows(file, hostname, tables, recent)) {
+      const kept = { from: Math.max(span.from, keptSince(table)), to: span.to }
+      if (kept.from > kept.to) continue
+      const turns = recentAt(file, { hostname, table }, span.to, recent(table))
+      for (const one of effects(file, { hostname, table }, kept, turns)) tell({ hostname, table, ...one })
+    }
   })
 }
 
-/** Tells which rows of these tables of a host differ between the two moments, whatever was meanwhile. */
+/**
+ * Tells which rows of these tables of a host differ between the two moments, whatever was meanwhile. Of a
+ * table that is not kept since the first of them nothing is said.
+ */
 export function eachDifference(
   file: HistoryFile,
   hostname: string,
@@ -53,24 +64,43 @@ export function eachDifference(
   tell: (difference: Transition) => void,
 ): void {
   file.atOnce(() => {
+    const keptSince = file.keptSince(hostname)
     const recent = turnsByTable(file.firstEntriesOf(hostname, to))
-    for (const table of tables) {
-      const turns = recent(table)
+    for (const table of withRows(file, hostname, tables, recent)) {
+      if (keptSince(table) > from) continue
+      const turns = recentAt(file, { hostname, table }, to, recent(table))
       const first = file.pieceAt(hostname, table, from)
-      const isOne = file.piecesBetween(hostname, table, from, to).next().done
-      const isLater = ({ at }: Turn) => at > from && at <= to
-      if (isOne && !turns.some(isLater) && !first?.turns.some(isLater)) continue
-      const before = stateIn(first, turns, from)
-      const after = stateIn(isOne ? first : file.pieceAt(hostname, table, to), turns, to)
+      const isOne = !file.hasPieceAfter(hostname, table, from, to)
+      const later = [...(first?.turns ?? []), ...turns].filter(({ at }) => at > from && at <= to)
+      if (isOne && later.length === 0) continue
+      const before = stateIn(first, recentAt(file, { hostname, table }, from, turns), from)
+      const after = isOne ? new Map(before) : stateIn(file.pieceAt(hostname, table, to), turns, to)
+      if (isOne) for (const one of later) turn(after, one)
       for (const one of differences(before, after, to)) tell({ hostname, table, ...one })
     }
   })
 }
 
+/** Of the tables that there are a host has a few: to look for the others is most of the work. */
+function withRows(
+  file: HistoryFile,
+  hostname: string,
+  tables: readonly string[],
+  recent: (table: string) => readonly Turn[],
+): string[] {
+  const known = new Set(file.tablesOf(hostname))
+  return tables.filter((table) => known.has(table) || recent(table).length > 0)
+}
+
+/** What is not packed yet came after the newest piece: of before it there is nothing to add. */
+function recentAt(file: HistoryFile, { hostname, table }: Of, at: number, recent: readonly Turn[]) {
+  return recent.length === 0 || file.hasPieceAfter(hostname, table, at) ? [] : recent
+}
+
 /** @param recent what is not packed yet */
 function* effects(
   file: HistoryFile,
-  { hostname, table }: Pick<Transition, 'hostname' | 'table'>,
+  { hostname, table }: Of,
   { from, to }: Span,
   recent: readonly Turn[],
 ): Generator<Effect> {

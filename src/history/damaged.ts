@@ -7,8 +7,8 @@ import { DamagedPiece } from './piece.ts'
 /** SQLite's numbers for a file that is damaged, that is none of its own, and that cannot be opened. */
 const DAMAGED = new Set([11, 26, 14])
 
-/** Where a file is kept that cannot be read; the one before it goes. */
-export const damagedOf = (path: string) => `${path}.damaged`
+/** Where a file is kept that is of no use; the one before it goes. */
+export const asideOf = (path: string) => `${path}.aside`
 
 /**
  * Opens the past. A file that cannot be read is put aside, and the past begins again from now: the other
@@ -23,9 +23,13 @@ export function openHistory(path: string, log: Log): HistoryFile {
   }
 }
 
-/** Puts a file aside that was found to be damaged, and closed. */
+/** Puts a file aside for which another is needed, and which is closed. */
 export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
-  log.error(`${path} cannot be read (${sentenceOf(why)}): it is ${damagedOf(path)} now, the past starts over`)
+  // Each server that comes to a cluster was alone before.
+  const level = why instanceof OtherStore ? 'info' : 'error'
+  log[level](
+    `${path} is of no use here (${sentenceOf(why)}): it is ${asideOf(path)} now, the past starts over`,
+  )
   putAside(path)
   return new HistoryFile(path)
 }
@@ -33,11 +37,15 @@ export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
 /** Whether another file is needed; anything else may pass, as a full disk does. */
 export function isDamage(error: unknown): boolean {
   const { errcode = 0 } = error as { errcode?: number }
-  return error instanceof OtherVersion || error instanceof DamagedPiece || DAMAGED.has(errcode & 255)
+  const isOther = error instanceof OtherVersion || error instanceof OtherStore
+  return isOther || error instanceof DamagedPiece || DAMAGED.has(errcode & 255)
 }
 
+/** What the file has is no past of this server's store. */
+export class OtherStore extends Error {}
+
 function putAside(path: string): void {
-  rmSync(damagedOf(path), { force: true, recursive: true })
-  renameSync(path, damagedOf(path))
+  rmSync(asideOf(path), { force: true, recursive: true })
+  renameSync(path, asideOf(path))
   for (const suffix of ['-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true })
 }

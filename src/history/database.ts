@@ -2,6 +2,8 @@ import { DatabaseSync, type StatementSync } from 'node:sqlite'
 
 /** What is left in the log of the database after it was written into the file, in bytes. */
 const LOG_BYTES = 64 * 2 ** 20
+/** Of a new file. What is kept is some 6 kB at a time: in larger pages a tenth more would stay empty. */
+const PAGE_BYTES = 2048
 
 interface Form {
   readonly readOnly: boolean
@@ -24,7 +26,7 @@ export class Database {
       if (readOnly) this.database.exec('pragma query_only = 1')
       else {
         this.database.exec(
-          `pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
+          `pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
            pragma journal_size_limit = ${LOG_BYTES}`,
         )
         if (this.pragma('user_version') === 0)

@@ -1,10 +1,10 @@
 import type { LogEntry } from '../model/batch.ts'
 import type { Gap } from '../model/rows.ts'
-import { Database } from './database.ts'
+import { Ledger } from './ledger.ts'
 import { type Piece, unpacked } from './piece.ts'
 
 /** What a file of another shape is not read with. */
-const FORMAT = 1
+const FORMAT = 2
 
 /**
  * `entry` is the newest part of the log as it came. `piece` is all before that: one row for a while of one
@@ -36,81 +36,19 @@ export interface PackedPiece {
   readonly bytes: Uint8Array
 }
 
-/** How far the past is known, and of which line of the log. */
-export interface Marks {
-  /** The id of the newest entry that was taken. */
-  readonly cursor: string
-  readonly replid: string
-  /** What the store says of the last restore, '' if there was none. */
-  readonly restored: string
-  /** The tables of which rows are kept. */
-  readonly tables: string
-  /** Everything up to this moment is here; ms since the epoch. */
-  readonly until: number
-}
-
 /**
  * The file in which a server keeps the past: one process writes, others read. All in it is SQL with one
  * meaning each; what they mean together is in keeper.ts and past.ts.
  */
-export class HistoryFile extends Database {
+export class HistoryFile extends Ledger {
   /** Throws if it cannot be opened, or is no such file. */
   constructor(path: string, readOnly = false) {
     super(path, { readOnly, schema: SCHEMA, format: FORMAT })
   }
 
-  marks(): Marks | undefined {
-    const of = new Map(
-      this.all('select name, value from mark').map(({ name, value }) => [name, String(value)]),
-    )
-    if (!of.has('cursor')) return undefined
-    const text = (name: string) => of.get(name) ?? ''
-    return {
-      cursor: text('cursor'),
-      replid: text('replid'),
-      restored: text('restored'),
-      tables: text('tables'),
-      until: Number(text('until')),
-    }
-  }
-
-  setMarks(marks: Marks): void {
-    for (const [name, value] of Object.entries(marks))
-      this.run('insert or replace into mark values (?, ?)', name, String(value))
-  }
-
-  /** Since when there is a past at all; ms since the epoch. */
-  begin(): number | undefined {
-    const [first] = this.all('select value from mark where name = ?', 'begin')
-    return first ? Number(first.value) : undefined
-  }
-
-  setBegin(ms: number): void {
-    this.run('insert or replace into mark values (?, ?)', 'begin', String(ms))
-  }
-
-  /** For how many days it is kept; undefined: nobody has looked yet. */
-  days(): number | undefined {
-    const [kept] = this.all('select value from mark where name = ?', 'days')
-    return kept ? Number(kept.value) : undefined
-  }
-
-  setDays(days: number): void {
-    this.run('insert or replace into mark values (?, ?)', 'days', String(days))
-  }
-
   /** What it takes of the disk. */
   bytes(): number {
     return this.pragma('page_count') * this.pragma('page_size')
-  }
-
-  gaps(): Gap[] {
-    const rows = this.all('select ms, until, why from gap order by ms')
-    return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))
-  }
-
-  addGap({ from, until, why }: Gap): void {
-    this.run('insert or replace into gap values (?, ?, ?)', from, until, why)
   }
 
   append({ id, host, seq, changed, text }: HotEntry): void {
@@ -158,13 +96,7 @@ export class HistoryFile extends Database {
   dropEntries(host: string, upTo: string): void {
     const [ms = 0, n = 0] = upTo.split('-').map(Number)
     this.run('delete from entry where host = ? and (ms, n) <= (?, ?)', host, ms, n)
-    const sealed = Math.max(ms, this.sealed())
-    this.run('insert or replace into mark values (?, ?)', 'sealed', String(sealed))
-  }
-
-  /** Of before this moment there may be entries in pieces, which are not taken back; ms since the epoch. */
-  sealed(): number {
-    return Number(this.all('select value from mark where name = ?', 'sealed')[0]?.value ?? 0)
+    this.setSealed(Math.max(ms, this.sealed()))
   }
 
   /** The hosts with entries of before a moment: since when, and how many bytes. */
@@ -197,11 +129,17 @@ export class HistoryFile extends Database {
     from: number,
     to: number,
   ): Generator<{ ms: number; piece: Piece }> {
+    for (const { ms, bytes } of this.packedBetween(host, table, from, to))
+      yield { ms, piece: unpacked(bytes) }
+  }
+
+  /** The same as they are kept. */
+  *packedBetween(host: string, table: string, from: number, to: number): Generator<PackedPiece> {
     const rows = this.each(
       'select ms, bytes from piece where host = ? and tbl = ? and ms > ? and ms <= ? order by ms, id',
       ...[host, table, from, to],
     )
-    for (const { ms, bytes } of rows) yield { ms: Number(ms), piece: unpacked(bytes as Uint8Array) }
+    for (const { ms, bytes } of rows) yield { host, table, ms: Number(ms), bytes: bytes as Uint8Array }
   }
 
   /** @param bytes as `packed` makes them */
@@ -209,12 +147,38 @@ export class HistoryFile extends Database {
     this.run('insert into piece (host, tbl, ms, bytes) values (?, ?, ?, ?)', host, table, ms, bytes)
   }
 
-  /** Puts another piece in the place of the newest of this table. */
-  replaceNewest(host: string, table: string, bytes: Uint8Array): void {
+  /** Puts other bytes into the piece that a moment is in; it begins when it did. */
+  replacePiece({ host, table, ms, bytes }: PackedPiece): void {
     this.run(
-      'update piece set bytes = ? where id = (select id from piece where host = ? and tbl = ? order by ms desc, id desc limit 1)',
-      ...[bytes, host, table],
+      `update piece set bytes = ? where id = (select id from piece where host = ? and tbl = ? and ms <= ?
+         order by ms desc, id desc limit 1)`,
+      ...[bytes, host, table, ms],
     )
+  }
+
+  /** Forgets the pieces of a table that begin in a while. */
+  dropPieces(host: string, table: string, { from, until }: Pick<Gap, 'from' | 'until'>): void {
+    this.run('delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?', host, table, from, until)
+  }
+
+  /** Whether a piece of this table begins after a moment, up to another. */
+  hasPieceAfter(host: string, table: string, at: number, to = Number.MAX_SAFE_INTEGER): boolean {
+    const sql = 'select 1 from piece where host = ? and tbl = ? and ms > ? and ms <= ? limit 1'
+    return this.all(sql, host, table, at, to).length > 0
+  }
+
+  /** How many bytes the pieces of these tables have, the newest first. */
+  *sizesOfPieces(tables: readonly string[]): Generator<{ readonly ms: number; readonly bytes: number }> {
+    const sql = `select ms, length(bytes) as size from piece where tbl in (select value from json_each(?))
+      order by ms desc`
+    for (const { ms, size } of this.each(sql, JSON.stringify(tables)))
+      yield { ms: Number(ms), bytes: Number(size) }
+  }
+
+  /** How many bytes those of each table have together. */
+  sizesOfTables(): { readonly table: string; readonly bytes: number }[] {
+    const rows = this.all('select tbl, sum(length(bytes)) as size from piece group by tbl')
+    return rows.map(({ tbl, size }) => ({ table: String(tbl), bytes: Number(size) }))
   }
 
   /** The tables of which a host has, or had, rows in pieces. */
@@ -228,33 +192,62 @@ export class HistoryFile extends Database {
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }
 
-  /** The hosts whose past was made shorter than that of the others, and since when it is there. */
-  shortened(): { readonly host: string; readonly since: number }[] {
-    const rows = this.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
-    return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
-  }
-
-  setShortened(host: string, since: number): void {
-    this.run('insert or replace into mark values (?, ?)', `since:${host}`, String(since))
-  }
-
   /** What was known of each agent at a moment, by its host; the host '' is the cluster. */
-  agentsAt(at: number): Map<string, string> {
+  agentsAt(at: number, fits: (host: string) => boolean = () => true): Map<string, string> {
     // From host to host by the index: an agent may have said something else every 15 s for a month.
-    const rows = this.all(
+    const hosts = this.all(
       `with recursive known(host) as (select min(host) from agent union all
          select (select min(host) from agent where host > known.host) from known where known.host is not null)
-       select known.host, agent.record from known join agent on agent.host = known.host
-         and agent.ms = (select max(ms) from agent where host = known.host and ms <= ?) where record != ''`,
-      at,
+       select host from known where host is not null`,
     )
-    return new Map(rows.map(({ host, record }) => [String(host), String(record)]))
+    const fitting = hosts.map(({ host }) => String(host)).filter(fits)
+    return new Map(
+      fitting.flatMap((host) => {
+        const record = this.agentAt(host, at)
+        return record === undefined ? [] : [[host, record] as const]
+      }),
+    )
+  }
+
+  /** The same of one agent; undefined: there was none. */
+  agentAt(host: string, at: number): string | undefined {
+    const sql = 'select record from agent where host = ? and ms <= ? order by ms desc limit 1'
+    const [{ record } = { record: '' }] = this.all(sql, host, at)
+    return record === '' ? undefined : String(record)
+  }
+
+  /** What was known of an agent in a while, the record that is valid at its beginning first. */
+  agentBetween(host: string, from: number, until: number, most: number): { ms: number; record: string }[] {
+    const rows = this.all(
+      `select ms, record from agent where host = ? and ms <= ? and ms >= coalesce(
+         (select max(ms) from agent where host = ? and ms <= ?), ?) order by ms limit ?`,
+      ...[host, until, host, from, from, most],
+    )
+    return rows.map(({ ms, record }) => ({ ms: Number(ms), record: String(record) }))
+  }
+
+  /** The hosts of which nothing is known before a while, and something in it. */
+  agentsFirstSeen({ from, until }: Pick<Gap, 'from' | 'until'>): string[] {
+    const sql = 'select host from agent group by host having min(ms) > ? and min(ms) < ?'
+    return this.all(sql, from, until).map(({ host }) => String(host))
+  }
+
+  /** Forgets what was known of an agent in a while. */
+  dropAgent(host: string, { from, until }: Pick<Gap, 'from' | 'until'>): void {
+    this.run('delete from agent where host = ? and ms >= ? and ms < ?', host, from, until)
+  }
+
+  /** The first name after this one under which there is anything; undefined: there is none. */
+  nextHost(after: string): string | undefined {
+    const first = (table: string) => `select min(host) as host from ${table} where host > ?`
+    const sql = `select min(host) as host from (${['agent', 'piece', 'entry'].map(first).join(' union all ')})`
+    const [{ host } = {}] = this.all(sql, after, after, after)
+    return typeof host === 'string' ? host : undefined
   }
 
   /** Whether a host has an agent, by what is known last. */
   hasAgent(host: string): boolean {
-    const [last] = this.all('select record from agent where host = ? order by ms desc limit 1', host)
-    return last !== undefined && last.record !== ''
+    return this.agentAt(host, Number.MAX_SAFE_INTEGER) !== undefined
   }
 
   /** The hosts that there were at a moment, or came until another. */

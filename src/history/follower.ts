@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { LogEntry, RawEntry } from '../model/batch.ts'
 import { logEntryOf } from '../model/batch.ts'
 import { isBefore, timeOfEntry } from '../model/entry-id.ts'
@@ -8,8 +9,11 @@ import { LocalReader } from '../store/reader.ts'
 import { readStream, type StreamPart } from '../store/stream.ts'
 import { ago } from '../text/duration.ts'
 import { agentRecords, hostsOf } from './agents.ts'
-import type { HistoryFile, HotEntry, Marks } from './file.ts'
+import { OtherStore } from './damaged.ts'
+import type { HistoryFile, HotEntry } from './file.ts'
 import { SETTLED_MS, seal, sealSome, TABLES } from './keeper.ts'
+import type { Marks } from './ledger.ts'
+import { LogClock } from './log-clock.ts'
 import { baseOf } from './start.ts'
 
 /** Entries read and written at once. */
@@ -44,6 +48,7 @@ export class Follower {
   /** Whose entries are to be packed, and up to when. */
   private due: { readonly host: string; readonly until: number }[] = []
   private readonly portion = new Portion(ENTRIES)
+  private readonly clock = new LogClock()
 
   constructor(own: Pick<OwnRedis, 'get'>, file: HistoryFile, log: Log) {
     this.own = own
@@ -59,17 +64,28 @@ export class Follower {
     const [time, restored] = await redis.hmget(keys.cluster, 'marker-time', 'restored')
     const marks = this.file.marks()
     const now = Number(time ?? 0)
-    // A new server has no mark yet, and so no time from which on its past is known.
-    if (!marks) return now === 0 ? IDLE_MS : this.begin(opened, restored ?? '')
+    // A new server has no mark yet, and so no time at which anything is known.
+    if (now === 0) return IDLE_MS
+    if (!marks) return this.begin(opened, restored ?? '')
+    const store = digestOfStore(opened)
+    if (marks.store !== undefined && marks.store !== store)
+      throw new OtherStore('it is of the cluster in which this server was before')
     if (marks.restored !== (restored ?? ''))
       return this.begin(opened, restored ?? '', 'a backup was restored')
     if (marks.tables !== TABLES) return this.begin(opened, marks.restored, 'netq was upgraded')
+    const timeless = this.clock.look(now, timeOfEntry(marks.cursor))
+    if (timeless) {
+      this.file.addGap(timeless)
+      this.log.warning(
+        `what happened in ${ago(timeless.until - timeless.from)} has no times: ${timeless.why}`,
+      )
+    }
     const { part, isAll } = await this.read(opened, marks.cursor)
     const found = following(part, this.file.newest(1)[0], marks.cursor)
     if (found === 'gap') return this.begin(opened, marks.restored, 'the log reached no further back')
     if (found === 'fork') return this.goBack(opened, marks)
     this.take(found, {
-      ...marks,
+      ...{ ...marks, store },
       replid: part.replid,
       until: isAll ? Math.max(marks.until, now) : marks.until,
     })
@@ -136,6 +152,7 @@ export class Follower {
   private async begin(opened: Opened, restored: string, why?: string): Promise<number> {
     const { pieces, begin, newest, replid } = await baseOf(opened, this.file)
     const before = this.file.marks()
+    await agentRecords(new LocalReader(this.own), this.file, begin)
     // What came before it is not to be applied to what is now.
     for (const { host } of this.file.hostsBefore(Number.MAX_SAFE_INTEGER))
       seal(this.file, host, Number.MAX_SAFE_INTEGER)
@@ -144,7 +161,10 @@ export class Follower {
       if (newest) this.file.append(newest)
       if (before) this.file.addGap({ from: before.until, until: begin, why: why ?? '' })
       else this.file.setBegin(begin)
-      this.file.setMarks({ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin })
+      this.file.setMarks({
+        ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin },
+        store: digestOfStore(opened),
+      })
     })
     if (before) this.log.warning(`what happened in ${ago(begin - before.until)} is not known here: ${why}`)
     else this.log.info('the past is kept from now on')
@@ -172,6 +192,9 @@ export class Follower {
     })
   }
 }
+
+/** A server that joins a cluster has another store from then on. What is in the keys is secret. */
+const digestOfStore = ({ keys }: Opened) => createHash('sha256').update(keys.log).digest('hex').slice(0, 16)
 
 /** What follows the newest entry that is here; or that the log has forgotten it, or never had it. */
 function following(

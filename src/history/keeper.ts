@@ -72,7 +72,7 @@ function addTurns(
       piece = { base: piece.base, turns: [...piece.turns, ...taken] }
       const bytes = packed(piece)
       if (isNew) file.addPiece({ ...of, ms: taken[0]!.at, bytes })
-      else file.replaceNewest(of.host, of.table, bytes)
+      else file.replacePiece({ ...of, ms: Number.MAX_SAFE_INTEGER, bytes })
       isNew = false
       rest = rest.slice(taken.length)
     } else {

@@ -1,7 +1,11 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import type { AgentRecord, OnMissing, StoreHealth, StoreReader } from '../model/rows.ts'
+import type { AgentInfo, AgentRecord, OnMissing, StoreHealth, StoreReader } from '../model/rows.ts'
+import type { Scheduled } from '../model/validation.ts'
+import { resultIn, VALIDATION } from '../model/validation-happening.ts'
 import { HeldRows } from '../store/held-rows.ts'
+import { shownAs, shownNames } from '../tables/index.ts'
 import type { StoredRow } from '../tables/table.ts'
+import { isoSecond } from '../text/time.ts'
 import { CLUSTER, type PastAgent, type PastCluster } from './agents.ts'
 import type { HistoryFile } from './file.ts'
 import { type Piece, type State, type Turn, turn } from './piece.ts'
@@ -23,9 +27,13 @@ export class PastReader implements StoreReader {
 
   async agents(fits: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const found: AgentRecord[] = []
-    for (const [hostname, record] of this.file.agentsAt(this.at)) {
-      if (hostname === CLUSTER || !fits(hostname)) continue
-      found.push({ hostname, mark: 0, seen: this.at, ...(JSON.parse(record) as PastAgent) })
+    const forgotten = forgottenAt(this.file, this.at)
+    const isAsked = (hostname: string) => hostname !== CLUSTER && fits(hostname)
+    for (const [hostname, record] of this.file.agentsAt(this.at, isAsked)) {
+      const { info, ...agent } = JSON.parse(record) as PastAgent
+      const unreadable = { ...info.unreadable, ...asUnreadable(forgotten, hostname, this.at) }
+      const more = Object.keys(unreadable).length > 0 ? { unreadable } : {}
+      found.push({ hostname, mark: 0, seen: this.at, ...agent, info: { ...info, ...more } })
     }
     return found
   }
@@ -39,12 +47,14 @@ export class PastReader implements StoreReader {
     tables: readonly string[],
     hostnames: readonly string[],
     onMissing?: OnMissing,
+    isWanted: (key: string) => boolean = () => true,
   ): Promise<StoredRow[][]> {
     const held = new HeldRows(tables.length, onMissing)
     let since = performance.now()
     for (const host of hostnames) {
       for (const [table, name] of tables.entries())
-        for (const stored of stateAt(this.file, host, name, this.at).values()) held.put(host, table, stored)
+        for (const [key, stored] of stateAt(this.file, host, name, this.at))
+          if (isWanted(key)) held.put(host, table, stored)
       if (performance.now() - since < AT_ONCE_MS) continue
       await turnOfLoop()
       since = performance.now()
@@ -53,7 +63,7 @@ export class PastReader implements StoreReader {
   }
 
   async health(): Promise<StoreHealth> {
-    const cluster = this.file.agentsAt(this.at).get(CLUSTER)
+    const cluster = this.file.agentAt(CLUSTER, this.at)
     const { writableSince } = cluster ? (JSON.parse(cluster) as PastCluster) : { writableSince: 0 }
     const gap = this.file.gaps().find(({ from, until }) => from < this.at && this.at < until)
     return {
@@ -68,16 +78,59 @@ export class PastReader implements StoreReader {
     return []
   }
 
+  async validations(): Promise<Scheduled[]> {
+    const rows = [...stateAt(this.file, 'cluster', 'cluster', this.at)]
+    return rows.filter(([key]) => key.startsWith(VALIDATION)).map(([key, { row }]) => resultIn(key, row))
+  }
+
   async statsEnd(): Promise<undefined> {
     return undefined
   }
+}
+
+/** Of what nothing is kept that is as old as a moment, and why that is. */
+interface Forgotten {
+  /** By the name by which operators know it. */
+  readonly tables: ReadonlyMap<string, string>
+  readonly hosts: ReadonlyMap<string, string>
+}
+
+/** What the past of a moment lacks, though it reaches back to it. */
+export function forgottenAt(file: HistoryFile, at: number): Forgotten {
+  const sentence = (what: string, since: number, why: string) =>
+    `nothing from before ${isoSecond(since)} is kept of ${what}, ${why}`
+  const isLater = ({ since }: { readonly since: number }) => since > at
+  return {
+    tables: new Map(
+      file
+        .tablesSince()
+        .filter(isLater)
+        .map(({ table, since }) => [
+          shownAs(table),
+          sentence(`the table ${shownAs(table)}`, since, 'as its limit says'),
+        ]),
+    ),
+    hosts: new Map(
+      file
+        .shortened()
+        .filter(isLater)
+        .map(({ host, since }) => [host, sentence(host, since, 'as it took most of the room')]),
+    ),
+  }
+}
+
+/** A host's tables that are forgotten, as if its agent had not read them. */
+function asUnreadable({ tables, hosts }: Forgotten, host: string, at: number): AgentInfo['unreadable'] {
+  const ofHost = hosts.get(host)
+  const all = ofHost === undefined ? tables : new Map(shownNames.map((table) => [table, ofHost]))
+  return Object.fromEntries([...all].map(([table, why]) => [table, { since: at, why, forgotten: true }]))
 }
 
 /** The rows of a table of a host at a moment, by their keys. */
 export function stateAt(file: HistoryFile, host: string, table: string, at: number): State {
   const [piece, entries] = file.atOnce(() => [
     file.pieceAt(host, table, at),
-    file.entriesAbout(host, table, at),
+    file.hasPieceAfter(host, table, at) ? [] : file.entriesAbout(host, table, at),
   ])
   return stateIn(piece, turnsOfTable(entries, table), at)
 }

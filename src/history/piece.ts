@@ -1,5 +1,5 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import { type Stored, storedIn } from '../model/batch.ts'
+import type { Stored } from '../model/batch.ts'
 
 /** The rows of one table of one host, by their keys. */
 export type State = Map<string, Stored>
@@ -25,56 +25,71 @@ export interface Piece {
   readonly turns: readonly Turn[]
 }
 
+/** More than the rows of a host may have, and the longest text that there can be, in bytes. */
+const LONGEST = 2 ** 29 - 24
+
 /** With a checksum, which zstd looks at: a damaged piece is an error, and no wrong row. */
 const WHOLE = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
 
 /**
- * Texts of a kind next to each other, as then they take the least: 11-15 bytes a change instead of 20.
+ * Each row once, however often it came, as what flaps has few; and sorted, as texts that are alike take the
+ * least next to each other: a third less than all of them in the order of the log. The rows of the base are
+ * what came first.
  */
 export function packed({ base, turns }: Piece): Buffer {
-  const rows = [...base].map(([key, { taken, changed, row }]) => `${key}\t${taken} ${changed} ${row}`)
+  const rows = [...base].map(([key, { taken: at, changed, row }]) => ({ at, changed, key, row }))
+  const all: readonly Turn[] = [...rows, ...turns]
+  const lines = all.map(({ key, row }) => (row === undefined ? key : `${key}\t${row}`))
+  const distinct = [...new Set(lines)].sort()
+  const places = new Map(distinct.map((line, place) => [line, place]))
   let last = 0
-  const times = turns.map(({ at, changed }) => {
+  const times = all.map(({ at, changed }) => {
     const text = `${at - last} ${at - changed}`
     last = at
     return text
   })
   const text = [
     `${rows.length} ${turns.length}`,
-    ...rows,
     ...times,
-    ...turns.map(({ key }) => key),
-    ...turns.map(({ row }) => row ?? ''),
-  ].join('\n')
-  return zstdCompressSync(text, WHOLE)
+    ...lines.map((line) => places.get(line)),
+    ...distinct,
+  ]
+  return zstdCompressSync(text.join('\n'), WHOLE)
 }
 
 /** Throws a DamagedPiece if it is one. */
 export function unpacked(bytes: Uint8Array): Piece {
   const lines = textIn(bytes).split('\n')
-  const [rows = 0, turns = 0] = lines[0]!.split(' ').map(Number)
-  const base: State = new Map()
-  for (const line of lines.slice(1, 1 + rows)) {
+  const [rows, more] = numbersIn(lines[0]!)
+  const count = rows + more
+  const distinct = lines.slice(1 + 2 * count).map((line) => {
     const end = line.indexOf('\t')
-    base.set(line.slice(0, end), storedIn(line.slice(end + 1)))
-  }
-  const part = (n: number) => lines.slice(1 + rows + n * turns, 1 + rows + (n + 1) * turns)
-  const [times, keys, texts] = [part(0), part(1), part(2)]
+    return end < 0 ? { key: line } : { key: line.slice(0, end), row: line.slice(end + 1) }
+  })
+  const all: Turn[] = []
   let at = 0
-  return {
-    base,
-    turns: times.map((time, i) => {
-      const [step = 0, before = 0] = time.split(' ').map(Number)
-      at += step
-      const row = texts[i]!
-      return { at, changed: at - before, key: keys[i]!, ...(row === '' ? {} : { row }) }
-    }),
+  for (let i = 1; i <= count; i++) {
+    const [step, before] = numbersIn(lines[i]!)
+    at += step
+    const { key, row } = distinct[Number(lines[count + i])]!
+    const changed = at - before
+    // Not by `...`, which takes as long as all else here.
+    all.push(row === undefined ? { at, changed, key } : { at, changed, key, row })
   }
+  const base: State = new Map()
+  for (const one of all.slice(0, rows)) turn(base, one)
+  return { base, turns: all.slice(rows) }
+}
+
+/** Two numbers with a space between them. */
+function numbersIn(text: string): [number, number] {
+  const space = text.indexOf(' ')
+  return [Number(text.slice(0, space)), Number(text.slice(space + 1))]
 }
 
 function textIn(bytes: Uint8Array): string {
   try {
-    return zstdDecompressSync(bytes).toString('utf8')
+    return zstdDecompressSync(bytes, { maxOutputLength: LONGEST }).toString('utf8')
   } catch {
     throw new DamagedPiece('a part of the past is damaged on this server; the other servers have their own')
   }

@@ -1,79 +1,36 @@
 import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { GB, limitsOf } from '../model/limits.ts'
 import type { Log } from '../platform/log.ts'
-import { tables } from '../tables/index.ts'
-import { isoSecond } from '../text/time.ts'
-import { NEWCOMER, type PastAgent } from './agents.ts'
-import { damagedOf } from './damaged.ts'
+import { NEWCOMER } from './agents.ts'
+import { asideOf } from './damaged.ts'
 import type { HistoryFile } from './file.ts'
+import { forget } from './forget.ts'
 
-const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
 /** The past takes this share of the disk at most, and leaves that share of it free. */
 const MOST = 1 / 3
 const FREE = 0.05
 /** Where that is too little, so much of it is used after others have gone. */
 const AFTER = 0.9
-/** Pages given back to the disk at once: 100 MiB. */
-const PAGES = 25_600
-
-/**
- * Forgets what is older than it is to be kept, an hour of it at most: neither a clock that is wrong for a
- * moment nor a limit that was mistyped must cost the past of a month.
- * @param now ms since the epoch
- */
-export function forgetOld(file: HistoryFile, days: number, now: number): void {
-  file.setDays(days)
-  const begin = file.begin() ?? now
-  const before = Math.min(now - days * DAY_MS, begin + HOUR_MS)
-  if (before <= begin) return
-  file.atomically(() => {
-    forget(file, before)
-    file.setBegin(before)
-  })
-}
-
-/**
- * Forgets what was before a moment, as far as nothing later is made of it; of one host, or of all.
- * @returns how many pieces that were
- */
-export function forget(file: HistoryFile, before: number, host = ''): number {
-  const whose = "(? = '' or host = ?)"
-  let pieces = file.run(
-    `delete from piece where ${whose} and ms < ? and exists (select 1 from piece as next
-       where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
-         and (next.ms, next.id) > (piece.ms, piece.id))`,
-    ...[host, host, before, before],
-  )
-  file.run(
-    `delete from agent where ${whose} and ms < ? and exists (select 1 from agent as next
-       where next.host = agent.host and next.ms <= ? and next.ms > agent.ms)`,
-    ...[host, host, before, before],
-  )
-  if (host !== '') return pieces
-  // Of hosts that are no more nothing is left then, however many were made up.
-  const gone =
-    "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"
-  pieces += file.run(`delete from piece where host in (${gone})`, before)
-  file.run(`delete from agent where host in (${gone})`, before)
-  file.run('delete from gap where until < ?', before)
-  file.run("delete from mark where name glob 'since:*' and cast(value as integer) < ?", before)
-  return pieces
-}
+/** Bytes given back to the disk at once. */
+const AT_ONCE = 100 * 2 ** 20
 
 /** How many bytes the past at `path` may take of its disk now. */
 export function roomFor(file: HistoryFile, path: string): number {
   const { bavail, blocks, bsize } = statfsSync(dirname(path))
-  return Math.min(MOST * blocks * bsize, file.bytes() + (bavail - FREE * blocks) * bsize)
+  const set = limitsOf(file.limits())['past-gigabytes'] * GB
+  return Math.min(set, MOST * blocks * bsize, file.bytes() + (bavail - FREE * blocks) * bsize)
 }
 
 /** Keeps the past within its share of the disk at `path`. */
 export function makeRoom(file: HistoryFile, path: string, log: Log): void {
   const most = roomFor(file, path)
   if (usedBytes(file) > most) {
-    rmSync(damagedOf(path), { force: true, recursive: true })
+    rmSync(asideOf(path), { force: true, recursive: true })
     share(file, AFTER * most, log)
   }
-  if (file.pragma('freelist_count') > 0 && file.bytes() > most) file.shrink(PAGES)
+  if (file.pragma('freelist_count') > 0 && file.bytes() > most)
+    file.shrink(Math.ceil(AT_ONCE / file.pragma('page_size')))
 }
 
 /**
@@ -113,7 +70,7 @@ export function levelOf(sizes: readonly number[], all: number): number {
   return Number.POSITIVE_INFINITY
 }
 
-/** Forgets the oldest of one host, and keeps that it did: whoever asks for that time is told. */
+/** Forgets the oldest of one host: whoever asks for that time is told. */
 function shorten(file: HistoryFile, host: string, bytes: number): void {
   let size = 0
   let since = 0
@@ -126,21 +83,19 @@ function shorten(file: HistoryFile, host: string, bytes: number): void {
     if (size > bytes) break
     since = Number(row.ms)
   }
+  forgetBefore(file, host, since)
+}
+
+/** Forgets what was of one host before a moment, and keeps that it did; ms since the epoch. */
+export function forgetBefore(file: HistoryFile, host: string, since: number): void {
   const [first] = file.all('select min(ms) as ms from agent where host = ?', host)
   forget(file, since, host)
   file.setShortened(host, since)
   const [now] = file.all('select ms, record from agent where host = ? order by ms limit 1', host)
   if (!now || Number(first?.ms) >= since) return
   file.run('delete from agent where host = ? and ms = ?', host, Number(now.ms))
-  file.addAgent(host, Number(first?.ms), JSON.stringify(forgotten(Number(first?.ms), since)))
+  file.addAgent(host, Number(first?.ms), JSON.stringify(NEWCOMER))
   file.addAgent(host, Math.max(since, Number(now.ms)), String(now.record))
-}
-
-/** An agent of which none of the tables is known. */
-function forgotten(first: number, since: number): PastAgent {
-  const why = `its past before ${isoSecond(since)} is forgotten here, as it took most of the room`
-  const unreadable = Object.fromEntries(tables.map(({ name }) => [name, { since: first, why }]))
-  return { ...NEWCOMER, info: { ...NEWCOMER.info, unreadable } }
 }
 
 /** Of its bytes those that hold something. */

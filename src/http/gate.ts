@@ -20,7 +20,7 @@ export interface GateLimits {
   readonly each: number
 }
 
-/** Questions of the past take longest. */
+/** Questions of the past, and SQL, take longest. */
 const PAST = { waiting: 20, each: 4 }
 
 /**
@@ -35,6 +35,7 @@ export class Gates {
       now: new Gate(now),
       compared: new Gate({ ...now, atWork: 1 }),
       past: new Gate({ ...PAST, atWork: 1 }),
+      queried: new Gate({ ...PAST, atWork: 1 }),
     }
   }
 
@@ -51,7 +52,7 @@ export class Gates {
 export class Gate {
   private readonly limits: GateLimits
   /** By who asks, in the order of their turns. */
-  private readonly queues = new Map<string, (() => void)[]>()
+  private readonly queues = new Map<string, PromiseWithResolvers<void>[]>()
   private readonly asked = new Map<string, number>()
   private waiting = 0
   private working = 0
@@ -90,12 +91,25 @@ export class Gate {
   }
 
   private turn(who: string): Promise<void> {
-    if (this.waiting >= this.limits.waiting)
-      throw new TooMany('This server is busy with the questions of others.', 1)
     const queue = this.queues.get(who) ?? []
+    if (this.waiting >= this.limits.waiting && !this.sendAway(queue.length + 1)) throw busy()
+    const turn = Promise.withResolvers<void>()
+    queue.push(turn)
     this.queues.set(who, queue)
     this.waiting++
-    return new Promise((resolve) => queue.push(resolve))
+    return turn.promise
+  }
+
+  /**
+   * Refuses the last question of who has most that wait, if those are more than so many: eight addresses
+   * could have all the places for that.
+   */
+  private sendAway(than: number): boolean {
+    const [most] = [...this.queues.values()].sort((a, b) => b.length - a.length)
+    if (!most || most.length <= than) return false
+    most.pop()!.reject(busy())
+    this.waiting--
+    return true
   }
 
   /** The place of one that is done is handed on: nobody who comes meanwhile takes it. */
@@ -110,6 +124,8 @@ export class Gate {
     this.waiting--
     this.queues.delete(who)
     if (queue.length > 0) this.queues.set(who, queue)
-    next()
+    next.resolve()
   }
 }
+
+const busy = () => new TooMany('This server is busy with the questions of others.', 1)

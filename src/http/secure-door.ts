@@ -10,10 +10,10 @@ import { LOOK_FOR_SLOW_MS, sharePlaces } from './places.ts'
 /** How often it is looked whether the certificate is there, or another one, in milliseconds. */
 const LOOK_MS = 1000
 /** Everybody on the network may ask; a question that comes in more slowly is not taken (ms). */
-const PLACES = { all: 256, each: 48, eachPerSecond: 50, strangersPerSecond: 200 }
+const PLACES = { all: 256, each: 48, eachPerSecond: 50, strangersPerSecond: 200, questionsPerSecond: 300 }
 const QUESTION_MS = 5000
-/** An answer that nobody reads is given up after this, in milliseconds. */
-const STALL_MS = 60_000
+/** In milliseconds: so long somebody may take to read an answer, and to read why there is none. */
+const [STALL_MS, TELL_MS] = [60_000, 1000]
 
 export interface SecureDoorParts {
   readonly paths: Paths
@@ -99,4 +99,6 @@ function refuse({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
     'Connection: close',
   ]
   socket.end(`${head.join('\r\n')}\r\n\r\n${body}`)
+  // Who goes on sending would keep the connection for as long as that.
+  setTimeout(() => socket.destroy(), TELL_MS).unref()
 }

@@ -5,12 +5,13 @@ import { LONGEST_WORD, type ShowRequest } from '../model/requests.ts'
 import { textWithin } from '../platform/body.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import { Gates } from './gate.ts'
+import { whoAsks } from './places.ts'
 import { type Reply, refusal, replyTo, unanswered } from './reply.ts'
 import type { Unread } from './unread.ts'
 
 /**
  * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
- * for. Who asks on the socket of this machine has a turn like an address.
+ * for. On the socket of this machine each user has turns like an address.
  */
 const QUESTIONS = { atWork: 4, waiting: 60, each: 8 }
 
@@ -55,9 +56,8 @@ async function respond(
     response.writeProcessing()
     return parts.show(asked)
   }
-  const who = call.socket.remoteAddress ?? 'here'
   try {
-    await gates.of(asked).pass(who, make, tell)
+    await gates.of(asked).pass(whoAsks(call.socket), make, tell)
   } catch (error) {
     if (response.headersSent) throw error
     await tell(unanswered(error, parts.log))
@@ -79,12 +79,16 @@ async function questionIn(call: IncomingMessage): Promise<ShowRequest | Reply> {
 function requestIn(text: string): ShowRequest | undefined {
   try {
     const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
-    const values = typeof args === 'object' && args !== null ? Object.values(args) : [undefined]
+    // SQL is a text, and no word.
+    const { sql = '', ...words } = (args ?? {}) as Record<string, unknown>
+    const values = typeof args === 'object' && args !== null ? Object.values(words) : [undefined]
     // Of a list, such as that of `netq resolve`, each is one.
     const isWord = (value: unknown) =>
       typeof value === 'string' && value.split(',').every(({ length }) => length <= LONGEST_WORD)
     const fits =
-      (hostname === undefined || isWord(hostname)) && values.every((value) => value === true || isWord(value))
+      (hostname === undefined || isWord(hostname)) &&
+      typeof sql === 'string' &&
+      values.every((value) => value === true || isWord(value))
     if (!fits) return undefined
     const asked = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
     if (typeof question === 'string') return { question, ...asked }

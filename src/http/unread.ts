@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http'
+import { whoAsks } from './places.ts'
 import { type Reply, send } from './reply.ts'
 
 /** Letters of all answers that are on their way, at most. A large one has a hundred million. */
@@ -24,7 +25,7 @@ export class Unread {
   /** Rejects if the answer cannot be sent to its end. */
   async send(response: ServerResponse, reply: Reply): Promise<void> {
     const letters = typeof reply.body === 'string' ? reply.body.length : 0
-    const one = { who: response.socket?.remoteAddress ?? 'here', letters }
+    const one = { who: response.socket ? whoAsks(response.socket) : '', letters }
     while (this.sending.size > 0 && sum([one, ...this.sending.values()]) > this.most) this.breakOff(one)
     this.sending.set(response, one)
     try {

@@ -1,5 +1,6 @@
 import type { Moment } from './moment.ts'
 import type { Suppression } from './suppression.ts'
+import type { Validation } from './validation.ts'
 
 /** A token with which programs ask over the REST API, as the store keeps it; its text is kept nowhere. */
 export interface ApiToken {
@@ -18,6 +19,10 @@ export type TokenEdit =
   | { readonly do: 'del-moment'; readonly name: string }
   | { readonly do: 'add-suppression'; readonly suppression: Suppression }
   | { readonly do: 'del-suppression'; readonly name: string }
+  | { readonly do: 'add-validation'; readonly validation: Validation }
+  | { readonly do: 'del-validation'; readonly name: string }
+  /** What checks judge by (store/checks.ts); '' for nothing. */
+  | { readonly do: 'set-basis'; readonly name: string; readonly text: string }
 
 /** TAKEN: there is one of this name; UNKNOWN: there is none; FULL: there are too many. */
 export const TOKEN_OUTCOMES = ['OK', 'TAKEN', 'UNKNOWN', 'FULL'] as const

@@ -15,17 +15,17 @@ export interface Checked {
   readonly ageSeconds: number | null
 }
 
-/** The place in this order is the exit status. */
-export const CHECK_STATES = ['in order', 'degraded', 'no writes'] as const
+/** The place in this order is the exit status; what is not known has that of `no writes`. */
+export const CHECK_STATES = ['in order', 'degraded', 'no writes', 'not known'] as const
 
 /** The answer where nothing is known: that is not in order. */
 export function unknownCheck(reason: Said): Checked {
-  return { state: 'no writes', exit: 2, writesTaken: null, master: null, reasons: [reason], ageSeconds: null }
+  return { state: 'not known', exit: 2, writesTaken: null, master: null, reasons: [reason], ageSeconds: null }
 }
 
 /** The one line for people, or the JSON. */
 export function checkOutput(checked: Checked, json: boolean): string {
   if (json) return `${jsonText(checked, 4)}\n`
-  const { state, writesTaken, exit, reasons } = checked
-  return `${exit === 2 && writesTaken === null ? 'not known' : state}: ${reasons.map(({ sentence }) => sentence).join('; ')}\n`
+  const { state, reasons } = checked
+  return `${state}: ${reasons.map(({ sentence }) => sentence).join('; ')}\n`
 }

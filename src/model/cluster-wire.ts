@@ -6,6 +6,7 @@ import { type LimitEdit, type LimitName, limitNames, MOST_OF_A_LIMIT } from './l
 import { type Event, SEVERITIES, type SentRecord } from './notifications.ts'
 import { report } from './report-wire.ts'
 import { STAGE_STEPS, STAGE_WRITES } from './stage.ts'
+import { LEAST_EVERY_MS } from './validation.ts'
 import { name, text as sentence } from './vocabulary.ts'
 import { counter, type Every, id, ip } from './wire.ts'
 
@@ -66,6 +67,25 @@ export const ANSWER_BYTES = 256_000
 /** The same for samples: a minute of 1,000 agents with 48 interfaces has 40 MB. */
 export const SAMPLES_BYTES = 128_000_000
 
+/** What checks judge by: a blueprint, or the checks of a server, in characters at most. */
+export const MOST_TEXT = 1_000_000
+
+/**
+ * The same for the past: a portion has some 1.5 MB, and more only where one host has very many rows.
+ */
+export const PAST_BYTES = 64_000_000
+/** Parts of the past in one answer, at most. */
+const PARTS_AT_ONCE = 20_000
+
+/** A moment, in ms since the epoch, as is usual in the past. */
+const moment = z.int().min(0)
+/** Where a portion of the past ends; without `ms` at the end of the table. */
+const place = z.object({
+  host: z.string().max(253),
+  table: z.string().max(100),
+  ms: z.exactOptional(moment),
+})
+
 /** Host names that servers speak of at a time. */
 const hostNames = z.array(z.string().max(253)).max(HOSTS_AT_ONCE)
 
@@ -107,6 +127,38 @@ export const answers = {
     }),
     z.object({ counts: z.array(z.tuple([z.int(), z.int()])).max(100_000), upTo: z.number() }),
   ]),
+  /** Of which time a server knows the past; or a portion of it, in pieces as they are kept (base64). */
+  past: z.union([
+    z.object({
+      begin: moment,
+      settled: z.int(),
+      gaps: z
+        .array(z.object({ from: moment, until: moment }))
+        .max(1000)
+        .readonly(),
+      shortened: z
+        .array(z.object({ host: z.string().max(253), since: moment }))
+        .max(100_000)
+        .readonly(),
+      tables: z
+        .array(z.object({ table: name, since: moment }))
+        .max(100)
+        .readonly(),
+    }),
+    z.object({
+      parts: z
+        .array(
+          place.required().extend({
+            bytes: z
+              .string()
+              .max(PAST_BYTES)
+              .regex(/^[\w+/=]*$/),
+          }),
+        )
+        .max(PARTS_AT_ONCE),
+      next: z.exactOptional(place),
+    }),
+  ]),
 }
 
 /** Each question that says anything. */
@@ -133,6 +185,7 @@ export const questions = {
   limit: z.object({
     name: z.enum(limitNames as [LimitName, ...LimitName[]]),
     amount: z.exactOptional(z.int().min(1).max(MOST_OF_A_LIMIT)),
+    table: z.exactOptional(z.string().regex(/^[a-z-]{1,40}$/)),
   }) satisfies z.ZodType<LimitEdit>,
   clearText: z.object({ refused: z.boolean() }),
   token: z.union([
@@ -148,12 +201,23 @@ export const questions = {
       do: z.literal('add-suppression'),
       suppression: keptToken.extend({
         check: z.string().max(40),
+        tests: z.exactOptional(z.string().max(253)),
         hostname: z.exactOptional(z.string().max(253)),
         about: z.exactOptional(z.string().max(253)),
         until: z.exactOptional(z.int()),
       }),
     }),
     z.object({ do: z.literal('del-suppression'), name: z.string().max(100) }),
+    z.object({
+      do: z.literal('add-validation'),
+      validation: keptToken.extend({
+        check: z.string().max(40),
+        every: z.int().min(LEAST_EVERY_MS),
+        args: z.record(z.string().max(40), z.union([z.literal(true), z.string().max(1000)])),
+      }),
+    }),
+    z.object({ do: z.literal('del-validation'), name: z.string().max(100) }),
+    z.object({ do: z.literal('set-basis'), name: z.string().max(100), text: z.string().max(MOST_TEXT) }),
   ]) satisfies z.ZodType<TokenEdit>,
   enrolment: z.discriminatedUnion('do', [
     z.object({ do: z.literal('choose'), choice: z.enum(CHOICES) }),
@@ -167,12 +231,18 @@ export const questions = {
     z.object({ do: z.literal('del'), name: z.string().max(100) }),
   ]) satisfies z.ZodType<EnrolmentEdit>,
   stats: z.object({ what: z.enum(['holding', 'points']), from: z.int(), to: z.int() }),
+  past: z.discriminatedUnion('what', [
+    z.object({ what: z.literal('span') }),
+    z.object({ what: z.literal('parts'), from: moment, until: moment, after: z.exactOptional(place) }),
+  ]),
 }
 
 /** What became of hosts that were to be removed; one that is not known is in neither. */
 export type RemovedHosts = z.infer<typeof answers.decommission>
 export type NotifierQuestion = z.infer<typeof questions.notifier>
 export type NotifierAnswer = z.infer<typeof answers.notifier>
+export type PastQuestion = z.infer<typeof questions.past>
+export type PastAnswer = z.infer<typeof answers.past>
 export type StageQuestion = z.infer<typeof questions.stage>
 /**
  * The most of a backup that is staged at once: an entry of the log is 1 MiB with the rows before it, and more

@@ -177,6 +177,18 @@ export interface SentinelReport {
   readonly onlyTls?: boolean
 }
 
+/** What a server tells of its backups. Times in ms since the epoch, by its clock. */
+export interface BackupsTold {
+  /** One is due every so many milliseconds. */
+  readonly every: number
+  /** Since when it was looked whether there are any. */
+  readonly since: number
+  /** When the newest was made; absent: there is none. */
+  readonly last?: number
+  /** Only the master makes them. */
+  readonly onMaster?: boolean
+}
+
 export interface ServerReport {
   readonly ip: string
   readonly version: string
@@ -220,10 +232,25 @@ export interface ServerReport {
    * nothing.
    */
   readonly outdated?: readonly ('redis' | 'sentinel')[]
+  /** For how long its notifier has said nothing, in seconds; absent while it speaks, or is not wanted. */
+  readonly notifierSilentSeconds?: number
   /** What has refused connections in the last seconds, because all were taken. */
   readonly refuses?: Program | undefined
   readonly policed?: Policed
+  /** Absent: its cts-auth has not looked yet, or is of a version that does not. */
+  readonly backups?: BackupsTold
+  /** Sessions of the console that nobody is to have any more, on whichever server the log-out was. */
+  readonly loggedOut?: readonly LoggedOut[]
 }
+
+/** A session that was ended before its time, and until when it would have been good; ms since the epoch. */
+export interface LoggedOut {
+  readonly id: string
+  readonly until: number
+}
+
+/** So many are told at most: the last ones. */
+export const MOST_LOGGED_OUT = 200
 
 /**
  * The servers of a cluster as of a generation. One server alone: the cluster ended there, and it has the

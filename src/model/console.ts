@@ -13,8 +13,26 @@ export const EPOCH_SECONDS = 'seconds since the epoch'
 /** GET /console/session: who is logged in, and to what. */
 export interface ConsoleSession {
   readonly user: string
+  /** Whether the user may change anything by this server. */
+  readonly administers: boolean
   readonly server: string
   readonly version: string
+}
+
+/**
+ * POST /console/command: what was typed after `netq`. The answer comes as a ConsoleSaid a line, as it is
+ * made; the last has the exit status.
+ */
+export interface ConsoleCommand {
+  readonly words: readonly string[]
+}
+
+/** What a command has written on its standard output or its standard error, or how it has ended. */
+export type ConsoleSaid = { readonly out: string } | { readonly err: string } | { readonly exit: number }
+
+/** GET /console/completion?word=...&word=...: what the last of the words may become. */
+export interface ConsoleCompletion {
+  readonly candidates: readonly string[]
 }
 
 /** GET /console/cluster: how the servers are now, as the one that is asked sees them. */
@@ -25,12 +43,14 @@ export interface ConsoleCluster {
   /** Whether HA is on. */
   readonly formed: boolean
   /** `netq config ts check`. */
-  readonly state: 'in order' | 'degraded' | 'no writes'
+  readonly state: 'in order' | 'degraded' | 'no writes' | 'not known'
   readonly writesTaken: boolean | null
   readonly reasons: readonly string[]
   readonly servers: readonly ConsoleServer[]
   /** In a few words; null: the store here does not answer. */
   readonly agents: string | null
+  /** How many Sentinels name the same master, of how many, and how many have to; null: HA is off. */
+  readonly sentinels: { readonly agree: number; readonly all: number; readonly needed: number } | null
 }
 
 export interface ConsoleServer {
@@ -43,8 +63,12 @@ export interface ConsoleServer {
   /** Whether its Redis and its Sentinel answer. */
   readonly redis: boolean | null
   readonly sentinel: boolean | null
+  /** Fresh agents that it has heard since it is the master; all report to that one. */
+  readonly agents: number | null
   /** Of a replica: how long ago the master heard it, in seconds. */
   readonly lagSeconds: number | null
+  /** Batches of changes that its store has taken so far: of two answers follows how many a second. */
+  readonly applied: number | null
   readonly version: string | null
   /** In bytes. */
   readonly room: {
@@ -65,5 +89,7 @@ export interface ConsoleChanges {
     readonly why: string
     /** How long no write was taken, where that is known. */
     readonly gapSeconds: number | null
+    /** Batches of changes that agents sent again, as they had seen no answer: each was applied once. */
+    readonly resent: number
   }[]
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { count } from '../text/count.ts'
 import { jsonText } from '../text/json-text.ts'
 import { isoSecond } from '../text/time.ts'
 import { CHOICES, howLetIn } from './enrolment.ts'
@@ -8,6 +9,7 @@ import { amount, kind, name, plain, text, type Value, vocabulary } from './vocab
 
 const named = { name: text }
 const server = { server: text }
+const limit = z.enum(limitNames as [LimitName, ...LimitName[]])
 
 /** What a command says that is done at once. What goes on for a while says steps (step.ts). */
 export const done = vocabulary({
@@ -36,9 +38,10 @@ export const done = vocabulary({
     (f) => `${howLetIn[f.enrolment]} Hosts that are known stay.`,
   ),
   'limit-set': kind(
-    { limit: z.enum(limitNames as [LimitName, ...LimitName[]]), amount },
-    (f) => `The limit ${f.limit} is ${f.amount}${unitOf(f.limit)} for ${LIMITS[f.limit].of}.`,
+    { limit, amount, table: z.exactOptional(text) },
+    (f) => `The limit ${f.limit} is ${f.amount}${unitOf(f.limit)} for ${f.table ?? LIMITS[f.limit].of}.`,
   ),
+  'limit-of-all': kind({ limit, table: text }, (f) => `The limit ${f.limit} is for ${f.table} as for all.`),
   'clear-text-refused': plain(
     'Clear text is refused: within seconds the servers and their agents speak over TLS only. Agents of version 0.1.0 cannot report any more.',
   ),
@@ -58,6 +61,18 @@ export const done = vocabulary({
     named,
     (f) => `The suppression ${f.name} is deleted: these failures count again.`,
   ),
+  'validation-added': kind(
+    { name: text, check: text, every: text },
+    (f) =>
+      `${f.name}: the master makes check ${f.check} every ${f.every}, and tells when it fails and passes again. To see what came of it: netq show validation ${f.name}`,
+  ),
+  'blueprint-added': kind(
+    { cables: amount },
+    (f) =>
+      `The blueprint has ${count(f.cables, 'cable')}. To compare them with what is there: netq check topology`,
+  ),
+  'blueprint-deleted': plain('There is no blueprint any more.'),
+  'validation-deleted': kind(named, (f) => `The validation ${f.name} is deleted.`),
 
   // The settings of the notifier.
   'item-added': kind({ what: name, name: text }, (f) => `The ${f.what} ${f.name} is added.`),

@@ -80,6 +80,11 @@ export const findings = vocabulary({
   ),
 
   // Of all servers.
+  'nobody-told': kind(
+    { server: name, seconds: amount },
+    (f) =>
+      `nobody is told of anything: netq-notifier on ${f.server}, the master, has been silent for ${lasting(f.seconds)}`,
+  ),
   'not-formed': kind({ doing: reasons.schema }, (f) => reasons.words(f.doing)),
   'not-ok': kind(
     { server: name, status: statuses.schema },

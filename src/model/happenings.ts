@@ -4,6 +4,7 @@ import { ago } from '../text/duration.ts'
 import { writeGapText } from '../text/write-gap.ts'
 import { causeOf } from './cause.ts'
 import { codeIn, gradeOf } from './status.ts'
+import { happeningOfValidation, VALIDATION } from './validation-happening.ts'
 
 /*
  * What it means when the servers write of the agents and of themselves, in two tables that no agent collects.
@@ -100,8 +101,10 @@ function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happ
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail: hosts}: agents ask for the names of known, of
  * new hosts |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
+ * | `validation <name>` | ValidationResult (validation.ts) |
  */
 export function happeningOfCluster(change: KeyedChange): Happening | undefined {
+  if (change.key.startsWith(VALIDATION)) return happeningOfValidation(change.key, change)
   const key = clipped(change.key)
   const [kind = '', ip = ''] = key.split(' ')
   const tell = () => {

@@ -21,6 +21,10 @@ export const limitations = vocabulary({
     (f) =>
       `the log is short of room, and no host may add more than ${count(f.limit, 'byte')} a second to it for long`,
   ),
+  readings: kind(
+    { limit: amount },
+    (f) => `full readings of more than ${count(f.limit, 'row')} are taken one after the other`,
+  ),
   hosts: kind(
     { limit: amount },
     (f) => `${count(f.limit, 'host is', 'hosts are')} known, and no more are taken`,
@@ -54,5 +58,7 @@ export function limitationOf(code: string, limit: number): Limitation | undefine
   return limitations.schema.safeParse({ code, facts: { limit } }).data
 }
 
-/** The codes of those that one host can reach. */
-export const HOST_LIMITATIONS = limitations.codes.filter((code) => code !== 'hosts' && code !== 'arrivals')
+/** The codes of those that one host can reach, and is shown for: `readings` is over in a second or two. */
+export const HOST_LIMITATIONS = limitations.codes.filter(
+  (code) => code !== 'hosts' && code !== 'arrivals' && code !== 'readings',
+)

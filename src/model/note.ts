@@ -97,6 +97,9 @@ export const notes = vocabulary({
       `PAST: what happened between ${f.from} and ${f.until} is not known on this server, as ${f.why}; ` +
       'what was different after it is shown as changed then.',
   ),
+  /** Tables and hosts of which less is kept than of the others. */
+  forgotten: kind({ why: text }, (f) => `FORGOTTEN: ${printable(f.why)}.`),
+  'more-forgotten': kind({ more: amount }, (f) => `FORGOTTEN: and so of ${f.more} more: netq show past`),
   'changes-cut': kind(
     { time: moment },
     (f) =>
@@ -111,6 +114,12 @@ export const notes = vocabulary({
       `PAST: what is shown to fail for "over" a time failed on ${f.time} already; since when is not known, as ${f.why}.`,
   ),
 
+  // The telemetry servers.
+  'servers-unknown': kind(
+    { why: text },
+    (f) => `UNREADABLE: how the telemetry servers are cannot be asked here: ${f.why}`,
+  ),
+
   // What operators have said of failures.
   suppressed: kind(
     { name: text, failures: amount },
@@ -120,6 +129,12 @@ export const notes = vocabulary({
     { name: text, failures: amount },
     (f) =>
       `SUPPRESSED: ${printable(f.name)} is over for ${count(f.failures, 'failure')} that changed since it was made. ` +
+      `To delete it: netq config ts del suppression ${printable(f.name)}`,
+  ),
+  'suppression-ended': kind(
+    { name: text },
+    (f) =>
+      `SUPPRESSED: nothing by ${printable(f.name)}: what it was made for does not fail any more. ` +
       `To delete it: netq config ts del suppression ${printable(f.name)}`,
   ),
 
@@ -145,10 +160,11 @@ export const notes = vocabulary({
   unreadable: kind({ table: name, why: text, ...some({ seconds: amount, read: flag }) }, (f) => {
     const forHowLong = (one: { readonly seconds: number; readonly read: boolean }) =>
       one.read ? `for ${lasting(one.seconds)}` : `not since its agent was started ${lasting(one.seconds)} ago`
-    return (
-      `UNREADABLE: ${printable(f.table)} of ${named(f, forHowLong)}: ${f.why}; ` +
-      'its rows (marked ?) are from before, and newer ones are missing.'
-    )
+    // An agent that has never read it may have found rows of the one before.
+    const rows = f.hosts.some(({ read }) => read)
+      ? 'its rows (marked ?) are from before, and newer ones are missing.'
+      : 'its rows are missing, or (marked ?) from before.'
+    return `UNREADABLE: ${printable(f.table)} of ${named(f, forHowLong)}: ${f.why}; ${rows}`
   }),
   'more-unreadable': kind(
     { tables: amount },
@@ -232,6 +248,18 @@ export const notes = vocabulary({
     return `UNKNOWN: none of these hosts has the ${f.what} ${clipped(f.value)}${instead}.`
   }),
 
+  'no-validation': kind(
+    { name: text, instead: list },
+    (f) => `UNKNOWN: there is no validation ${clipped(f.name)}; there are: ${f.instead.join(', ')}.`,
+  ),
+
+  'no-blueprint': plain(
+    'NO BLUEPRINT: nobody has said how the cables should be. To do it: netq config ts add blueprint <file>',
+  ),
+  'no-own-checks': plain(
+    'NO CHECKS: no operator has written one. They are files in /etc/netq/checks.d of any server.',
+  ),
+
   // Interface statistics.
   'samples-late': kind(
     { seconds: amount },
@@ -249,8 +277,8 @@ export const notes = vocabulary({
 export type Note = Value<typeof notes>
 
 /** What the operator named is not known here: the command ends with 1. */
-export const isUnknown = ({ code }: Note) =>
-  code === 'unknown-host' || code === 'unknown-state' || code === 'unknown-value'
+export const isUnknown = ({ code }: Note) => UNKNOWN.includes(code)
+const UNKNOWN: readonly Note['code'][] = ['unknown-host', 'unknown-state', 'unknown-value', 'no-validation']
 
 /** As people read them, a line each. */
 export const notesText = (all: readonly Note[]) => all.map((note) => notes.words(note)).join('\n')

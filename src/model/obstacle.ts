@@ -14,6 +14,7 @@ export const obstacles = vocabulary({
       `${f.change} was asked for on ${f.server} before. It waits (${waits.words(f.waitsFor)}); take it back with: netq config ts cancel`,
   ),
   'no-master': plain('No server is the master now'),
+  'asker-left': plain('Whoever typed this does not wait for it any more'),
   'no-report': kind(
     { server: name, why: unreachable.schema },
     (f) => `${f.server} cannot be the master: ${unreachable.words(f.why)}`,

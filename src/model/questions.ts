@@ -48,6 +48,17 @@ export const ownLines = {
     usage: 'show notifications [count] [json]',
     summary: 'What the notifier told whom, and when',
   },
+  validation: {
+    name: 'validation',
+    usage: 'show validation [<name>] [around <text-time>] [count] [json]',
+    summary: 'What came of the scheduled checks: the last verdicts, and how much was judged',
+  },
+  'validation-history': {
+    name: 'validation-history',
+    usage: 'show validation-history [<name>] [between <text-time> and <text-endtime>] [count] [json]',
+    summary: 'What came of the scheduled checks each time, the newest first; of the last day',
+    lane: 'past',
+  },
   'interface-stats': {
     name: 'interface-stats',
     usage: 'show interface-stats [<interface>] [errors] [between <text-time> and <text-endtime>] [json]',
@@ -65,9 +76,16 @@ export const ownLines = {
     summary: 'Since when this server keeps the past, how much that is, and of which hosts',
     lane: 'past',
   },
+  retention: {
+    name: 'retention',
+    usage: 'show retention [json]',
+    summary: 'How much of the past is kept of each table, and how much it grows',
+    lane: 'past',
+  },
   trace: {
     name: 'trace',
-    usage: 'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [bidir] [json|detail|pretty]',
+    usage:
+      'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
     summary:
       'By which nodes packets go from a host to an address, and where they are dropped; bidir: and back',
     lane: 'compared',
@@ -76,6 +94,22 @@ export const ownLines = {
     name: 'resolve',
     usage: 'resolve <addresses> [vrf <vrf>] [around <text-time>] [json]',
     summary: 'Whose addresses these are: hosts and interfaces',
+  },
+  query: {
+    name: 'query',
+    usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv]',
+    summary: 'Any question, in SQL, of how all tables are, or were, and of what changed; of the last hour',
+    lane: 'queried',
+  },
+  'query-tables': {
+    name: 'query-tables',
+    usage: 'query show tables [json]',
+    summary: 'The tables that a query can name',
+  },
+  'query-fields': {
+    name: 'query-fields',
+    usage: 'query show fields <table> [json]',
+    summary: 'The fields of one of them',
   },
 } as const satisfies Readonly<Record<string, QuestionLine>>
 
@@ -102,8 +136,9 @@ const lanes = new Map(
 
 /** In which lane a question waits. */
 export function laneOf({ question, args }: ShowRequest): Lane {
-  if ([args.around, args.changes, args.explain, args.against].includes(true)) return 'past'
-  return lanes.get(question) ?? 'now'
+  const lane = lanes.get(question) ?? 'now'
+  const isOfPast = [args.around, args.changes, args.explain, args.against].includes(true)
+  return isOfPast && lane !== 'queried' ? 'past' : lane
 }
 
 /**
@@ -111,3 +146,5 @@ export function laneOf({ question, args }: ShowRequest): Lane {
  * hosts, or of what `argument` of the question `of` names. The answer is a JSON list of at most 200.
  */
 export const NAMES = 'names'
+/** The `argument` that asks for the moments that have a name. */
+export const MOMENT = 'moment'

@@ -49,6 +49,10 @@ const wrong = {
     { severity: text, known: list },
     (f) => `There is no severity ${f.severity}. It is one of ${f.known.join(', ')}`,
   ),
+  'no-type': kind(
+    { type: text, known: list },
+    (f) => `There is no type ${f.type}. It is one of ${f.known.join(', ')}`,
+  ),
   'silence-past': plain('The end of that silence is past. Nothing was changed. Give it a later end'),
   'silence-long': plain(
     'A silence lasts for a year at most. Nothing was changed. For longer use a filter with output None',
@@ -58,8 +62,12 @@ const wrong = {
     'The name of a token has 1 to 64 letters, digits, dots, dashes and underscores, and begins with a letter or a digit. Nothing was changed.',
   ),
   'bad-suppression': plain(
-    'A suppression has a name of 1 to 64 letters, digits, dots, dashes and underscores, and names a check. Nothing was changed.',
+    'A suppression has a name of 1 to 64 letters, digits, dots, dashes and underscores. Nothing was changed.',
   ),
+  'bad-validation': plain(
+    'A validation has a name of 1 to 64 letters, digits, dots, dashes and underscores. Nothing was changed.',
+  ),
+  'often-validation': plain('A check is made once a minute at most. Nothing was changed.'),
   'bad-moment-name': plain(
     'The name of a moment has 1 to 64 letters, digits, dots, dashes and underscores, begins with a letter, and is not `now`. Nothing was changed.',
   ),
@@ -68,14 +76,25 @@ const wrong = {
     { known: list },
     (f) => `There is no limit of that name. Nothing was changed. There are: ${f.known.join(', ')}`,
   ),
-  'bad-limit': plain('A limit is a whole number, 1 to 1000000000. Nothing was changed.'),
-  mistakes: kind(
-    { mistakes: list },
-    (f) => `${f.mistakes.map((mistake) => `${mistake}\n`).join('')}Nothing was changed.`,
+  'no-limit-of-table': kind(
+    { known: list },
+    (f) => `No table has this limit for itself. Nothing was changed. Tables can have: ${f.known.join(', ')}`,
   ),
+  'bad-limit': plain('A limit is a whole number, 1 to 1000000000. Nothing was changed.'),
+  mistakes: kind({ mistakes: list }, (f) => {
+    // A file of another kind has one in each line.
+    const more = f.mistakes.length > 5 ? `... and ${f.mistakes.length - 5} mistakes more\n` : ''
+    const first = f.mistakes.slice(0, 5).map((mistake) => `${mistake}\n`)
+    return `${first.join('')}${more}Nothing was changed.`
+  }),
   // Of a question.
   'bad-argument': kind({ problem: text }, (f) => f.problem),
   'no-ip': kind({ word: text }, (f) => `${JSON.stringify(f.word)} is no IP address, so nothing was traced`),
+  'not-routed': kind(
+    { ip: text },
+    (f) =>
+      `${f.ip} is no address of one host in the network, so nothing was traced. Name one that packets are routed to`,
+  ),
   'no-time': kind(
     { word: text },
     (f) => `"${f.word}" is no time, so nothing was looked up. A time is ${NAMED_MOMENTS}`,
@@ -103,10 +122,27 @@ const wrong = {
     { tests: list },
     (f) => `That leaves no test, so nothing was judged. The tests are ${f.tests.join(', ')}`,
   ),
+  'numbered-alone': plain(
+    'The numbered form has no place for what explain and against say, so nothing was judged. Leave out one of them',
+  ),
   'takes-long': kind(
     { limit: text },
     (f) => `That takes more than ${f.limit} to answer, so it was given up. Ask of one host, or for less`,
   ),
+  'bad-query': kind({ problem: text }, (f) => {
+    const there = 'To see what there is: netq query show tables, and netq query show fields <table>'
+    const isUnknown = /^no such (table|column): [\w.]+$/.test(f.problem)
+    return `The query is not understood: ${f.problem}${isUnknown ? `. ${there}` : ''}`
+  }),
+  'only-select': plain(
+    'Only SELECT is allowed, as a query changes nothing and knows of no files. Nothing was changed',
+  ),
+  'no-table': kind(
+    { table: text },
+    (f) => `There is no table ${f.table}. To see them: netq query show tables`,
+  ),
+  'long-to-follow': plain('That answer is too long to be followed. Ask of one host, or for less'),
+  'only-now': plain('Only how it is now can be followed, so nothing was looked up. Leave out the time'),
   'many-changes': plain(
     'That is too much to look through at once, so nothing is shown. Ask for one host, or for one table',
   ),
@@ -122,6 +158,13 @@ const forbidden = {
   'not-an-administrator': kind(
     { command: text },
     (f) => `${f.command} needs root or the group netq: type it again with sudo. Nothing was changed.`,
+  ),
+  // In the console.
+  'not-logged-in': plain('You are not logged in any more: log in again. Nothing was changed.'),
+  'may-only-look': kind(
+    { user: text, command: text },
+    (f) =>
+      `${f.user} may look, and not change anything: ${f.command} takes a log-in on this server with an account of its group netq, and another one when cts-auth has restarted. Nothing was changed`,
   ),
 }
 
@@ -165,11 +208,21 @@ const unknown = {
     { name: text },
     (f) => `No moment is called ${f.name}. Nothing was changed. To see them: netq config ts show moment`,
   ),
+  'no-check': kind(
+    { check: text, known: list },
+    (f) => `There is no check ${f.check}. Nothing was changed. There are: ${f.known.join(', ')}`,
+  ),
   'no-suppression': kind(
     { name: text },
     (f) =>
       `There is no suppression ${f.name}. Nothing was changed. To see them: netq config ts show suppression`,
   ),
+  'no-validation': kind(
+    { name: text },
+    (f) =>
+      `No operator has added a validation ${f.name}. Nothing was changed. To see them: netq config ts show validation`,
+  ),
+  'large-blueprint': plain('The blueprint has more than a million letters. Nothing was changed.'),
   'no-enrolment-token': kind(
     { name: text },
     (f) =>
@@ -234,6 +287,14 @@ const conflicts = {
   ),
   'many-suppressions': plain(
     'There are 100 suppressions already. Nothing was changed. To delete one: netq config ts del suppression <name>',
+  ),
+  'validation-taken': kind(
+    { name: text },
+    (f) =>
+      `There is a validation ${f.name} already. Nothing was changed. To see them: netq config ts show validation`,
+  ),
+  'many-validations': plain(
+    'There are 100 validations already. Nothing was changed. To delete one: netq config ts del validation <name>',
   ),
   'enrolment-token-taken': kind(
     { name: text },

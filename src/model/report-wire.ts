@@ -1,5 +1,13 @@
 import { z } from 'zod'
-import type { ClusterList, Proposal, RedisReport, SentinelReport, ServerReport } from './cluster.ts'
+import {
+  type ClusterList,
+  MOST_LOGGED_OUT,
+  type Proposal,
+  type RedisReport,
+  type SentinelReport,
+  type ServerReport,
+} from './cluster.ts'
+import { backupsSchema } from './cluster-view.ts'
 import { MOST_HELD, type Policed } from './connections.ts'
 import { type Reason, reasons } from './reason.ts'
 import { name, text as sentence } from './vocabulary.ts'
@@ -132,8 +140,13 @@ const fields = z.object({
       .max(10)
       .transform((all) => all.filter((one) => one !== undefined)),
   ),
+  notifierSilentSeconds: z.exactOptional(z.number()),
   refuses: z.exactOptional(known('redis', 'sentinel')),
   policed: z.exactOptional(policed),
+  backups: z.exactOptional(backupsSchema),
+  loggedOut: z.exactOptional(
+    z.array(z.object({ id: z.string().max(100), until: z.number() })).max(MOST_LOGGED_OUT),
+  ),
 } satisfies Every<ServerReport>)
 
 /** `doing` is a sentence on the wire, for former versions; `reason` beside it is the same as a value. */

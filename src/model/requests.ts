@@ -9,10 +9,13 @@
  */
 
 import type { WriteGap } from '../text/write-gap.ts'
+import type { BackupsTold } from './cluster.ts'
 import type { Status } from './status.ts'
 
 /** Where a telemetry server's netqd answers the nodes: HTTPS, the same questions as on its socket. */
 export const SHOW_PORT = 9002
+/** Where load balancers, probes and Prometheus ask, on every telemetry server. */
+export const HEALTH_PORT = 9003
 
 /** The longest word of a question, in letters: names, patterns, addresses and times are shorter. */
 export const LONGEST_WORD = 1000
@@ -24,6 +27,8 @@ export interface ShowRequest {
   /** A host name or a glob over host names; absent: every host. */
   readonly hostname?: string
   readonly args: Readonly<Record<string, string | true>>
+  /** A program reads the answer, and nobody has typed the question: its JSON is in one line. */
+  readonly inOneLine?: true
 }
 
 /**
@@ -88,10 +93,28 @@ export interface JsonRequest {
 export interface SuppressionRequest extends JsonRequest {
   readonly name: string
   readonly check: string
+  readonly tests?: string
   readonly hostname?: string
   readonly about?: string
   /** For how long from now, in ms; absent: until what fails has changed. */
   readonly forMs?: number
+}
+
+/** POST /v1/blueprint/add on cts-auth: `netq config ts add blueprint`. cts-auth validates. */
+export interface BlueprintRequest extends JsonRequest {
+  /** Where it was read, for its mistakes. */
+  readonly file?: string
+  readonly text: string
+}
+
+/** POST /v1/validations/add on cts-auth: `netq config ts add validation`. cts-auth validates. */
+export interface ValidationRequest extends JsonRequest {
+  readonly name: string
+  readonly check: string
+  /** In ms. */
+  readonly every: number
+  /** What else the check is asked. */
+  readonly args?: Readonly<Record<string, string | true>>
 }
 
 /**
@@ -178,6 +201,8 @@ export interface ClusterView {
     readonly server: string
     readonly role: string
     readonly status: Status
+    /** See ServerReport. */
+    readonly notifierSilentSeconds?: number
     /** Bytes; absent while the server does not answer. */
     readonly room?: {
       readonly memoryUsed: number
@@ -185,6 +210,11 @@ export interface ClusterView {
       readonly diskFree: number
       readonly diskTotal: number
     }
+    /** What its clock said, ms since the epoch; all were asked at the same time. */
+    readonly clock?: number
+    /** Until when its certificate is valid, ms since the epoch. */
+    readonly certificateEnd?: number
+    readonly backups?: BackupsTold
   }[]
   /**
    * The newest change of master, its time in milliseconds since the epoch, and its write gap, if that is
@@ -240,34 +270,4 @@ export interface NotifierExplain {
 /** POST /v1/notifier/service on cts-auth: `netq config ts (start|stop|status|restart) notifier`. */
 export interface NotifierService {
   readonly do: 'start' | 'stop' | 'status' | 'restart'
-}
-
-/**
- * POST /v1/log-in on cts-auth: a log-in to the console with an account of this server. For the console, and
- * for administrators.
- */
-export interface LogInRequest {
-  readonly user: string
-  readonly password: string
-}
-
-export type LogInAnswer =
-  | {
-      readonly ok: true
-      readonly user: string
-      /** Whether the user may change anything, as root and the group `netq` may. */
-      readonly administers: boolean
-    }
-  | { readonly ok: false; readonly why: string }
-
-/** The same with the session that the log-in began: what the browser keeps, and shows each time. */
-export type SessionAnswer =
-  | (Extract<LogInAnswer, { ok: true }> & { readonly session: string })
-  | Extract<LogInAnswer, { ok: false }>
-
-/**
- * POST /v1/log-in/session on cts-auth: whose session this is, `{ user }`. `{}`: nobody's, or not any more.
- */
-export interface SessionRequest {
-  readonly session: string
 }

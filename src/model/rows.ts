@@ -2,6 +2,7 @@ import type { StoredRow } from '../tables/table.ts'
 import type { Asking } from './enrolment.ts'
 import type { Late, Limited } from './limitation.ts'
 import type { SentRecord } from './notifications.ts'
+import type { Scheduled } from './validation.ts'
 
 /** What the store knows of one agent. Times are milliseconds since the epoch. */
 export interface AgentRecord {
@@ -10,6 +11,8 @@ export interface AgentRecord {
   readonly mark: number
   /** When the master last heard of this agent, by the master's clock. */
   readonly seen: number
+  /** How many marks the master had made by then. */
+  readonly heardAt?: number
   /** The master's clock less the agent's, at the last heartbeat, in milliseconds. */
   readonly skew: number
   /** When this agent's last full reading began, by the master's clock ("Reinitialize Time"). */
@@ -59,6 +62,8 @@ export interface Unreadable {
   readonly read?: number
   /** In one sentence without a full stop. It may come from anybody: not yet fit for a terminal. */
   readonly why: string
+  /** Of a moment of the past: the agent may have read it, and no row of it is kept. */
+  readonly forgotten?: true
 }
 
 /** How much the local store is to be believed, as of now. */
@@ -72,6 +77,8 @@ export interface StoreHealth {
    * here.
    */
   readonly writableSince: number
+  /** How many marks the master has made, one a second. */
+  readonly marks?: number
   /** Whether this server's Redis says that it is the master: then no sign of life comes from another one. */
   readonly isMaster?: boolean
   /** Hosts that were told to come later. */
@@ -103,8 +110,16 @@ export interface StoreReader {
   agents(fits?: (hostname: string) => boolean): Promise<AgentRecord[]>
   /** The agents that ask for names which they may not have, by name. */
   asking(fits?: (hostname: string) => boolean): Promise<readonly Asking[]>
-  /** The rows of each of these tables: what there is room for is shared by all. */
-  rows(tables: readonly string[], hostnames: readonly string[], onMissing?: OnMissing): Promise<StoredRow[][]>
+  /**
+   * The rows of each of these tables: what there is room for is shared by all.
+   * @param isWanted only rows with such keys (`keyOf`): the others are not looked at, and take no room
+   */
+  rows(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    onMissing?: OnMissing,
+    isWanted?: (key: string) => boolean,
+  ): Promise<StoredRow[][]>
   health(): Promise<StoreHealth>
   /** What the notifier sent, the newest first; 1000 records at most. */
   notifications(): Promise<SentRecord[]>
@@ -113,4 +128,6 @@ export interface StoreReader {
    * none.
    */
   statsEnd(): Promise<number | undefined>
+  /** The scheduled checks, with what came of them last. */
+  validations(): Promise<readonly Scheduled[]>
 }

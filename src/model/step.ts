@@ -1,3 +1,4 @@
+import { amount as decimalAmount } from '../text/amount.ts'
 import { count } from '../text/count.ts'
 import { ago } from '../text/duration.ts'
 import { clause, ended } from '../text/sentence.ts'
@@ -104,7 +105,10 @@ export const steps = vocabulary({
   'list-kept': kind(
     { order: names, master: optional(name) },
     (f) =>
-      `The servers are ${f.order.join(' ')} already; ${f.master ?? 'none of them'} is the master. Nothing was changed.`,
+      `The servers are ${f.order.join(' ')} already; ${f.master ?? 'none of them'} is the master. Nothing was changed.` +
+      (f.master === undefined || f.master === f.order[0]
+        ? ''
+        : ` To have another master, on ${f.master}: netq config ts step-down`),
   ),
   'ha-to-be-on': kind(
     { master: name, replicas: names },
@@ -363,6 +367,14 @@ export const steps = vocabulary({
       `The Sentinel of ${f.server} does not know the others within ${f.seconds} s. Run the command again once all servers are up.`,
   ),
   reset: plain('The cluster is reset.'),
+
+  // backup.
+  'backing-up': kind({ seconds }, (f) => `  the store is copied, and the copy is loaded once${soFar(f)}`),
+  'backed-up': kind(
+    { path: text, bytes: amount },
+    (f) => `${f.path} is made: ${decimalAmount(f.bytes, 'B')}.`,
+  ),
+  'no-backup': kind({ log: text }, (f) => `No backup was made, and the earlier ones stay. Why: ${f.log}`),
 
   // restore.
   reading: kind({ path: text }, (f) => `Reading ${f.path} ...`),

@@ -7,9 +7,14 @@ export interface Suppression {
   readonly by: string
   /** The name of the check, such as `bgp`. */
   readonly check: string
+  /** Numbers of its tests, `0,2-4`; absent: all. */
+  readonly tests?: string
   /** A host, or a glob over hosts; absent: all. */
   readonly hostname?: string
-  /** A glob over what fails there (a peer, an interface), and over the reason; absent: everything. */
+  /**
+   * A glob over what fails there (a peer, an interface), and over the reason, or, as `peerName=swp5*`, over
+   * one column alone; absent: everything.
+   */
   readonly about?: string
   /** Until when, ms since the epoch; absent: until what failed has changed. */
   readonly until?: number

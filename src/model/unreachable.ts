@@ -9,6 +9,8 @@ export const unreachable = vocabulary({
     (f) => `cts-auth on ${f.server} did not answer in ${f.ms} ms`,
   ),
   'not-running': kind({ server: name }, (f) => `cts-auth on ${f.server} is not running`),
+  'hung-up': kind({ server: name }, (f) => `cts-auth on ${f.server} hung up: it ends, or restarts`),
+  'no-route': kind({ server: name }, (f) => `there is no way to ${f.server}`),
   'no-certificate': kind({ server: name }, (f) => `${f.server} showed no certificate`),
   'other-certificate': kind(
     { server: name, pinned: name, shown: name },

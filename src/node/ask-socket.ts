@@ -1,9 +1,15 @@
 import { existsSync } from 'node:fs'
-import { type IncomingMessage, request } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { textWithin } from '../platform/body.ts'
 import { sentenceOf } from '../platform/log.ts'
 import { type Socket, socketIn } from '../tables/script.ts'
 import { MAX_OUTPUT, type Outcome, run } from './run.ts'
+
+/**
+ * Node's HTTP, once a daemon is there that speaks it. An agent without it is 8 MB smaller: Node loads a
+ * browser's `fetch` and WebSocket with it.
+ */
+export const http = () => process.getBuiltinModule('node:http')
 
 /** Runs a program as `run` does, or asks the daemon that stands in its place. */
 export function runOrAsk(argv: readonly string[], timeoutMs: number, signal: AbortSignal): Promise<Outcome> {
@@ -23,7 +29,7 @@ async function askSocket(asked: Socket, signal: AbortSignal): Promise<Outcome> {
   try {
     const reply = await new Promise<IncomingMessage>((resolve, reject) => {
       const headers = { host: name }
-      const call = request({ socketPath: socket, path, headers, signal, agent: false }, resolve)
+      const call = http().request({ socketPath: socket, path, headers, signal, agent: false }, resolve)
       call.on('error', reject)
       call.end()
     })

@@ -1,9 +1,12 @@
 import type { Unreadable } from '../model/rows.ts'
 import type { Log } from '../platform/log.ts'
-import type { Row, Table } from '../tables/table.ts'
+import { newsSocketOf } from '../tables/script.ts'
+import type { Row, Source, Table } from '../tables/table.ts'
+import { DaemonNews } from './daemon-news.ts'
 import type { Parts } from './follower.ts'
 import { Group, groupsOf } from './group.ts'
 import { Kernel, triggerNames, triggerOf } from './kernel.ts'
+import { ProgramNews } from './program-news.ts'
 import { Readability } from './readability.ts'
 import { Reporter } from './reporter.ts'
 import { Succession } from './succession.ts'
@@ -32,15 +35,17 @@ export interface CollectorOptions {
 
 /**
  * Reads the tables' programs: all of them every 15 s (costly ones more rarely), and those concerned at once
- * when the kernel says that something changed. Of tables that may be large it makes again only the rows that
- * the kernel says have changed (follower.ts). A program that fails, hangs, or is missing after it was there
- * leaves its tables as they were, and they are unreadable; one that was never installed has no rows.
+ * when the kernel, or a daemon that is asked, says that something changed. Of tables that may be large it
+ * makes again only the rows that the kernel says have changed (follower.ts). A program that fails, hangs, or
+ * is missing after it was there leaves its tables as they were, and they are unreadable; one that was never
+ * installed has no rows.
  */
 export class Collector {
   private readonly options: CollectorOptions
   private readonly readability: Readability
   private groups: readonly Group[] = []
   private kernel: Kernel | undefined
+  private daemons: readonly (DaemonNews | ProgramNews)[] = []
   private clock: NodeJS.Timeout | undefined
 
   constructor(options: CollectorOptions) {
@@ -88,8 +93,11 @@ export class Collector {
     }
     this.kernel = kernel
     this.groups = groupsOf(tables).map((group) => new Group(group, options))
+    this.daemons = this.daemonsOf(sources)
+    for (const daemon of this.daemons) daemon.look()
     this.clock = setInterval(() => {
       for (const group of this.groups) group.readInTurn()
+      for (const daemon of this.daemons) daemon.look()
     }, periodMs)
     // The first reading waits until the kernel is heard, so that nothing falls in between.
     if (triggers.size === 0) this.readAll()
@@ -117,6 +125,19 @@ export class Collector {
     const { groups } = this
     this.groups = []
     this.kernel?.stop()
-    await Promise.all(groups.map((group) => group.stop()))
+    await Promise.all([...this.daemons, ...groups].map((one) => one.stop()))
+  }
+
+  private daemonsOf(sources: readonly Source[]): (DaemonNews | ProgramNews)[] {
+    const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([newsSocketOf(one), one.watch]))
+    return [...byDaemon.values()].flatMap((its): (DaemonNews | ProgramNews)[] => {
+      const [socket, watch] = [newsSocketOf(its[0]!), its[0]!.watch]
+      const concerned = new Set(its)
+      const said = () => {
+        for (const group of this.groups) group.makeDue((source) => concerned.has(source))
+      }
+      if (socket) return [new DaemonNews(socket, said)]
+      return watch ? [new ProgramNews(watch, said)] : []
+    })
   }
 }

@@ -25,8 +25,6 @@ export interface GroupOptions {
  * periodic one nothing has to wait: on a busy machine the news of a link was 4 s late for that.
  */
 const REST = 4
-/** A table that follows what the kernel says is read at one in so many periodic readings: each 5 minutes. */
-const RARELY = 20
 /** News that may wait for a reading; if there are more, the table is read once more instead. */
 const MOST_NEWS = 50_000
 
@@ -78,7 +76,13 @@ export class Group {
     this.schedule()
   }
 
-  /** Reads the programs that one of these triggers concerns, when the burst is over. */
+  /** Reads the sources that something concerns, when the burst is over. */
+  makeDue(isConcerned: (source: Source) => boolean): void {
+    for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.becomeDue()
+    this.schedule()
+  }
+
+  /** The same for those that one of these triggers concerns. */
   trigger(triggers: ReadonlySet<string>): void {
     this.makeDue((source) => source.triggers.some((name) => triggers.has(name)))
   }
@@ -127,11 +131,6 @@ export class Group {
     await this.running
   }
 
-  private makeDue(isConcerned: (source: Source) => boolean): void {
-    for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.becomeDue()
-    this.schedule()
-  }
-
   private schedule(): void {
     if (this.running || this.ending.signal.aborted) return
     const starts = [...this.readings.values()].map((reading) => this.startOf(reading))
@@ -162,9 +161,8 @@ export class Group {
   private begin(): void {
     const now = performance.now()
     const { wanted } = this
-    const isFollowing = this.follower !== undefined && this.options.kernel.listening
-    const isItsTurn = ({ state, source: { oneIn = 1 } }: Reading) =>
-      state !== 'read' || this.turns % (isFollowing ? RARELY : oneIn) === 0
+    const told = this.options.kernel.listening && (this.follower ? 'followed' : 'heard')
+    const isItsTurn = (reading: Reading) => this.turns % reading.oneIn(told) === 0
     const chosen = [...this.readings.values()].filter(
       (reading) =>
         wanted === 'all' ||

@@ -8,6 +8,12 @@ import { programOf } from './run.ts'
  */
 const QUIET = 50
 const PATIENCE = 250
+/** What the kernel tells of is read at one in so many periodic readings: each 5 minutes. */
+const RARELY = 20
+/** Whether what is not installed has come is looked at one in so many: each minute. */
+const SELDOM = 4
+/** What failed is tried again at one in so many at the latest, however rarely it is read. */
+const AGAIN = 2
 
 /** What is known of one program of one or more tables. Times are milliseconds of performance.now(). */
 export class Reading {
@@ -45,6 +51,18 @@ export class Reading {
     return due
       ? Math.max(Math.min(due.first + PATIENCE, due.last + QUIET), notBefore)
       : Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * At one in how many periodic readings the program runs.
+   * @param told whether the kernel is heard, and whether the table then follows what it says
+   */
+  oneIn(told: 'followed' | 'heard' | false): number {
+    const { oneIn = 1, isAnnounced } = this.source
+    if (this.state === 'absent') return SELDOM
+    if (this.state !== 'read') return Math.min(oneIn, AGAIN)
+    if (told === 'followed') return RARELY
+    return told && isAnnounced ? RARELY : oneIn
   }
 
   /** @param inMs how much later what it is read for has happened */

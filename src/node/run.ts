@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process'
 import { sentenceOf } from '../platform/log.ts'
+import { type Program, startProgram } from '../platform/program.ts'
 import { commandLine, isScript, socketIn } from '../tables/script.ts'
 
 /** What became of one run of a program. */
@@ -47,87 +47,70 @@ export async function run(
   sink?: Sink,
 ): Promise<Outcome> {
   try {
-    return await start(argv, timeoutMs, signal, sink)
+    const program = await startProgram(argv, environment())
+    return program ? await outcomeOf(program, argv, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
-    // Some failures of fork and exec (no memory, arguments too long) are thrown instead of being an event.
     return { kind: 'failed', sentence: `${commandLine(argv)} cannot be run: ${sentenceOf(error)}` }
   }
 }
 
-function start(
+async function outcomeOf(
+  { pid, stdout, stderr, ended }: Program,
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
   sink: Sink | undefined,
 ): Promise<Outcome> {
-  const [program = '', ...args] = argv
-  const name = commandLine(argv)
-  return new Promise((resolve) => {
-    // A group of its own: killing only a wrapper script would leave its child, which holds the pipe open.
-    const child = spawn(program, args, {
-      env: environment(),
-      stdio: ['ignore', 'pipe', 'pipe'],
-      detached: true,
-    })
-    const output: Buffer[] = []
-    let bytes = 0
-    let complaint = ''
-    let why: string | undefined
-    /** What the sink had against the output. */
-    let refusal: string | undefined
-    const end = (reason: string) => {
-      why ??= reason
-      if (child.pid !== undefined) killGroup(child.pid)
+  const output: Buffer[] = []
+  let bytes = 0
+  let complaint = ''
+  let why: string | undefined
+  /** What the sink had against the output. */
+  let refusal: string | undefined
+  const end = (reason: string) => {
+    why ??= reason
+    killGroup(pid)
+  }
+  const abort = () => end('was stopped')
+  const timer = setTimeout(() => end(`did not end within ${timeoutMs / 1000} s and was killed`), timeoutMs)
+  signal.addEventListener('abort', abort)
+  const give = (take: () => void) => {
+    if (refusal !== undefined) return
+    try {
+      take()
+    } catch (error) {
+      refusal = sentenceOf(error)
+      end('was killed')
     }
-    const abort = () => end('was stopped')
-    const timer = setTimeout(() => end(`did not end within ${timeoutMs / 1000} s and was killed`), timeoutMs)
-    signal.addEventListener('abort', abort)
-    const finish = (outcome: Outcome) => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', abort)
-      resolve(outcome)
-    }
-    const give = (take: () => void) => {
-      if (refusal !== undefined) return
-      try {
-        take()
-      } catch (error) {
-        refusal = sentenceOf(error)
-        end('was killed')
-      }
-    }
-    const most = sink ? MAX_TAKEN : MAX_OUTPUT
-    child.stdout.on('data', (chunk: Buffer) => {
-      bytes += chunk.length
-      if (bytes > most) end(`printed more than ${most / 2 ** 20} MB and was killed`)
-      else if (sink) {
-        timer.refresh()
-        give(() => sink.piece(chunk))
-      } else output.push(chunk)
-    })
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
-      if (complaint.length < MAX_COMPLAINT) complaint += text
-    })
-    child.on('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') finish({ kind: 'absent' })
-      else finish({ kind: 'failed', sentence: `${name} cannot be run: ${error.message}` })
-    })
-    child.on('close', (code, killedBy) => {
-      if (why === undefined && code === 0 && sink) give(() => sink.end())
-      if (refusal !== undefined) return finish({ kind: 'failed', sentence: refusal })
-      if (why === undefined && code === 0)
-        return finish({ kind: 'output', text: Buffer.concat(output).toString() })
-      if (why === undefined && code === NOT_FOUND && isScript(argv)) return finish({ kind: 'absent' })
-      // lldpcli tells the time too: the same complaint would be another one at each reading.
-      const said = complaint
-        .trim()
-        .split('\n')[0]!
-        .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
-      const ended = why ?? (killedBy ? `was ended by ${killedBy}` : `exited with ${code}`)
-      finish({ kind: 'failed', sentence: `${name} ${ended}${said ? `: ${said}` : ''}` })
-    })
-    if (signal.aborted) abort()
+  }
+  const most = sink ? MAX_TAKEN : MAX_OUTPUT
+  stdout.on('data', (chunk: Buffer) => {
+    bytes += chunk.length
+    if (bytes > most) end(`printed more than ${most / 2 ** 20} MB and was killed`)
+    else if (sink) {
+      timer.refresh()
+      give(() => sink.piece(chunk))
+    } else output.push(chunk)
   })
+  stderr.setEncoding('utf8').on('data', (text: string) => {
+    if (complaint.length < MAX_COMPLAINT) complaint += text
+  })
+  if (signal.aborted) abort()
+  const { status, killedBy } = await ended
+  clearTimeout(timer)
+  signal.removeEventListener('abort', abort)
+  const isWell = why === undefined && killedBy === undefined && status === 0
+  if (isWell && sink) give(() => sink.end())
+  if (refusal !== undefined) return { kind: 'failed', sentence: refusal }
+  if (isWell) return { kind: 'output', text: Buffer.concat(output).toString() }
+  if (why === undefined && status === NOT_FOUND && isScript(argv)) return { kind: 'absent' }
+  // lldpcli tells the time too: the same complaint would be another one at each reading.
+  const said = complaint
+    .trim()
+    .split('\n')[0]!
+    .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
+  const how = why ?? (killedBy ? `was ended by ${killedBy}` : `exited with ${status}`)
+  return { kind: 'failed', sentence: `${commandLine(argv)} ${how}${said ? `: ${said}` : ''}` }
 }
 
 /**

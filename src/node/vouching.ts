@@ -26,19 +26,21 @@ export async function lookForVouchers(
   const answers = await Promise.all(
     servers.map(async (host) => {
       try {
-        if (!certificates.knows(host)) return false
+        if (!certificates.knows(host)) return undefined
         const dialled = await dial({ host, port })
         try {
           const standing = await standingAt(dialled)
           requireOwn(standing)
-          return certificates.acquitted(standing.certificates ?? new Map())
+          return standing
         } finally {
           dialled.redis.disconnect()
         }
       } catch {
-        return false
+        return undefined
       }
     }),
   )
-  return answers.includes(true)
+  // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
+  const [newest] = answers.filter((one) => one !== undefined).sort((a, b) => b.mark - a.mark)
+  return certificates.acquitted(newest?.certificates ?? new Map())
 }

@@ -2,6 +2,7 @@ import { open, readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { sentenceOf } from '../platform/log.ts'
+import { whereIs } from '../platform/program.ts'
 import { daemonOf, noDaemon, pathspaceLine, SAID_OF_NOBODY } from '../tables/frr.ts'
 import { runOrAsk } from './ask-socket.ts'
 import { environment, MAX_OUTPUT, type Outcome, run } from './run.ts'
@@ -75,14 +76,11 @@ async function elsewhere(
  * The program of this name, if it is a script. FRR's own vtysh is none, and finds no more daemons than this.
  */
 async function scriptCalled(name: string): Promise<string | undefined> {
-  for (const folder of environment().PATH!.split(':').filter(Boolean)) {
-    const path = join(folder, name)
-    const file = await open(path).catch(() => undefined)
-    if (!file) continue
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2).finally(() => file.close())
-    return buffer.toString('latin1', 0, bytesRead) === '#!' ? path : undefined
-  }
-  return undefined
+  const path = whereIs(name, environment())
+  const file = path === undefined ? undefined : await open(path).catch(() => undefined)
+  if (!file) return undefined
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2).finally(() => file.close())
+  return buffer.toString('latin1', 0, bytesRead) === '#!' ? path : undefined
 }
 
 interface Place {

@@ -19,6 +19,7 @@ import {
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import type { Services } from '../platform/services.ts'
+import { EVENT_TYPES } from '../tables/table.ts'
 import { makeChannel, receiversOf } from './channels/index.ts'
 import { type NotifierSections, readNotifierSections } from './config.ts'
 import type { LocalStore } from './connection.ts'
@@ -60,7 +61,12 @@ export function notifierApi(server: FastifyInstance, parts: NotifierApiParts): v
     const names = receiversOf(settings).map(({ name }) => name)
     const told = await Promise.all(names.map(async (name) => ({ behindMs: await store.behindMs(name) })))
     const behind = Object.fromEntries(names.map((name, index) => [name, told[index]!]))
-    const shown = { running: running !== undefined, status, settings, behind, mistakes }
+    const master = await store.isMaster()
+    const other = master ? undefined : (await parts.view()).servers.find(({ role }) => role === 'master')
+    const shown = {
+      ...{ running: running !== undefined, master, masterSilentSeconds: other?.notifierSilentSeconds },
+      ...{ status, settings, behind, mistakes },
+    }
     return call.body?.json
       ? withoutSecrets(shown)
       : reply.type(text).send(settingsText(shown, paths.notifierLog, Date.now()))
@@ -180,17 +186,25 @@ async function test({ paths, local, log }: NotifierApiParts, name: string): Prom
 }
 
 function exampleEvent(given: NotifierExplain['event']): Event {
-  const { hostname: host = 'leaf01', type = 'Link', severity = 'ERROR', message } = given
+  const { hostname: host = 'leaf01', severity = 'ERROR', message } = given
+  const type = typeOf(given.type ?? 'Link')
+  const change = type === 'Link' ? 'swp1: state changed from up to down' : 'an example'
   return {
     id: `test-${Date.now()}`,
     time: Date.now(),
     hostname: host,
     type,
     severity: severityOf(severity),
-    message: message ?? `LINK: ${host} swp1: state changed from up to down`,
+    message: message ?? `${type.toUpperCase()}: ${host} ${change}`,
     subject: `${type} ${host} swp1`,
     recovers: false,
   }
+}
+
+function typeOf(word: string): Event['type'] {
+  const known = EVENT_TYPES.find((type) => type.toLowerCase() === word.toLowerCase())
+  if (!known) throw new Declined(refusals.of('no-type', { type: word, known: [...EVENT_TYPES] }))
+  return known
 }
 
 function severityOf(word: string): Event['severity'] {

@@ -1,3 +1,4 @@
+import { clusterViewSchema } from '../model/cluster-view.ts'
 import type { ClusterView } from '../model/requests.ts'
 import { ask } from '../platform/ask.ts'
 import { readIfThere, replaceFile } from '../platform/files.ts'
@@ -5,13 +6,13 @@ import type { Level, Log } from '../platform/log.ts'
 import { Loop } from '../platform/loop.ts'
 import type { Paths } from '../platform/paths.ts'
 import { Alarm, answeringMaster, type Stop, whyNoWrites } from './alarm.ts'
-import { clusterViewSchema } from './cluster-view.ts'
 import { LocalStore } from './connection.ts'
 import { Lanes } from './lanes.ts'
 import { Observer, type StatusOf, type UnreadableOf } from './observer.ts'
 import { settingsIn } from './settings.ts'
 import type { NotifierStatus } from './status.ts'
 import { Unrecorded } from './unrecorded.ts'
+import { Validations } from './validations.ts'
 
 /** How often it looks at the servers, the agents and its settings, in milliseconds. */
 const LOOK_MS = 2000
@@ -43,7 +44,9 @@ export class Notifier {
   private readonly lanes: Lanes
   private readonly unrecorded: Unrecorded
   private readonly log: Log
+  private readonly validations: Validations
   private loop: Loop | undefined
+  private validating: Loop | undefined
   /**
    * When the master last proved that it can be written to, as far as this server knows; ms since the epoch.
    */
@@ -54,6 +57,7 @@ export class Notifier {
     this.paths = parts.paths
     this.log = parts.log
     this.local = new LocalStore(parts.paths, parts.address)
+    this.validations = new Validations(parts.paths, this.local)
     this.observer = new Observer(parts.statusOf, parts.unreadableOf)
     this.unrecorded = new Unrecorded(parts.paths.notifierUnrecorded, parts.log)
     this.lanes = new Lanes(this.local, parts.log, parts.paths.notifierLog, (records) =>
@@ -69,10 +73,11 @@ export class Notifier {
       return LOOK_MS
     }
     this.loop = new Loop('the look at the servers', this.log, look, () => this.parts.looked())
+    this.validating = new Loop('the scheduled checks', this.log, () => this.validations.step())
   }
 
   async stop(): Promise<void> {
-    await this.loop?.stop()
+    await Promise.all([this.loop?.stop(), this.validating?.stop()])
     await this.lanes.close()
     this.local.close()
   }

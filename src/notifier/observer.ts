@@ -1,3 +1,4 @@
+import { freeIn, LOW_ROOM } from '../model/cluster-view.ts'
 import { ASKS_NOW_MS, type Asking } from '../model/enrolment.ts'
 import { LIMIT, UNREADABLE } from '../model/happenings.ts'
 import { type Limited, limitations, REACHED_MS } from '../model/limitation.ts'
@@ -30,11 +31,7 @@ export interface Look {
   readonly now: number
 }
 
-/**
- * Below this share of free room it is low; it is ok again only above the second, so that it does not come and
- * go.
- */
-const LOW = 0.1
+/** Room that was low is ok again only above this share, so that it does not come and go. */
 const ENOUGH = 0.15
 /**
  * Who is on call is told of a table that could not be read for this long, in milliseconds: three readings
@@ -86,8 +83,7 @@ export class Observer {
       want('cluster', row.server, `server ${row.server}`, row.row)
     for (const { server, room } of look.view.servers) {
       if (!room) continue
-      const memory = 1 - room.memoryUsed / room.memoryMax
-      const disk = room.diskFree / room.diskTotal
+      const { memory, disk } = freeIn(room)
       want('cluster', server, `memory ${server}`, roomRow(memory, known(server, `memory ${server}`)))
       want('cluster', server, `disk ${server}`, roomRow(disk, known(server, `disk ${server}`)))
     }
@@ -208,7 +204,7 @@ function limitRow(
 }
 
 function roomRow(free: number, known: Readonly<Record<string, unknown>> | undefined): object {
-  const low = free < LOW || (known?.state === 'low' && free < ENOUGH)
+  const low = free < LOW_ROOM || (known?.state === 'low' && free < ENOUGH)
   if ((known?.state === 'low') === low && known) return known
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }

@@ -15,6 +15,21 @@ export interface NotifierStatus {
   readonly lanes: Readonly<Record<string, LaneStatus>>
 }
 
+/**
+ * A notifier that has said nothing for longer is not just restarted or upgraded, in milliseconds: it says how
+ * it is every 2 s.
+ */
+const SILENT_MS = 30_000
+
+/**
+ * For how long the notifier of this server has said nothing, in seconds; undefined while it speaks, and where
+ * it has not run since the machine was started: there it is not wanted.
+ */
+export function silenceOf(paths: Paths, now = Date.now()): number | undefined {
+  const { updated = now } = readStatus(paths) ?? {}
+  return now - updated > SILENT_MS ? Math.round((now - updated) / 1000) : undefined
+}
+
 /** Undefined if it says nothing, or not what it should. */
 export function readStatus(paths: Paths): NotifierStatus | undefined {
   try {

@@ -2,7 +2,9 @@ import type { Redis } from 'ioredis'
 import { type LogEntry, logEntryOf, type RawEntry } from '../model/batch.ts'
 import { isBefore, timeOfEntry } from '../model/entry-id.ts'
 import type { SentRecord } from '../model/notifications.ts'
+import type { Validation } from '../model/validation.ts'
 import type { Opened } from '../store/own-redis.ts'
+import { validationsIn } from '../store/validations.ts'
 import { parseCursor } from './cursor.ts'
 
 /** A row that the servers see: `row` undefined if it is gone. */
@@ -134,6 +136,11 @@ export class NotifierStore {
   /** What was observed last, as "<table> <host> <key>" separated by tabs. */
   async observed(): Promise<Record<string, string>> {
     return this.redis.hgetall(this.keys.observed)
+  }
+
+  /** The checks that operators have scheduled. */
+  validations(): Promise<Validation[]> {
+    return validationsIn({ redis: this.redis, keys: this.keys })
   }
 
   async settings(): Promise<SharedSettings> {

@@ -15,6 +15,10 @@ const BEHIND_MS = 30_000
 
 export interface NotifierShown {
   readonly running: boolean
+  /** Whether this server is the master, whose notifier is the one that sends. */
+  readonly master: boolean
+  /** For how long the notifier of another server that is the master has said nothing; absent: it speaks. */
+  readonly masterSilentSeconds?: number | undefined
   readonly status: NotifierStatus | undefined
   readonly settings: NotifierSettings
   /** By the name of the receiver: how much of the log it has still to be told of. */
@@ -30,17 +34,10 @@ export function withoutSecrets({ settings, ...rest }: NotifierShown): object {
 }
 
 /** `netq config ts show notifier`. */
-export function settingsText(
-  { running, status, settings, behind, mistakes }: NotifierShown,
-  logFile: string,
-  now: number,
-): string {
+export function settingsText(shown: NotifierShown, logFile: string, now: number): string {
+  const { running, master, masterSilentSeconds, status, settings, behind, mistakes } = shown
+  const sends = !master && masterSilentSeconds === undefined
   const { filters, silences, logLevel } = settings
-  const doing = !running
-    ? 'netq-notifier is not running on this server. To start it: netq config ts start notifier'
-    : status?.sends
-      ? 'netq-notifier is running; this server is the master and sends.'
-      : 'netq-notifier is running; the master sends, this server would if it became the master.'
   const receivers = receiversOf(settings).map((receiver) => {
     const shown: Record<string, string> =
       receiver.type === 'syslog'
@@ -52,11 +49,11 @@ export function settingsText(
     const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
     const lane = status?.sends
       ? laneText(status.lanes[receiver.name], now)
-      : toldText(behind[receiver.name]?.behindMs)
+      : toldText(behind[receiver.name]?.behindMs, sends)
     return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), lane]
   })
   const parts = [
-    `${doing}\nLog level: ${logLevel}\n`,
+    `${doing(shown)}\nLog level: ${logLevel}\n`,
     ...(running && status && now - status.updated > BELIEVED_MS
       ? [`It said this ${ago(now - status.updated)} ago, and nothing since: it may hang.\n`]
       : []),
@@ -79,20 +76,33 @@ export function settingsText(
   return parts.join('')
 }
 
+function doing({ running, master, masterSilentSeconds: silent, status }: NotifierShown): string {
+  if (!running) {
+    const matters = master ? ', which is the master: nobody is told of anything' : ''
+    return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
+  }
+  if (silent !== undefined)
+    return `netq-notifier is running; that of the master has been silent for ${ago(silent * 1000)}: nobody is told of anything.`
+  if (status?.sends) return 'netq-notifier is running; this server is the master and sends.'
+  return master
+    ? 'netq-notifier is running; this server is the master, and does not send yet.'
+    : 'netq-notifier is running; the master sends, this server would if it became the master.'
+}
+
 function laneText(lane: LaneStatus | undefined, now: number): string {
   if (!lane) return '-'
   if (lane.trouble) return `not taken for ${ago(now - lane.trouble.since)}: ${lane.trouble.problem}`
   const { refused } = lane
   if (refused && (lane.lastSent ?? 0) <= refused.time)
     return `the last one refused ${ago(now - refused.time)} ago: ${refused.problem}`
-  return lane.lastSent === undefined ? 'ok' : `ok, last sent ${ago(now - lane.lastSent)} ago`
+  return lane.lastSent === undefined ? 'nothing sent yet' : `ok, last sent ${ago(now - lane.lastSent)} ago`
 }
 
 /** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
-function toldText(behindMs: number | undefined): string {
+function toldText(behindMs: number | undefined, sends: boolean): string {
   if (behindMs === undefined) return '-'
-  if (behindMs < BEHIND_MS) return 'told by the master'
-  return `not told of the last ${ago(behindMs)}: see the master's`
+  if (behindMs < BEHIND_MS) return sends ? 'told by the master' : 'not told now'
+  return `not told of the last ${ago(behindMs)}${sends ? ": see the master's" : ''}`
 }
 
 function ruleText(rule: Rule): string {

@@ -39,9 +39,16 @@ export function ask<T>(
       answerIn(reply, socketPath, path, { bytes, as }).then(resolve, reject)
     })
     call.on('timeout', () => call.destroy(new Error(`${socketPath} did not answer within ${ms / 1000} s`)))
-    call.on('error', reject)
+    call.on('error', (error) => reject(inWords(error, socketPath)))
     call.end(JSON.stringify(body))
   })
+}
+
+/** Who is told of it knows what a socket is, and not what ECONNRESET is. */
+function inWords(error: Error & { code?: string }, socketPath: string): Error {
+  const why = { ENOENT: 'is not there', ECONNREFUSED: 'has nobody who listens', ECONNRESET: 'hung up' }
+  const known = Object.entries(why).find(([code]) => code === error.code)?.[1]
+  return known === undefined ? error : new Error(`${socketPath} ${known}`, { cause: error })
 }
 
 async function answerIn<T>(

@@ -20,8 +20,11 @@ const PAM_DISALLOW_NULL_AUTHTOK = 1
 const PAM_PROMPT_ECHO_OFF = 1
 const PAM_PROMPT_ECHO_ON = 2
 
-/** The same for a wrong name and a wrong password: nobody learns which names there are. */
-const WRONG = 'the user or the password is wrong'
+/**
+ * The same for a wrong name and a wrong password: nobody learns which names there are. PAM says it of an
+ * account that is locked, too.
+ */
+export const WRONG = 'the user or the password is wrong, or the account is locked'
 
 /**
  * Checks a user's password and whether the account may be used now, as PAM is configured for the service

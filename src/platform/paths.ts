@@ -8,6 +8,8 @@ export function pathsUnder(root: string) {
     root,
     netqConfig: at('etc/netq/netq.yml'),
     netqConfigFolder: at('etc/netq/config.d'),
+    /** The checks that operators have written. */
+    checks: at('etc/netq/checks.d'),
     /** The configuration that this server was given and what it has learned: kept by cts-auth, fsynced. */
     clusterState: at('etc/cts/cluster.json'),
     identityKey: at('etc/cts/identity.key'),
@@ -62,6 +64,8 @@ export function pathsUnder(root: string) {
     notifierUnrecorded: at('var/lib/cts/notifier/unrecorded.json'),
     /** The past, as netq-history keeps it and netqd reads it. */
     history: at('var/lib/cts/history/history.db'),
+    /** By which cts-auth asks netq-history, for another server. */
+    historySocket: at('run/netq/netq-history.sock'),
     influxConfig: at('etc/netq/influxdb.conf'),
     influxData: at('var/lib/cts/influxdb'),
     /** By which InfluxDB is asked: in such a folder, too. */

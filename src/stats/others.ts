@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { timeOfEntry } from '../model/entry-id.ts'
 import { Declined, refusals } from '../model/refusal.ts'
 import { ask } from '../platform/ask.ts'
+import { otherServers } from '../platform/others.ts'
 import type { Database, Range } from './database.ts'
 import type { Holding, Others } from './fill.ts'
 
@@ -18,7 +19,6 @@ const SAMPLES_BYTES = 128_000_000
 
 /** What cts-auth answers; it has seen to the limits of what another server says (model/cluster-wire.ts). */
 const answers = {
-  servers: z.object({ servers: z.array(z.string()) }),
   holding: z.object({ counts: z.array(z.tuple([z.int(), z.int()])), upTo: z.number() }),
   points: z.object({ points: z.array(z.string()) }),
 }
@@ -45,9 +45,8 @@ export async function statisticsFor(database: Database, { what, from, to }: Ques
 export function othersBy(ctsAuthSocket: string): Others {
   const question = <T>(server: string, body: Question, as: z.ZodType<T>) =>
     ask(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, ANSWER_MS, { bytes: SAMPLES_BYTES, as })
-  const servers = () => ask(ctsAuthSocket, '/v1/stats/servers', {}, undefined, { as: answers.servers })
   return {
-    servers: async () => (await servers()).servers,
+    servers: () => otherServers(ctsAuthSocket),
     holding: (server, range) => question(server, { what: 'holding', ...range }, answers.holding),
     points: async (server, range) =>
       (await question(server, { what: 'points', ...range }, answers.points)).points,

@@ -44,7 +44,10 @@ export async function editTokens(redis: Redis, servers: number, edit: TokenEdit)
 }
 
 /** How each kind is shown. */
-const SHOWN = { tokens: 'api-token', moments: 'moment', suppressions: 'suppression' } as const
+const SHOWN = {
+  ...{ tokens: 'api-token', moments: 'moment' },
+  ...{ suppressions: 'suppression', validations: 'validation', checks: 'checks' },
+} as const
 
 function argumentsOf(edit: TokenEdit): [kind: keyof typeof SHOWN, ...args: string[]] {
   switch (edit.do) {
@@ -63,5 +66,13 @@ function argumentsOf(edit: TokenEdit): [kind: keyof typeof SHOWN, ...args: strin
     }
     case 'del-suppression':
       return ['suppressions', 'del', edit.name]
+    case 'add-validation': {
+      const { name } = edit.validation
+      return ['validations', 'add', name, name, JSON.stringify(edit.validation)]
+    }
+    case 'del-validation':
+      return ['validations', 'del', edit.name]
+    case 'set-basis':
+      return ['checks', 'set', edit.name, edit.text]
   }
 }

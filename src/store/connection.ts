@@ -56,7 +56,10 @@ export async function connect(target: Target): Promise<Redis> {
     keepAlive: 10_000,
     noDelay: true,
   })
-  sayWhoIsLate(redis, `${place} did not answer within ${commandMs / 1000} s`)
+  inWords(redis, {
+    late: `${place} did not answer within ${commandMs / 1000} s`,
+    other: `${place} answers, and not as Redis does: another program is there, or a proxy`,
+  })
   let reason: Error | undefined
   redis.on('error', (error: Error) => {
     reason = error
@@ -73,16 +76,16 @@ export async function connect(target: Target): Promise<Redis> {
 }
 
 /**
- * A command that is not answered in time ends with this sentence. "Command timed out." was all that `netq`
- * and the logs had to say of it.
+ * A command that is not answered in time, or by something else than Redis, ends with a sentence of ours.
+ * "Command timed out." and "Unknown RESP type 72" were all that `netq` and the logs had to say of it.
  */
-function sayWhoIsLate(redis: Redis, sentence: string): void {
+function inWords(redis: Redis, { late, other }: Readonly<Record<'late' | 'other', string>>): void {
   const send = redis.sendCommand.bind(redis)
   redis.sendCommand = (command, stream) => {
     const { reject } = command
     command.reject = (error) => {
-      const isLate = error.message === 'Command timed out'
-      reject(isLate ? Object.assign(new Error(sentence), { code: 'ETIMEDOUT' }) : error)
+      if (error.message === 'Command timed out') reject(Object.assign(new Error(late), { code: 'ETIMEDOUT' }))
+      else reject(error.message.startsWith('Unknown RESP type') ? new Error(other) : error)
     }
     return send(command, stream)
   }
@@ -147,6 +150,7 @@ const isRefused = ({ code }: Error & { code?: string }) => code === 'ECONNREFUSE
 function connectionProblem(error: Error & { code?: string }): string {
   if (isRefused(error)) return 'refused the connection (not running)'
   if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH') return 'cannot be reached (no route)'
+  if (error.code === 'ECONNRESET' || error.message === 'Connection is closed.') return 'hung up'
   if (error.code === 'ETIMEDOUT' || /timeout|timed out/i.test(error.message)) return 'did not answer in time'
   if (/WRONGPASS|NOAUTH/.test(error.message))
     return 'refused the log-in (another cluster, or changed secrets)'

@@ -26,6 +26,8 @@ export function keysUnder(prefix: string) {
     tokens: `${prefix}c:tokens`,
     moments: `${prefix}c:moments`,
     suppressions: `${prefix}c:suppressions`,
+    validations: `${prefix}c:validations`,
+    checks: `${prefix}c:checks`,
     limits: `${prefix}c:limits`,
     totals: `${prefix}d:totals`,
     enrolment: `${prefix}c:enrolment`,

@@ -11,14 +11,15 @@ import limits from './lua/limits.lua'
 import lines from './lua/lines.lua'
 import names from './lua/names.lua'
 import notifier from './lua/notifier.lua'
+import openTable from './lua/open-table.lua'
 import prelude from './lua/prelude.lua'
 import restore from './lua/restore.lua'
 import tokens from './lua/tokens.lua'
 
 /** One chunk to Lua: each part sees the locals of those before it. */
 const PARTS = [
-  ...[prelude, admission, limits, agents, lines, batch, cluster, names, restore],
-  ...[notifier, tokens, decommission, enrolment],
+  ...[prelude, admission, limits, agents, lines, openTable, batch, cluster, names],
+  ...[restore, notifier, tokens, decommission, enrolment],
 ]
 
 /** The library's text for this cluster. */

@@ -1,13 +1,13 @@
 import type { Redis } from 'ioredis'
-import type { LimitEdit } from '../model/limits.ts'
+import { fieldOf, type LimitEdit } from '../model/limits.ts'
 import { isConfirmed } from './confirmed.ts'
 
 /**
  * Sets a limit on the master, and returns once a replica has it, where there are any. Rejects if that cannot
  * be proven.
  */
-export async function setLimit(redis: Redis, servers: number, { name, amount }: LimitEdit): Promise<void> {
-  await redis.call('FCALL', 'netq_limit', 0, name, amount === undefined ? '' : String(amount))
+export async function setLimit(redis: Redis, servers: number, edit: LimitEdit): Promise<void> {
+  await redis.call('FCALL', 'netq_limit', 0, fieldOf(edit), String(edit.amount ?? ''))
   if (!(await isConfirmed(redis, servers)))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show limits',

@@ -110,15 +110,15 @@ export class MasterFinder {
   }
 
   /**
-   * What the Sentinels of the other servers say now, for operators. Never rejects, ends within 1.1 s, and
-   * keeps no connection.
+   * What the Sentinels of the other servers say now, for operators, and whether all of them name this master.
+   * Never rejects, ends within 1.1 s, and keeps no connection.
    */
-  async others(master: string): Promise<Tries> {
+  async others(master: string): Promise<{ readonly tried: Tries; readonly agree: boolean }> {
     const learned = new Learned()
     const others = this.servers.filter((server) => server !== master)
-    await Promise.all(others.map((server) => this.askSentinel(server, learned)))
+    const named = await Promise.all(others.map((server) => this.askSentinel(server, learned)))
     this.close()
-    return learned.tries
+    return { tried: learned.tries, agree: named.every((ip) => ip === master) }
   }
 
   /**
@@ -241,7 +241,9 @@ export class MasterFinder {
     try {
       const { redis, secure } = await opening
       const reply = await redis.call(name, ...args).catch((error: unknown) => {
-        throw new Error(`${key}: ${sentenceOf(error)}`)
+        const why = sentenceOf(error)
+        // Some say it themselves (connection.ts).
+        throw new Error(why.startsWith(key) ? why : `${key}: ${why}`)
       })
       return { redis, secure, reply }
     } catch (error) {

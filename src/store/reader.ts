@@ -12,12 +12,14 @@ import type {
   StoreReader,
   Unreadable,
 } from '../model/rows.ts'
+import type { Scheduled } from '../model/validation.ts'
 import type { StoredRow } from '../tables/table.ts'
 import { byNature } from '../text/natural.ts'
 import { HeldRows } from './held-rows.ts'
 import type { Opened, OwnRedis } from './own-redis.ts'
 import { scanned } from './scan.ts'
 import { objectOf } from './stored-row.ts'
+import { scheduledIn } from './validations.ts'
 
 /**
  * Commands in one pipeline: bounds what is in memory at a time without costing round trips that matter.
@@ -66,6 +68,7 @@ export class LocalReader implements StoreReader {
     tables: readonly string[],
     hostnames: readonly string[],
     onMissing?: OnMissing,
+    isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]> {
     const { redis, keys } = await this.opened()
     const places = hostnames.flatMap((host) =>
@@ -80,14 +83,16 @@ export class LocalReader implements StoreReader {
       // Who comes now has more than the one that had to give way.
       if (held.isFull) for (const { host } of portion) held.leaveOut(host)
       else if (first.bytes > BYTES_AT_ONCE)
-        for await (const [, text] of scanned(redis, first.key)) {
-          held.put(first.host, first.table, storedIn(text))
+        for await (const [key, text] of scanned(redis, first.key)) {
+          if (isWanted?.(key) !== false) held.put(first.host, first.table, storedIn(text))
           if (held.isFull) break
         }
       else {
-        const values = await this.each<Place, string[]>(portion, (pipeline, { key }) => pipeline.hvals(key))
-        for (const [i, { host, table }] of portion.entries())
-          for (const text of values[i]!) held.put(host, table, storedIn(text))
+        const texts = isWanted
+          ? this.wanted(portion, isWanted)
+          : this.each<Place, string[]>(portion, (pipeline, { key }) => pipeline.hvals(key))
+        for (const [i, values] of (await texts).entries())
+          for (const text of values) held.put(portion[i]!.host, portion[i]!.table, storedIn(text))
       }
     }
     return held.of(hostnames)
@@ -95,14 +100,15 @@ export class LocalReader implements StoreReader {
 
   async health(): Promise<StoreHealth> {
     const { redis, keys } = await this.opened()
-    const [[time, since], [role], [refused, late]] = await Promise.all([
-      redis.hmget(keys.cluster, 'marker-time', 'writable-since'),
+    const [[time, since, marks], [role], [refused, late]] = await Promise.all([
+      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n'),
       redis.call('ROLE') as Promise<[string]>,
       redis.hmget(keys.totals, 'refused', 'late'),
     ])
     return {
       markerTime: Number(time ?? 0),
       writableSince: Number(since ?? 0),
+      marks: Number(marks ?? 0),
       isMaster: role === 'master',
       ...(late ? { late: { refused: Number(refused), last: Number(late.split(' ')[1]) } } : {}),
     }
@@ -114,6 +120,10 @@ export class LocalReader implements StoreReader {
     return entries.map(([, [, text]]) => JSON.parse(text!) as SentRecord)
   }
 
+  async validations(): Promise<Scheduled[]> {
+    return scheduledIn(await this.opened())
+  }
+
   async statsEnd(): Promise<number | undefined> {
     const { redis, keys } = await this.opened()
     const [entry] = await redis.xrevrange(keys.stats, '+', '-', 'COUNT', 1)
@@ -123,6 +133,23 @@ export class LocalReader implements StoreReader {
   private opened(): Promise<Opened> {
     this.first ??= this.own.get()
     return this.first
+  }
+
+  /** The rows of each that have such keys. Redis gives out all keys for that, and no other row. */
+  private async wanted(all: readonly Place[], isWanted: (key: string) => boolean): Promise<string[][]> {
+    const names = await this.each<Place, string[]>(all, (pipeline, { key }) => pipeline.hkeys(key))
+    const some = all.flatMap(({ key }, i) => {
+      const fields = names[i]!.filter(isWanted)
+      return fields.length > 0 ? [{ key, fields, i }] : []
+    })
+    const found = await this.each<(typeof some)[number], (string | null)[]>(
+      some,
+      (pipeline, { key, fields }) => pipeline.hmget(key, ...fields),
+    )
+    const texts = all.map((): string[] => [])
+    // One may have gone in between.
+    for (const [n, { i }] of some.entries()) texts[i] = found[n]!.filter((text) => text !== null)
+    return texts
   }
 
   /** What the command of each answers, in their order. */
@@ -213,6 +240,7 @@ function agentRecord(hostname: string, hash: Record<string, string>): AgentRecor
     hostname,
     mark: Number(hash.mark ?? 0),
     seen: Number(hash.seen ?? 0),
+    ...(hash.heard ? { heardAt: Number(hash.heard) } : {}),
     skew: Number(hash.skew ?? 0),
     initialized: Number(hash.initialized ?? 0),
     info,

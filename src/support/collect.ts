@@ -75,6 +75,9 @@ function asked(source: Source): Promise<Piece>[] {
     piece('cluster/history.json', () => cts('/v1/history', { json: true })),
     piece('cluster/view.json', () => cts('/v1/view')),
     piece('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
+    piece('past.json', () =>
+      ask<unknown>(source.paths.historySocket, '/v1/past/figures', {}, ANSWER_MS).then(json),
+    ),
     piece('redis/info.txt', () => redis('INFO', 'everything')),
     piece('redis/role.txt', () => redis('ROLE')),
     piece('sentinel/info.txt', () => sentinel('INFO')),
@@ -111,7 +114,9 @@ async function piece(path: string, text: () => string | Promise<string>): Promis
  * out.
  */
 function configurationOf(paths: Paths): string[] {
-  const more = namesIn(paths.netqConfigFolder).map((name) => join(paths.netqConfigFolder, name))
+  const more = [paths.netqConfigFolder, paths.checks].flatMap((folder) =>
+    namesIn(folder).map((name) => join(folder, name)),
+  )
   return [
     paths.netqConfig,
     ...more,

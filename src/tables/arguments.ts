@@ -1,5 +1,5 @@
 import { globMatcher } from '../text/glob.ts'
-import { covers, hasHostBits, type Prefix, parsePrefix } from '../text/ip.ts'
+import { canonicalIp, covers, hasHostBits, type Prefix, parsePrefix } from '../text/ip.ts'
 import type { Arguments, Table } from './table.ts'
 
 /** What each show of a table takes in its usage line: how it was at a moment, or what changed in a while. */
@@ -76,7 +76,7 @@ export function isAsked(asked: string | number | undefined, value: unknown): boo
 export function prefixArgument(args: Arguments, version: 4 | 6): Prefix | undefined {
   const text = word(args, 'ip') ?? word(args, 'ip/prefixlen')
   if (text === undefined) return undefined
-  const prefix = parsePrefix(text)
+  const prefix = parsePrefix(canonicalIp(text))
   if (!prefix)
     throw new Error(`"${text}" is not an IPv${version} address or prefix, so nothing was looked up`)
   if (prefix.version !== version) {

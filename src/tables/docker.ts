@@ -5,8 +5,21 @@ import { distinct } from './rows.ts'
 import { EVERY_OTHER, socketSource } from './script.ts'
 import type { Arguments, StoredRow, Table } from './table.ts'
 
+/** Without those of programs that are run in a container: a health check is one each few seconds. */
+const EVENTS = {
+  type: ['container', 'network', 'service'],
+  event: [
+    ...['create', 'start', 'die', 'destroy', 'remove', 'rename', 'update'],
+    ...['pause', 'unpause', 'connect', 'disconnect'],
+  ],
+}
+const newsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENTS))}`
+
 const from = (path: string) =>
-  socketSource({ name: 'docker', path, socket: '/run/docker.sock', pidFile: '/run/docker.pid' }, EVERY_OTHER)
+  socketSource(
+    { name: 'docker', path, socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
+    { ...EVERY_OTHER, newsPath },
+  )
 const containerSource = from('/containers/json?all=1')
 const networkSource = from('/networks')
 const serviceSource = from('/services?status=true')

@@ -113,7 +113,7 @@ function told(text: string | undefined): string | undefined {
   return trimmed === undefined || NOTHING.test(trimmed) ? undefined : trimmed
 }
 
-const os = tableOf({
+export const os = tableOf({
   name: 'os',
   keys: ['name'],
   fields: ['name', 'version'],
@@ -322,7 +322,7 @@ const asic = tableOf({
 
 const LICENSE_STATES = ['ok', 'missing', 'invalid']
 
-const license = tableOf({
+export const license = tableOf({
   name: 'license',
   keys: ['name'],
   fields: ['name', 'state'],
@@ -338,7 +338,7 @@ const license = tableOf({
   columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChanged],
 })
 
-const brief = tableOf({
+export const brief = tableOf({
   name: 'inventory',
   sources: [...software, ...hardware],
   keys: ['cpu'],

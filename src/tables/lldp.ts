@@ -2,7 +2,7 @@ import { nameAsked, THEN } from './arguments.ts'
 import { column, hostname, lastChanged } from './columns.ts'
 import { type Item, jsonOf, objectsOf, textOf, unexpected } from './json.ts'
 import { distinct } from './rows.ts'
-import { scriptSource } from './script.ts'
+import { EVERY_OTHER, scriptSource } from './script.ts'
 import type { Row, Table } from './table.ts'
 
 /**
@@ -17,8 +17,13 @@ case $out in
   *'{'*) printf '%s\\n' "$out" ;;
   *) exec lldpcli -f json show neighbors ;;
 esac`,
-  // lldpd waits for a second before it acts on what the kernel says of links.
-  { hangsOn: { table: 'link', ms: 1100 } },
+  {
+    ...EVERY_OTHER,
+    // lldpd waits for a second before it acts on what the kernel says of links.
+    hangsOn: { table: 'link', ms: 1100 },
+    // A neighbour is heard when it speaks, and that may be long after the link came up.
+    watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
+  },
 )
 const named = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
 const keys = ['interface', 'peerHostname', 'peerInterface']

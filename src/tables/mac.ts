@@ -5,12 +5,13 @@ import { type Interface, interfaceSource, interfacesOf, vlanAware } from './inte
 import { type Item, numberOf, textOf, textsOf } from './json.ts'
 import { isMac } from './mac-address.ts'
 import { membersOf, type NexthopObjects, nexthopObjects, nexthopSource } from './nexthops.ts'
+import { distinct } from './rows.ts'
 import type { Column, Followed, Row, Source, Table } from './table.ts'
 import { tunnelSource, type VlanOf, vlansOfVnis } from './vnis.ts'
 
 const source: Source = {
   argv: ['bridge', '-d', '-j', 'fdb', 'show'],
-  triggers: ['fdb'],
+  triggers: [],
   lists: { kind: 'fdb', needed: ['mac', 'ifname'] },
 }
 const sources: readonly Source[] = [source, interfaceSource, tunnelSource, nexthopSource]
@@ -21,7 +22,7 @@ const keys = ['macAddress', 'vlan', 'bridge']
 const followed: Followed = {
   nameOf: (item) => {
     const address = textOf(item, 'mac')!
-    return isMac(address) && isUnicast(address) ? address : undefined
+    return isMac(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined
   },
   after: (items, { op, item }) => {
     const others = items.filter((one) => placeOf(one) !== placeOf(item))
@@ -35,6 +36,15 @@ const followed: Followed = {
     const nexthops = nexthopObjects([], outputs[3])
     return (_, items) => macRows(items, { aware, vlanOf, vxlans, nexthops })
   },
+}
+
+/**
+ * An entry of a bridge leads to a port, one of a VXLAN device to a VTEP. What else is in an interface's own
+ * table is a filter of a network card. And kernels such as 6.1 tell of an entry of a VXLAN device twice, the
+ * second time without its VTEP: that is no news.
+ */
+function leadsSomewhere(item: Item): boolean {
+  return ['master', 'dst', 'nhid'].some((way) => item[way] !== undefined)
 }
 
 /**
@@ -62,9 +72,8 @@ export const mac: Table = {
   sources,
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
   keys,
-  // Not followed by single objects yet: of an address behind a VXLAN device the VTEP was missing (seen on a
-  // real kernel with EVPN), until the whole table was read again.
   parse: parseWhole(followed, { sources, keys, needs: 1 }),
+  followed,
   shows: [
     {
       name: 'macs',
@@ -123,7 +132,8 @@ function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Br
   const vteps = vtepsOf(tunnelled, nexthops)
   const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(identity))
   const inBridge = new Set(bridged.map(identityInVlan))
-  return [
+  // An address that has moved may still be in the table of a VXLAN device: the bridge decides.
+  return distinct(keys, [
     ...bridged
       // In a bridge with VLANs, a port's own address is listed once more without a VLAN.
       .filter((entry) => entry.vlan !== null || !inVlans.has(identity(entry)))
@@ -139,7 +149,7 @@ function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Br
         vtep: vteps.get(identityInVlan(entry)) ?? null,
         remote: true,
       })),
-  ]
+  ])
 }
 
 function bridgedRow(

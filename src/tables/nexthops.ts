@@ -12,7 +12,7 @@ export const nexthopSource = scriptSource(
   `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
 [ "$compat" = 0 ] || only=fdb
 ip -j nexthop show $only 2>/dev/null || :`,
-  { triggers: ['nexthop'] },
+  { triggers: ['nexthop'], isAnnounced: true },
 )
 
 /** Next hops by their number: `gateway` and `dev`, or a `group` of numbers. */

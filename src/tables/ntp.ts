@@ -17,10 +17,12 @@ import type { Change, Happening, Row, Table } from './table.ts'
  */
 const script = `
 answer() { echo "$1"; printf '%s\\n' "$2"; exit 0; }
-out=$(chronyc -n -c tracking 2>/dev/null) && answer chrony "$out
+has() { command -v "$1" >/dev/null; }
+has chronyc && out=$(chronyc -n -c tracking 2>/dev/null) && answer chrony "$out
 now $(date +%s)"
-out=$(ntpq -pnw 2>/dev/null) && [ -n "$out" ] && answer ntp "$out"
-out=$(ntpq -pn 2>/dev/null) && [ -n "$out" ] && answer ntp "$out"
+has ntpq && for how in -pnw -pn; do
+  out=$(ntpq $how 2>/dev/null) && [ -n "$out" ] && answer ntp "$out"
+done
 if [ -d /run/systemd/timesync ]; then
   out=$(timedatectl show-timesync -p ServerAddress -p NTPMessage -p PollIntervalMaxUSec 2>/dev/null)
   set_at=$(stat -c %Y /run/systemd/timesync/synchronized 2>/dev/null) &&
@@ -28,8 +30,8 @@ if [ -d /run/systemd/timesync ]; then
 Age=$(($(date +%s) - set_at))"
   answer timesyncd "$out"
 fi
-command -v chronyc >/dev/null && answer chrony ''
-command -v ntpq >/dev/null && answer ntp ''
+has chronyc && answer chrony ''
+has ntpq && answer ntp ''
 echo none`
 const source = scriptSource('ntp', script, EVERY_OTHER)
 const named = ['the', 'time', 'daemon']

@@ -17,7 +17,7 @@ const linkSource = scriptSource(
 for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
 [ $# = 0 ] || grep -sH . "$@"
 [ $? -le 2 ]`,
-  { triggers: ['link'] },
+  { triggers: ['link'], isAnnounced: true },
 )
 
 /**

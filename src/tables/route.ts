@@ -1,4 +1,4 @@
-import { covers, type Prefix, parsePrefix } from '../text/ip.ts'
+import { canonicalIp, covers, type Prefix, parsePrefix } from '../text/ip.ts'
 import { byNature } from '../text/natural.ts'
 import { nameAsked, prefixArgument, THEN, word } from './arguments.ts'
 import { inVrf } from './changes.ts'
@@ -89,6 +89,13 @@ export const route: Table = {
   followed,
   shows: [showOf('ip', 4), showOf('ipv6', 6)],
   called: (row) => `${row.prefix}${inVrf(String(row.vrf))}`,
+}
+
+/** The prefix of a route, out of its key (`keyOf`). */
+export function prefixInKey(key: string): string {
+  const begin = key.indexOf(' ') + 1
+  const end = key.indexOf(' ', begin)
+  return key.slice(begin, end < 0 ? undefined : end)
 }
 
 interface Around {
@@ -247,7 +254,7 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
   return {
     name: `${family}-routes`,
     usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${THEN} [count] [json]`,
-    summary: `IPv${version} routes; with an address, every route that covers it; origin: prefixes the host owns`,
+    summary: `IPv${version} routes; of an address, all that cover it; of a prefix, those to just that; origin: the host's own`,
     columns: [
       column('Origin', 'origin'),
       column('VRF', 'vrf'),
@@ -262,7 +269,11 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
 
 function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean {
   const prefix = prefixArgument(args, version)
-  const exact = word(args, 'ip') === undefined
+  const address = word(args, 'ip')
+  const exact = address === undefined
+  // The default route would cover it, and is never taken.
+  if (!exact && isEverywhere(canonicalIp(address)))
+    throw new Error(`no route leads to ${address}, which stays on a host or a link, so nothing was looked up`)
   const vrf = nameAsked(args, 'vrf')
   const separator = version === 4 ? '.' : ':'
   return ({ row }) =>

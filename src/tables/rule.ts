@@ -8,7 +8,7 @@ import type { Row, Show, Source, Table } from './table.ts'
 const sources: readonly Source[] = ([4, 6] as const).map((version) => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'rule', 'show'],
   triggers: ['rule'],
-  oneIn: 4,
+  isAnnounced: true,
 }))
 const keys = ['version', 'priority', 'packets', 'action']
 

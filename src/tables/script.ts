@@ -36,6 +36,12 @@ export function socketIn(argv: readonly string[]): Socket | undefined {
   return kind === SOCKET ? { name, path, socket, pidFile } : undefined
 }
 
+/** Whom it is to be asked what is new, and how; undefined: nobody says that by himself. */
+export function newsSocketOf({ argv, newsPath }: Source): Socket | undefined {
+  const asked = socketIn(argv)
+  return asked && newsPath !== undefined ? { ...asked, path: newsPath } : undefined
+}
+
 /** A source as an operator would type it; a script is called by the name that it was given. */
 export function commandLine(argv: readonly string[]): string {
   const asked = socketIn(argv)

@@ -84,7 +84,7 @@ done`,
 /** What an operator has the agent run (node/user-commands.ts), as it keeps it. */
 const commandSource = scriptSource(
   'user commands',
-  'cat /var/lib/netq/agent/commands.json 2>/dev/null; :',
+  '[ ! -e /var/lib/netq/agent/commands.json ] || exec cat /var/lib/netq/agent/commands.json',
   EVERY_OTHER,
 )
 

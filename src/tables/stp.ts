@@ -5,7 +5,7 @@ import { column, hostname, lastChanged } from './columns.ts'
 import { type Interface, interfaceSource, interfacesOf } from './interfaces.ts'
 import { type Item, itemsOf, numberOf, textOf } from './json.ts'
 import { distinct } from './rows.ts'
-import { scriptSource } from './script.ts'
+import { EVERY_OTHER, scriptSource } from './script.ts'
 import type { Change, Column, Happening, Row, Table } from './table.ts'
 
 /**
@@ -16,7 +16,7 @@ const mstpSource = scriptSource(
   'mstpctl',
   `command -v mstpctl >/dev/null || exit 0
 mstpctl -f json showbridge 2>/dev/null || :`,
-  { triggers: ['link'] },
+  { ...EVERY_OTHER, triggers: ['link'] },
 )
 const keys = ['bridge']
 

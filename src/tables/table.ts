@@ -70,6 +70,13 @@ export interface Followed {
   ): (name: string, items: readonly Item[]) => Row[]
 }
 
+/** A program that stays, and prints something whenever its daemon has news. */
+export interface Watch {
+  readonly argv: readonly string[]
+  /** Of the daemon: there while it runs. */
+  readonly socket: string
+}
+
 /**
  * One program whose output a table is read from. Two tables that name the same argv share one run of it.
  * A program that is not installed is reported once and its tables are left out; that is not an error.
@@ -82,10 +89,22 @@ export interface Source {
    */
   readonly triggers: readonly string[]
   /**
+   * Whether the kernel tells of every change of what this prints, by the triggers. Then a periodic reading
+   * every 5 minutes is enough while the kernel is heard.
+   */
+  readonly isAnnounced?: true
+  /**
    * A table whose changes this program acts on, and how many milliseconds it takes for that. It is read then:
    * the session that a link has taken along is told soon, and after the link.
    */
   readonly hangsOn?: { readonly table: string; readonly ms: number }
+  /**
+   * Of a daemon that is asked on its socket: the path of the question that it answers with a line whenever
+   * something changes. It is read then.
+   */
+  readonly newsPath?: string
+  /** What says by itself when that which this prints has changed. It is read then. */
+  readonly watch?: Watch
   /**
    * Periodic readings of which one runs it, default 1: for a program that costs much and whose news can wait.
    */
@@ -124,15 +143,18 @@ export interface QuestionLine {
    */
   readonly usage: string
   readonly summary: string
-  /** Undefined: `now`. With `around`, `changes`, `explain` or `against` it is one of the past anyway. */
+  /**
+   * Undefined: `now`. With `around`, `changes`, `explain` or `against` it is one of the past anyway, but for
+   * SQL.
+   */
   readonly lane?: Lane
 }
 
 /**
- * Questions of the past, and those for which the rows of hosts are compared, may take long to answer. Each
- * kind has a lane of its own, so that nobody else waits for them.
+ * Questions of the past, those for which the rows of hosts are compared, and SQL may take long to answer.
+ * Each kind has a lane of its own, so that nobody else waits for them.
  */
-export type Lane = 'now' | 'past' | 'compared'
+export type Lane = 'now' | 'past' | 'compared' | 'queried'
 
 /** A question about the rows of a table. */
 export interface Show extends QuestionLine {
@@ -194,6 +216,7 @@ export const EVENT_TYPES = [
   'ClagSession',
   'Agent',
   'Cluster',
+  'Validation',
 ] as const
 export type EventType = (typeof EVENT_TYPES)[number]
 
@@ -251,5 +274,6 @@ export interface Table {
  * The identity of a row on its host: its key fields joined by a space. Tabs and line ends never occur in it.
  */
 export function keyOf(table: Table, row: Row): string {
-  return table.keys.map((field) => String(row[field] ?? '').replace(/[\x00-\x1f]/g, '?')).join(' ')
+  const key = table.keys.map((field) => String(row[field] ?? '')).join(' ')
+  return key.replace(/[\x00-\x1f]/g, '?')
 }

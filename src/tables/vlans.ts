@@ -5,6 +5,7 @@ import type { Source } from './table.ts'
 export const vlanSource: Source = {
   argv: ['bridge', '-compressvlans', '-j', 'vlan', 'show'],
   triggers: ['link'],
+  isAnnounced: true,
 }
 
 export interface PortVlans {

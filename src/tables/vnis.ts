@@ -9,7 +9,7 @@ export const tunnelSource = scriptSource(
   'vlan tunnels',
   `command -v bridge >/dev/null || exit 0
 bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
-  { triggers: ['link'] },
+  { triggers: ['link'], isAnnounced: true },
 )
 
 /** VLANs and the VNIs that they are, one by one from the first of each. */

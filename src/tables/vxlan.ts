@@ -11,11 +11,15 @@ import { tunnelRanges, tunnelSource } from './vnis.ts'
 
 /**
  * To whom a VXLAN interface floods what has no one address: its entries without an address. Out of all that a
- * bridge knows, so not at every change. Then the VNIs of interfaces that carry several.
+ * bridge knows, so not at every change, and only where there is such an interface. Then the VNIs of
+ * interfaces that carry several.
  */
 const floodSource = scriptSource(
   'flooding lists',
-  `[ -e /sys/module/vxlan ] && command -v bridge >/dev/null || exit 0
+  `for port in /sys/class/net/*/uevent; do
+  read -r type 2>/dev/null <"$port" && [ "$type" = DEVTYPE=vxlan ] && break
+done
+[ "$type" = DEVTYPE=vxlan ] && command -v bridge >/dev/null || exit 0
 { bridge fdb show || echo failed; } | grep -E '^(00:00:00:00:00:00 |failed)'
 bridge -j vni show 2>/dev/null || :`,
 )

@@ -1,3 +1,9 @@
+/** A length of time as an operator types it: `5m`, `1h30m`. @param ms milliseconds */
+export const span = (ms: number) =>
+  ago(ms)
+    .replace(/(:0[hms])+$/, '')
+    .replaceAll(':', '')
+
 /**
  * An age as NetQ prints it: the largest unit first, every smaller one given and none padded: `55s`,
  * `14m:10s`, `2h:42m:27s`, `3d:2h:5m:1s`. Part seconds are dropped; an age below zero (clocks differ a

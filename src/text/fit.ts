@@ -282,5 +282,5 @@ function wordsIn(text: string, first: number, other: number): string[] {
 /** A fingerprint is compared, 8 pairs at a time, and of a list of alternatives one is typed. */
 function partsOf(word: string): string[] {
   if (/(?:[0-9A-F]{2}:){31}/.test(word)) return word.match(/\W*(?:[0-9A-F]{2}:){8}|.+/g)!
-  return /^\(.*\|.*\)$/.test(word) ? word.split(/(?<=\|)/) : [word]
+  return /^[([].*\|.*[)\]]$/.test(word) ? word.split(/(?<=\|)/) : [word]
 }

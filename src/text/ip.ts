@@ -21,9 +21,25 @@ export function parsePrefix(text: string): Prefix | undefined {
   return { version, bits: version === 4 ? bitsOf4(address) : bitsOf6(address), length: taken }
 }
 
-/** An IP address as programs write it: `fd00::1` of `FD00:0:0::1`. */
+/**
+ * An IP address as programs write it: `fd00::1` of `FD00:0:0::1`. One of IPv4 may stand in the form of IPv6,
+ * as servers have it in their logs that listen for both: `10.0.0.1` of `::ffff:10.0.0.1`.
+ */
 export function canonicalIp(address: string): string {
-  return isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address
+  if (!isIPv6(address)) return address
+  const { address: canonical } = new SocketAddress({ address, family: 'ipv6' })
+  return /^::ffff:([\d.]+)$/.exec(canonical)?.[1] ?? canonical
+}
+
+/** Of this host, of a link alone, or of many hosts: no router leads to such an address. */
+const NOT_ROUTED = [
+  ...['0.0.0.0/8', '127.0.0.0/8', '224.0.0.0/3'],
+  ...['::/127', 'fe80::/10', 'ff00::/8'],
+].map((text) => parsePrefix(text)!)
+
+/** Whether packets to an address can go from one network to another. */
+export function isRouted(address: Prefix): boolean {
+  return !NOT_ROUTED.some((one) => covers(one, address))
 }
 
 /** Whether every address of `inner` lies in `outer`. */
@@ -37,7 +53,12 @@ export function covers(outer: Prefix, inner: Prefix): boolean {
 
 /** Whether bits are set beyond the prefix length, as in an interface's `10.0.0.1/24`. */
 export function hasHostBits(prefix: Prefix): boolean {
-  return network(prefix) << hostBits(prefix) !== prefix.bits
+  return firstIn(prefix) !== prefix.bits
+}
+
+/** The bits of the lowest address in a prefix. */
+export function firstIn(prefix: Prefix): bigint {
+  return network(prefix) << hostBits(prefix)
 }
 
 function hostBits({ version, length }: Prefix): bigint {

@@ -6,7 +6,7 @@ export function naturalKey(text: string): string {
   // A number becomes a 0, its count of digits, then its digits: of two numbers the longer is the larger. By
   // hand: with replace and a function it was a tenth of the time of a screen of 100,000 routes.
   let [key, copied] = ['', 0]
-  for (let at = 0; at < text.length; at++) {
+  for (let at = beginsWithMac(text) ? MAC : 0; at < text.length; at++) {
     if (!isDigit(text, at)) continue
     const begin = at
     let first = at
@@ -17,6 +17,14 @@ export function naturalKey(text: string): string {
     copied = at + 1
   }
   return copied === 0 ? text : key + text.slice(copied)
+}
+
+/** Letters of a MAC address, the digits of which are no numbers: 12:... stands before 4a:... */
+const MAC = 17
+
+function beginsWithMac(text: string): boolean {
+  const isWhole = text.length === MAC || text[MAC] === ' '
+  return isWhole && [2, 5, 8, 11, 14].every((at) => text[at] === ':')
 }
 
 function isDigit(text: string, at: number): boolean {

@@ -5,3 +5,10 @@ export function has(ranges: readonly string[], number: number): boolean {
     return first <= number && number <= last
   })
 }
+
+/** Whether all numbers of a range, or the one, are among these; they overlap and touch as they like. */
+export function isWithin(range: string, ranges: readonly string[]): boolean {
+  const [first = 0, last = first] = range.split('-').map(Number)
+  for (let number = first; number <= Math.min(last, 4096); number++) if (!has(ranges, number)) return false
+  return true
+}

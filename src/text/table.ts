@@ -12,9 +12,11 @@ const LONGEST = 120
 
 /** A text of unknown origin as it may stand in a message: one line; of a longer one the end is `...`. */
 export function clipped(text: string, longest = LONGEST): string {
-  const line = printable(text)
-  return line.length > longest ? `${line.slice(0, Math.max(0, longest - 3))}...` : line
+  return within(printable(text), longest)
 }
+
+const within = (line: string, longest: number) =>
+  line.length > longest ? `${line.slice(0, Math.max(0, longest - 3))}...` : line
 
 /**
  * Letters of a whole table, at most, or LONGEST a cell. Each line is as long as the longest: one host that
@@ -29,23 +31,21 @@ const LETTERS = 32 * 2 ** 20
  */
 export function textTable(heads: readonly string[], rows: readonly (readonly string[])[]): string {
   const longest = Math.max(LONGEST, Math.floor(LETTERS / (heads.length * (rows.length + 1))))
-  const lines = [heads, ...rows].map((cells) => cells.map((cell) => clipped(cell, longest)))
+  const all = [heads, ...rows]
+  // As nearly every table is. To look at each cell by itself took a third of the time of a large one.
+  const isPlain = all.every((cells) => /^[ -~]*$/.test(cells.join('')))
+  const [shown, width] = isPlain ? [within, ({ length }: string) => length] : [clipped, widthOf]
+  const lines = all.map((cells) => cells.map((cell) => shown(cell, longest)))
   const widths = heads.map((head, column) =>
-    lines.reduce((width, cells) => Math.max(width, widthOf(cells[column]!)), widthOf(head) + 2),
+    lines.reduce((most, cells) => Math.max(most, width(cells[column]!)), width(head) + 2),
   )
   lines.splice(
     1,
     0,
-    widths.map((width) => '-'.repeat(width)),
+    widths.map((dashes) => '-'.repeat(dashes)),
   )
-  return lines.map((cells) => `${tableLine(cells, widths)}\n`).join('')
-}
-
-function tableLine(cells: readonly string[], widths: readonly number[]): string {
-  return cells
-    .map((cell, column) => cell + ' '.repeat(widths[column]! - widthOf(cell)))
-    .join('  ')
-    .trimEnd()
+  const padded = (cell: string, column: number) => cell + ' '.repeat(widths[column]! - width(cell))
+  return lines.map((cells) => `${cells.map(padded).join('  ').trimEnd()}\n`).join('')
 }
 
 /** In characters, not UTF-16 units; plain ASCII, nearly every cell, is not taken apart for it. */

@@ -20,15 +20,19 @@ export const NAMED_MOMENTS = `now, how long ago (${SPANS}), 2026-11-23T15:00:00Z
 /** Whether a word can be such a name: none of them says a time by itself. */
 export const isMomentName = (word: string) => /^[A-Za-z][\w.-]{0,63}$/.test(word) && word !== 'now'
 
-/** A length of time: `90s`, `2h`, `1d12h`. Milliseconds; undefined if it is none, or zero. */
+/** Nobody means a longer time, in milliseconds, and a date has to be: a hundred years. */
+const LONGEST_MS = 100 * 365.25 * UNIT_MS.d!
+
+/** A length of time: `90s`, `2h`, `1d12h`. Milliseconds; undefined if it is none, zero or endless. */
 export function parseSpan(text: string): number | undefined {
   if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined
   const parts = text.match(/\d+[smhdw]/g) ?? []
   const ms = parts.reduce((sum, part) => sum + Number(part.slice(0, -1)) * UNIT_MS[part.slice(-1)]!, 0)
-  return ms > 0 ? ms : undefined
+  return ms > 0 && ms <= LONGEST_MS ? ms : undefined
 }
 
-const isoForm = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?)?$/
+// With a space as `show history` and logs have it.
+const isoForm = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?)?$/
 
 /**
  * A time of ISO 8601, in milliseconds since the epoch; undefined if it is none, as 30 February is not.
@@ -38,7 +42,8 @@ export function parseIso(text: string): number | undefined {
   const parts = isoForm.exec(text)
   if (!parts) return undefined
   const [, time, , , zone] = parts
-  const ms = Date.parse(time !== undefined && zone === undefined ? `${text}Z` : text)
+  const whole = text.replace(' ', 'T')
+  const ms = Date.parse(time !== undefined && zone === undefined ? `${whole}Z` : whole)
   // Date.parse takes the 30th of February for the 1st of March.
   const day = text.slice(0, 10)
   const exists = new Date(`${day}T00:00:00Z`).toJSON()?.slice(0, 10) === day

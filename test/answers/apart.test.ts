@@ -7,6 +7,7 @@ import type { Place } from '../../src/answers/own-sources.ts'
 import { writeSecrets } from '../../src/config/secrets.ts'
 import { Declined, refusals } from '../../src/model/refusal.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
+import { keysUnder } from '../../src/store/keys.ts'
 import { startStore } from '../support/redis.ts'
 import { show } from './fake-reader.ts'
 
@@ -32,6 +33,18 @@ test('a thread answers as its process would, and so that it cannot be answered a
   const question = asked('check-bgp')
   expect(await apart.answer(question)).toEqual(await show(question.request, await store.reader(), now))
   await expect(apart.answer(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(Declined)
+})
+
+test('a question that had to wait is answered as of when it is read', async () => {
+  const apart = new Apart(place)
+  onTestFinished(() => apart.close())
+  const { cluster } = keysUnder(store.secrets.prefix)
+  await store.admin.hset(cluster, 'marker-time', Date.now())
+  onTestFinished(async () => void (await store.admin.hdel(cluster, 'marker-time')))
+  const came = Date.now() - 60_000
+  const { notes } = await apart.answer({ ...asked('check-bgp'), at: came, now: came })
+  // As of when it came, the clock here would be a minute behind that of who wrote the mark.
+  expect(notes.map(({ code }) => code)).not.toContain('clock-behind')
 })
 
 test.each([

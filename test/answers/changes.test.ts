@@ -1,10 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { MOST } from '../../src/answers/changes/between.ts'
 import { seal } from '../../src/history/keeper.ts'
+import { PastReader } from '../../src/history/past.ts'
 import { lineOf } from '../../src/model/batch.ts'
 import { notesText } from '../../src/model/note.ts'
 import type { Row } from '../../src/tables/table.ts'
-import { HOUR, NOW, SECOND } from './fake-reader.ts'
+import { HOUR, NOW, SECOND, show } from './fake-reader.ts'
 import { PastMade } from './past-kept.ts'
 
 const MINUTE = 60 * SECOND
@@ -127,6 +128,36 @@ describe('what is not known of a while', () => {
     await expect(told(past, between('3d', '2d'))).rejects.toThrow('nothing is known of 2026-11-21')
   })
 
+  it('is said: of which table and which host less is kept, and nothing is new or different for that', async () => {
+    const past = made()
+    for (const host of ['leaf01', 'leaf02']) seal(past.file, host, NOW)
+    const since = NOW - 20 * MINUTE
+    past.file.setTableSince('bgp', since)
+    past.file.setShortened('leaf02', NOW - 15 * MINUTE)
+    const ofTable =
+      'FORGOTTEN: nothing from before 2026-11-23T14:40:00Z is kept of the table bgp, as its limit says.'
+    const ofHost =
+      'FORGOTTEN: nothing from before 2026-11-23T14:45:00Z is kept of leaf02, as it took most of the room.'
+    const told = async (question: string, args: Readonly<Record<string, string | true>>, hostname = '*') => {
+      const { body, notes } = await past.ask({ question, hostname, args })
+      const said = notesText(notes).split('\n')
+      return { body, said: said.filter((note) => note.startsWith('FORGOTTEN')) }
+    }
+    expect(await told('bgp', { ...between('5h', 'now'), count: true })).toEqual({
+      body: 'Count of matching bgp records: 2\n',
+      said: [ofTable, ofHost],
+    })
+    expect((await told('interfaces', between('5h', 'now'), 'leaf01')).said).toEqual([])
+    expect((await told('bgp', between('10m', 'now'))).said).toEqual([])
+    const difference = await told('diff', { 'text-time': '3h', 'text-endtime': 'now' })
+    expect(difference.said).toEqual([ofTable, ofHost])
+    expect(difference.body).toMatch(/^link +0 +0 +1$/m)
+    expect(difference.body).not.toContain('bgp')
+    const then = new PastReader(past.file, NOW - HOUR)
+    const { notes } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, then, NOW - HOUR)
+    expect(notesText(notes)).toContain(ofTable)
+  })
+
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
     const past = made()
     past.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW - 10 * MINUTE })
@@ -210,7 +241,18 @@ bgp      leaf02      swp51(spine01)  gone: spine01, 65011, 65020, established
     })
     await expect(past.ask(diff('1d', 'now'))).rejects.toThrow('The past is kept since')
     const nobody = { ...diff('1h', 'now'), hostname: 'leaf99' }
-    expect(await past.ask(nobody)).toMatchObject({ exit: 3 })
+    expect(await past.ask(nobody)).toMatchObject({ body: 'Nothing was compared.\n', exit: 3 })
+  })
+
+  it('ends with 2 where nothing is known to be different, and not everything is known', async () => {
+    const past = made()
+    const alone = diff('2h', '90m', { link: true })
+    expect(await past.ask(alone)).toMatchObject({ exit: 0 })
+    past.file.addGap({ from: NOW - 3 * HOUR, until: NOW - 100 * MINUTE, why: 'a backup was restored' })
+    expect(await past.ask(alone)).toMatchObject({
+      body: 'Nothing is different, as far as is known.\n',
+      exit: 2,
+    })
   })
 
   it('has in JSON each row, as it was and as it is', async () => {
@@ -290,6 +332,21 @@ more, or the neighbor was taken out of its configuration
     expect((await past.ask(events({ 'text-time': '55s', 'text-endtime': 'now' }))).body).toMatch(
       /^No matching/,
     )
+  })
+})
+
+it('show retention says since when each table is kept, for how long at most, and how much it grows', async () => {
+  const past = made()
+  seal(past.file, 'leaf01', NOW)
+  past.file.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
+  past.file.setTableSince('link', NOW - 2 * HOUR)
+  const { body } = await past.ask({ question: 'retention', args: {} })
+  expect(body).toMatch(/^link +7d, 2 GB +2026-11-23T13:00:00Z +0\.0 MiB +0\.0 MiB$/m)
+  expect(body).toMatch(/^route +60d +2026-11-23T10:00:00Z +0\.0 MiB +0\.0 MiB$/m)
+  const { retention } = JSON.parse((await past.ask({ question: 'retention', args: { json: true } })).body)
+  expect(retention.find(({ table }: { table: string }) => table === 'link')).toEqual({
+    ...{ table: 'link', days: 7, gigabytes: 2, since: (NOW - 2 * HOUR) / 1000 },
+    ...{ bytes: expect.any(Number), bytesPerDay: expect.any(Number) },
   })
 })
 

@@ -336,6 +336,7 @@ describe('what else can be wrong', () => {
     ['evpn', 'evpn', vni, { vrf: 'blue' }, ['VRF blue, elsewhere red']],
     ['evpn', 'evpn', vni, { inKernel: false }, ['the kernel has no interface for it']],
     ['evpn', 'evpn', vni, { duplicates: ['00:00:00:00:00:01'] }, ['on two VTEPs: 00:00:00:00:00:01']],
+    ['evpn', 'evpn', vni, { advertiseAll: false }, ['not announced: advertise-all-vni is off']],
     ['clag', 'clag', mlag, {}, []],
     [
       'clag',
@@ -392,6 +393,33 @@ it('netq check ntp and sensors judge by what show has', async () => {
   ])
 })
 
+it('what each test judges by itself is counted together: there are no more failures than sensors', async () => {
+  const bad = (type: string, name: string) =>
+    stored('leaf01', { type, name, description: null, state: 'bad', message: null })
+  const reader = new FakeReader([agent('leaf01')], { sensors: [bad('fan', 'fan1'), bad('psu', 'psu1')] })
+  expect((await check(reader, 'sensors')).lines[0]).toMatch(/Checked Sensors: 2, Failed Sensors: 2$/)
+  expect(await json(reader, 'sensors')).toMatchObject({ judged: 2, verdict: 'failed' })
+  const own = (address: string) => stored('leaf01', { address, interface: 'lo', vrf: 'default' })
+  const both = new FakeReader([agent('leaf01')], { address: [own('10.0.0.11/32'), own('fd00::11/128')] })
+  expect((await check(both, 'addresses')).lines[0]).toContain('Checked Addresses: 2,')
+})
+
+it('a VRF that is nowhere is named, and which there are', async () => {
+  const reader = new FakeReader([agent('leaf01')], {
+    bgp: [session('leaf01', 'swp51')],
+    link: [interfaceOf('leaf01', 'swp1', { vrf: 'red' })],
+  })
+  const { notes, exit } = await check(reader, 'bgp', { vrf: 'rde' })
+  expect(notes).toMatchObject([
+    { code: 'unknown-value', facts: { value: 'rde', instead: ['default', 'red'] } },
+  ])
+  expect(exit).toBe(2)
+  // It has no session there, and that is no slip.
+  expect((await check(reader, 'bgp', { vrf: 'red' })).notes).toEqual([])
+  const asked = { question: 'resolve', args: { addresses: '10.0.0.11', vrf: 'rde' } }
+  expect((await show(asked, reader, NOW)).notes).toMatchObject([{ code: 'unknown-value' }])
+})
+
 it('netq check all has a line for each, and the worst verdict', async () => {
   const reader = new FakeReader([agent('leaf01')], { bgp: [session('leaf01', 'swp51', 'failed')] })
   const { lines, exit } = await check(reader, 'all')
@@ -406,4 +434,175 @@ it('an unknown host is no fault of the network, and is said', async () => {
   const { notes, exit } = await check(new FakeReader([agent('leaf01')]), 'bgp', {}, 'leaf99')
   expect(notes).toEqual([{ code: 'unknown-host', facts: { hostname: 'leaf99' } }])
   expect(exit).toBe(2)
+})
+
+it('switches of one system have one release, and licenses where they need them', async () => {
+  const hosts = ['leaf01', 'leaf02', 'leaf03', 'leaf04', 'server01']
+  const versions = ['5.9', '5.9', '5.8', null, '12.7']
+  const reader = new FakeReader(
+    hosts.map((host) => agent(host)),
+    {
+      os: hosts.map((host, i) => stored(host, { name: 'Cumulus Linux', version: versions[i]! })),
+      inventory: hosts.map((host) => stored(host, { switch: host === 'server01' ? null : 'SN2700' })),
+      license: ['ok', 'missing', null].map((state, i) => stored(hosts[i]!, { name: 'Cumulus Linux', state })),
+    },
+  )
+  expect(await json(reader, 'os')).toMatchObject({
+    failedNodes: [{ hostname: 'leaf03', reason: 'release 5.8, elsewhere 5.9' }],
+    unknownNodes: [{ hostname: 'leaf04', reason: 'its release is not known' }],
+    summary: { checkedSwitchCount: 4 },
+  })
+  expect(await json(reader, 'license')).toMatchObject({
+    failedNodes: [{ hostname: 'leaf02', reason: 'the license is missing' }],
+    summary: { checkedLicenseCount: 2 },
+  })
+})
+
+it('a VXLAN interface that learns by itself, and a peerlink without the VLANs of a bond, have failed', async () => {
+  const mlag = { sysMac: 'a', peer: 'leaf02', state: 'up', backup: 'up', backupIp: '10.0.0.9', down: [] }
+  const vlans = { bond1: ['10', '20-22'], bond2: ['10'], peerlink: ['10-21'] }
+  const reader = new FakeReader([agent('leaf01')], {
+    evpn: [stored('leaf01', { vni: 10, type: 'L2', interface: 'vni10', inKernel: true, duplicates: [] })],
+    clag: [stored('leaf01', { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1', 'bond2'] })],
+    link: [
+      interfaceOf('leaf01', 'vni10', { type: 'vxlan', learning: true }),
+      interfaceOf('leaf01', 'peerlink.4094', { type: 'vlan', parent: 'peerlink' }),
+      ...Object.entries(vlans).map(([name, own]) =>
+        interfaceOf('leaf01', name, { type: 'bond', vlans: own }),
+      ),
+    ],
+  })
+  expect((await json(reader, 'evpn')).failedNodes).toMatchObject([
+    { vni: '10', reason: 'vni10 learns addresses by itself, besides EVPN' },
+  ])
+  expect((await json(reader, 'clag')).failedNodes).toMatchObject([
+    { hostname: 'leaf01', reason: 'peerlink.4094 lacks VLANs of bond1' },
+  ])
+})
+
+it('both ends of a session wait as long for who restarts', async () => {
+  const end = (routerId: string, peerRouterId: string, ipv4: number) => ({
+    ...{ vrf: 'default', peerName: 'swp1', routerId, peerRouterId, localAddress: 'fe80::1' },
+    ...{ peerAddress: 'fe80::1', stalePathTimes: [`ipv4Unicast: ${ipv4}`, `${routerId}: 1`] },
+  })
+  const reader = new FakeReader([agent('leaf01'), agent('spine01')], {
+    'bgp-details': [
+      stored('leaf01', end('10.0.0.1', '10.0.0.9', 360)),
+      stored('leaf01', { ...end('10.0.0.1', '10.0.0.8', 360), peerName: 'swp2' }),
+      stored('spine01', end('10.0.0.9', '10.0.0.1', 120)),
+    ],
+  })
+  expect((await json(reader, 'bgp')).failedNodes).toMatchObject([
+    { hostname: 'leaf01', peerName: 'swp1', reason: 'ipv4Unicast: Stale-path time mismatch (360, 120)' },
+    { hostname: 'spine01', reason: 'ipv4Unicast: Stale-path time mismatch (120, 360)' },
+  ])
+})
+
+it('a neighbour has the same MAC address on every VTEP; that is looked at where it is asked for', async () => {
+  const leaf = (hostname: string, macAddress: string) => ({
+    evpn: stored(hostname, { vni: 10, type: 'L2', inKernel: true, duplicates: [], svi: 'vlan10' }),
+    vxlan: stored(hostname, { vni: 10, interface: 'vni10', vtepIp: hostname, vlan: 10, replicationList: [] }),
+    link: interfaceOf(hostname, 'vni10', { type: 'vxlan', master: 'bridge' }),
+    neighbor: stored(hostname, { ipAddress: '10.1.10.101', interface: 'vlan10', macAddress }),
+  })
+  const leaves = [leaf('leaf01', '02:aa'), leaf('leaf02', '02:bb'), leaf('leaf03', '02:aa')]
+  const held = Object.fromEntries(
+    (['evpn', 'vxlan', 'link', 'neighbor'] as const).map((name) => [name, leaves.map((one) => one[name])]),
+  )
+  const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], held)
+  expect(await json(reader, 'evpn')).toMatchObject({ verdict: 'passed', failedNodes: [] })
+  const { lines, exit } = await check(reader, 'evpn', { 'mac-consistency': true })
+  expect(exit).toBe(1)
+  expect(lines.filter((line) => line.startsWith('leaf'))).toEqual([
+    expect.stringMatching(/^leaf02 +10 +10\.1\.10\.101 has 02:bb, elsewhere 02:aa /),
+  ])
+})
+
+describe('netq check clag holds both switches of a pair against each other', () => {
+  const bridged = { type: 'vlan', parent: 'bridge', vlans: ['10'] }
+  const links = {
+    bridge: { type: 'bridge' },
+    peerlink: { type: 'bond', master: 'bridge' },
+    'peerlink.4094': { type: 'vlan', parent: 'peerlink' },
+    bond1: { type: 'bond', vlans: ['10'], pvid: 10 },
+    vlan10: bridged,
+  }
+  const paired = (
+    changed: Partial<Row>,
+    of: Record<string, Partial<Row> | null>,
+    other = {},
+    besides: Record<string, readonly StoredRow[]> = {},
+  ) => {
+    const mlag = { sysMac: 'a', state: 'up', backup: 'up', backupIp: '10.0.0.9', anycastIp: '10.0.0.112' }
+    const own = { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1'], down: [] }
+    const interfaces = (hostname: string, all: Record<string, Partial<Row> | null>) =>
+      Object.entries(all).flatMap(([name, row]) => (row ? [interfaceOf(hostname, name, row)] : []))
+    return new FakeReader([agent('leaf01'), agent('leaf02', other)], {
+      clag: [
+        stored('leaf01', { ...own, peer: 'leaf02' }),
+        stored('leaf02', { ...own, peer: 'leaf01', ...changed } as Row),
+      ],
+      link: [...interfaces('leaf01', links), ...interfaces('leaf02', { ...links, ...of })],
+      ...besides,
+    })
+  }
+
+  it.each<[string, Partial<Row>, Record<string, Partial<Row> | null>, string[]]>([
+    ['alike', {}, {}, []],
+    [
+      'with another anycast address',
+      { anycastIp: null },
+      {},
+      ['Anycast address mismatch (10.0.0.112, none)', 'Anycast address mismatch (none, 10.0.0.112)'],
+    ],
+    [
+      'with a bond that has another MTU, and other VLANs',
+      {},
+      { bond1: { type: 'bond', vlans: ['20', '30-32'], pvid: 10, mtu: 1500 } },
+      [
+        'bond1: MTU mismatch (9216, 1500), bond1: VLANs mismatch (10, 20 30-32)',
+        'bond1: MTU mismatch (1500, 9216), bond1: VLANs mismatch (20 30-32, 10)',
+      ],
+    ],
+    ['of which one has no gateway', {}, { vlan10: null }, ['the peer has no interface for VLAN 10']],
+    [
+      'with a gateway in another VRF',
+      {},
+      { vlan10: { ...bridged, vrf: 'red' } },
+      ['vlan10: VRF mismatch (default, red)', 'vlan10: VRF mismatch (red, default)'],
+    ],
+  ])('%s', async (_, changed, of, reasons) => {
+    const { failedNodes, unknownNodes } = await json(paired(changed, of), 'clag')
+    expect(failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual(reasons)
+    expect(unknownNodes).toEqual([])
+  })
+
+  it('their spanning trees are one, and so are their releases', async () => {
+    const tree = { bridge: 'bridge', protocol: 'rstp', bridgeId: '8000.a', rootId: '1000.b' }
+    const release = { name: 'Cumulus Linux', version: '5.9' }
+    const found = async (there: Row | undefined, version: string) => {
+      const besides = {
+        stp: [stored('leaf01', tree), ...(there ? [stored('leaf02', there)] : [])],
+        os: [stored('leaf01', release), stored('leaf02', { ...release, version })],
+      }
+      const { failedNodes } = await json(paired({}, {}, {}, besides), 'clag')
+      return failedNodes.map(({ reason }: { reason: string }) => reason)
+    }
+    expect(await found(tree, '5.9')).toEqual([])
+    expect(await found({ ...tree, rootId: '8000.a' }, '5.8')).toEqual([
+      ...['Root bridge mismatch (1000.b, 8000.a)', 'Root bridge mismatch (8000.a, 1000.b)'],
+      ...['Release mismatch (5.9, 5.8)', 'Release mismatch (5.8, 5.9)'],
+    ])
+    expect(await found(undefined, '5.9')).toEqual([
+      ...['only this switch has a spanning tree', 'only the peer has a spanning tree'],
+    ])
+  })
+
+  it('a peer that is not heard is no peer that is alike', async () => {
+    const { unknownNodes } = await json(paired({}, {}, silent), 'clag')
+    const reason = expect.stringMatching('^leaf02: its agent is Rotten')
+    expect(unknownNodes).toContainEqual(
+      expect.objectContaining({ hostname: 'leaf01', peer: 'leaf02', reason }),
+    )
+  })
 })

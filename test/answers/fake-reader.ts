@@ -1,12 +1,15 @@
 import { Past } from '../../src/answers/past.ts'
-import type { Answer } from '../../src/answers/question.ts'
+import type { Answer, Sources } from '../../src/answers/question.ts'
 import { answer } from '../../src/answers/registry.ts'
 import type { Asking } from '../../src/model/enrolment.ts'
-import type { ShowRequest } from '../../src/model/requests.ts'
+import type { ClusterView, ShowRequest } from '../../src/model/requests.ts'
 import type { AgentInfo, AgentRecord, OnMissing, StoreHealth, StoreReader } from '../../src/model/rows.ts'
+import { statuses } from '../../src/model/status.ts'
 import type { Suppression } from '../../src/model/suppression.ts'
+import type { Scheduled } from '../../src/model/validation.ts'
 import { Database } from '../../src/stats/database.ts'
-import type { Row, StoredRow } from '../../src/tables/table.ts'
+import { tableNamed } from '../../src/tables/index.ts'
+import { keyOf, type Row, type StoredRow } from '../../src/tables/table.ts'
 
 /** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
@@ -45,6 +48,17 @@ export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serve
   return { hostname, row, agentTime, serverTime }
 }
 
+/** A telemetry server that is in order. */
+export const wellServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
+  ...{ server, role, status: statuses.of('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
+  room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
+  backups: { every: HOUR, since: NOW - 24 * HOUR, last: NOW - HOUR },
+})
+const wellServers: ClusterView = {
+  ...{ self: '10.0.0.5', formed: true },
+  servers: [wellServer('10.0.0.5', 'master'), wellServer('10.0.0.6'), wellServer('10.0.0.7')],
+}
+
 /** The store as far as `show` sees it; remembers which hosts' rows were asked for. */
 export class FakeReader implements StoreReader {
   readonly asked: string[] = []
@@ -52,6 +66,8 @@ export class FakeReader implements StoreReader {
   askers: readonly Asking[] = []
   /** The host of each text that is held as a row and is none. */
   none: readonly string[] = []
+  /** The checks that the servers make by themselves. */
+  scheduled: readonly Scheduled[] = []
   /** Hosts with more rows than there is room for. */
   large: readonly string[] = []
   private readonly known: readonly AgentRecord[]
@@ -76,12 +92,22 @@ export class FakeReader implements StoreReader {
     return this.askers
   }
 
-  async rows(tables: readonly string[], hostnames: readonly string[], onMissing?: OnMissing) {
+  async rows(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    onMissing?: OnMissing,
+    isWanted: (key: string) => boolean = () => true,
+  ) {
     this.asked.push(...hostnames)
     for (const hostname of this.none) onMissing?.(hostname, 'no-row')
     const wanted = new Set(hostnames)
     for (const hostname of this.large) if (wanted.delete(hostname)) onMissing?.(hostname, 'no-room')
-    return tables.map((table) => (this.held[table] ?? []).filter(({ hostname }) => wanted.has(hostname)))
+    return tables.map((name) => {
+      const table = tableNamed(name)
+      return (this.held[name] ?? []).filter(
+        ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(keyOf(table, row))),
+      )
+    })
   }
 
   async health() {
@@ -90,6 +116,10 @@ export class FakeReader implements StoreReader {
 
   async notifications() {
     return []
+  }
+
+  async validations() {
+    return this.scheduled
   }
 
   async statsEnd(): Promise<number | undefined> {
@@ -104,6 +134,8 @@ export function show(
   at: number,
   past = new Past('/nowhere'),
   suppressions: readonly Suppression[] = [],
+  servers: Sources['servers'] = async () => wellServers,
+  said: Partial<Pick<Sources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},
 ): Promise<Answer> {
   return answer(
     request,
@@ -111,7 +143,12 @@ export function show(
       store,
       past,
       suppressions: async () => suppressions,
+      servers,
+      moments: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
+      blueprint: async () => undefined,
+      ownChecks: async () => [],
       statistics: new Database({ socket: '/nowhere', passwordFile: '/nowhere' }),
+      ...said,
     },
     at,
   )

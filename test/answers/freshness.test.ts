@@ -24,6 +24,15 @@ describe('the status of an agent', () => {
     })
   })
 
+  it('is Fresh where the master was heard of since, though its clock was set back', () => {
+    const marked = { ...healthy, marks: 1000 }
+    const statusAfter = (marks: number) =>
+      statusOf(agent('leaf01', { seen: NOW - 120 * SECOND, heardAt: 1000 - marks }), marked, NOW).status
+    expect([0, 5, 6, 120].map(statusAfter)).toEqual(['Fresh', 'Fresh', 'Rotten', 'Rotten'])
+    // A backup of another cluster, which had made more marks, was restored.
+    expect(statusAfter(-100)).toBe('Rotten')
+  })
+
   it('is Rotten after three of its heartbeats, if those are rarer than 30 s', () => {
     const rare = (ms: number) => agent('leaf01', { seen: NOW - ms }, { heartbeatMs: 300_000 })
     expect(statusOf(rare(899 * SECOND), healthy, NOW).status).toBe('Fresh')

@@ -43,7 +43,25 @@ it('a MAC address was learned, moved to another port and another switch, and was
   ])
   expect(await told(past, 'mac-history', { mac: MAC })).toHaveLength(5)
   const last = { mac: MAC.toUpperCase(), 'text-time': '1h', 'text-endtime': 'now' }
-  expect(await told(past, 'mac-history', last)).toHaveLength(1)
+  expect(await told(past, 'mac-history', last)).toEqual([
+    '1h:0m:0s  was on leaf01 swp9, VLAN 20',
+    '1h:0m:0s  was on leaf02 swp3, VLAN 10',
+    '5m:0s     gone from leaf02 swp3, VLAN 10',
+  ])
+})
+
+it('an address that nobody has moved was where it is', async () => {
+  const past = made()
+  past.add(NOW - 47 * HOUR, 'leaf01', { mac: seen('swp1'), neighbor: known(MAC) })
+  past.add(NOW - 47 * HOUR, 'leaf02', { mac: far })
+  past.add(NOW - 47 * HOUR, 'server01', {
+    address: { address: '10.1.10.11/24', interface: 'eth1', vrf: 'default' },
+  })
+  expect(await told(past, 'mac-history', { mac: MAC })).toEqual(['1d:0h:0m:0s  was on leaf01 swp1, VLAN 10'])
+  expect(await told(past, 'address-history', { ip: '10.1.10.11' })).toEqual([
+    '1d:0h:0m:0s  was on leaf01 vlan10 (00:02:00:00:00:11)',
+    '1d:0h:0m:0s  was on server01 eth1',
+  ])
 })
 
 it('it has not moved where a switch has only forgotten it, and another one learns it', async () => {

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
+import type { Asked } from '../../src/answers/question.ts'
 import { questions } from '../../src/answers/registry.ts'
 import { tables } from '../../src/tables/index.ts'
 import type { Row, StoredRow } from '../../src/tables/table.ts'
@@ -45,16 +46,19 @@ function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReade
 
 /** Those that need neither the past nor the statistics. */
 const asked = [...questions.keys()].filter(
-  (name) => !/^(changes|events|.*-history|diff|past|interface-stats|notifications)$/.test(name),
+  (name) => !/^(changes|events|.*-history|diff|past|retention|interface-stats|notifications)$/.test(name),
 )
-const args = { ip: '10.0.0.1', source: 'leaf1', '1-4096': '10' }
+const args: Readonly<Record<string, Asked['args']>> = {
+  trace: { ip: '10.0.0.1', source: 'leaf1', '1-4096': '10' },
+  query: { sql: 'select hostname, state from bgp' },
+  'query-fields': { table: 'bgp' },
+}
 
 it.each(asked)('%s is answered beside rows of a megabyte, and shows the others', async (question) => {
   const withThem = reader((fields) => [rowOf(fields, long), rowOf(fields, list)])
-  const given = question === 'trace' ? args : {}
   const answers: string[] = []
   const cost = await costOf(async () => {
-    answers.push((await show({ question, args: given }, withThem, NOW)).body)
+    answers.push((await show({ question, args: args[question] ?? {} }, withThem, NOW)).body)
   })
   expect(cost).toBeLessThan(MOST_MS)
   expect(answers[0]!.length).toBeLessThan(100_000_000)

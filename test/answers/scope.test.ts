@@ -23,14 +23,15 @@ Test    Name                   Verdict    Judged    Failed    Unknown
 1       Address Families       passed     2         0         0
 2       Hold Time              passed     2         0         0
 3       Router ID              skipped    0         0         0
+4       Stale-path Time        skipped    0         0         0
 `)
   expect(exit).toBe(0)
 })
 
 it.each([
-  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped']],
-  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed']],
-  ['exclude', '0,3', ['skipped', 'passed', 'passed', 'skipped']],
+  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped']],
+  ['exclude', '0,3', ['skipped', 'passed', 'passed', 'skipped', 'passed']],
 ])('%s %s', async (word, tests, verdicts) => {
   const { body } = await check({ [word]: true, tests, json: true })
   const found = JSON.parse(body) as { verdict: string; tests: { verdict: string }[] }
@@ -39,9 +40,9 @@ it.each([
 })
 
 it.each([
-  ['include', '4', 'There is no test 4, so nothing was judged. The tests are 0 Session Establishment, 1 '],
+  ['include', '5', 'There is no test 5, so nothing was judged. The tests are 0 Session Establishment, 1 '],
   ['exclude', '3-1', 'There is no test 3-1, so nothing was judged.'],
-  ['exclude', '0-3', 'That leaves no test, so nothing was judged.'],
+  ['exclude', '0-4', 'That leaves no test, so nothing was judged.'],
 ])('%s %s is refused: there would be nothing to judge by', async (word, tests, sentence) => {
   await expect(check({ [word]: true, tests })).rejects.toThrow(sentence)
 })

@@ -3,6 +3,7 @@ import { notes } from '../../src/model/note.ts'
 import type { ShowRequest } from '../../src/model/requests.ts'
 import { tableNamed } from '../../src/tables/index.ts'
 import type { Row } from '../../src/tables/table.ts'
+import { fitted } from '../../src/text/fit.ts'
 import { captured, handwritten } from '../tables/fixtures.ts'
 import { agent, FakeReader, HOUR, healthy, NOW, SECOND, show, stored } from './fake-reader.ts'
 
@@ -99,6 +100,24 @@ describe('show', () => {
     )
     expect(shown).toMatch(/^leaf10 /m)
     expect(await json(reader)).toMatchObject({ truncatedResult: true, notes: [{ code: 'no-room' }] })
+  })
+
+  it('says whose rows are missing where others tell who a neighbor is, and reads them once', async () => {
+    const session = (id: string, neighbor: string) => ({
+      ...{ interface: 'swp1', daemon: 'ospfd', state: 'Full', area: '0.0.0.0', routerId: `10.0.0.${id}` },
+      ...{ address: `10.1.0.${id}`, neighbors: [`10.0.0.${neighbor}`], neighborStates: ['Full'] },
+      neighborAddresses: [`10.1.0.${neighbor}`],
+    })
+    const reader = new FakeReader([agent('leaf01'), agent('spine01')], {
+      ospf: [stored('leaf01', session('1', '2')), stored('spine01', session('2', '1'))],
+    })
+    const asked = { question: 'ospf', hostname: 'leaf01' } as const
+    expect(await text(reader, asked)).toMatch(/^leaf01 .* Full +spine01 +swp1 /m)
+    expect(reader.asked).toEqual(['leaf01', 'spine01'])
+    reader.large = ['spine01']
+    expect(await text(reader, asked)).toMatch(
+      /^INCOMPLETE: spine01: .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
+    )
   })
 
   it('reads only the rows of the hosts that were asked for', async () => {
@@ -307,6 +326,17 @@ describe('show agents', () => {
         'leaf03      Fresh     yes         -          -             -               -                    10s',
         '',
       ].join('\n'),
+    )
+  })
+
+  it('fits a terminal where hosts have been up for days', async () => {
+    const since = NOW - 210 * 24 * HOUR - 62 * 60 * SECOND - 3 * SECOND
+    const old = { systemStart: since, agentStart: since }
+    const body = await text(new FakeReader([agent('leaf01', { initialized: since }, old)]), {
+      question: 'agents',
+    })
+    expect(fitted(body, 80).split('\n').at(-2)).toMatch(
+      /^leaf01 +Fresh +yes +0\.1\.0 +210d:1h:2m +210d:1h:2m +210d:1h:2m +10s$/,
     )
   })
 

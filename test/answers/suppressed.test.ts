@@ -46,6 +46,10 @@ it('failures that an operator suppressed do not count, and are named with by wha
 it.each<[string, Partial<Suppression>, number]>([
   ['only what it is about', { about: 'swp51' }, 1],
   ['only on its hosts', { hostname: 'spine*' }, 2],
+  ['only by its tests', { tests: '1-3' }, 2],
+  ['by one of its tests', { tests: '0' }, 0],
+  ['only what has it in that column', { about: 'peerName=*52' }, 1],
+  ['nothing that has it in another column', { about: 'vrf=swp52' }, 2],
   ['only its check', { check: 'ospf' }, 2],
   ['not after its end', { until: NOW - SECOND }, 2],
   ['until its end, whatever changes', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
@@ -60,4 +64,14 @@ it.each<[string, Partial<Suppression>, number]>([
 it('all checks keep to it, too', async () => {
   const { checks } = await check([rule()], 'all')
   expect(checks).toContainEqual(expect.objectContaining({ check: 'bgp', failed: 0 }))
+})
+
+it('without an end it is over, and says so, once nothing fails of what it was made for', async () => {
+  const other = rule({ name: 'spare', about: 'swp53' })
+  expect((await check([other], 'bgp')).notes).toMatchObject([
+    { code: 'suppression-ended', facts: { name: 'spare' } },
+  ])
+  // Who asks for less cannot know.
+  expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
+  expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
 })

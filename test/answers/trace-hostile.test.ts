@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { NOW, show } from './fake-reader.ts'
-import { MadeUp } from './made-up.ts'
+import { linkLocal, MadeUp } from './made-up.ts'
 
 /** A host that tells of more ways to an address than can be gone: each VRF leads into two others. */
 function endless(): MadeUp {
@@ -42,6 +42,24 @@ it('a trace without an end is given up, and others are answered meanwhile', asyn
   expect(exit).toBe(2)
 })
 
+it('a trace that has to wait for the processor of a busy machine is whole', async () => {
+  const network = new MadeUp().node('leaf01', '10.0.0.1')
+  const ports = Array.from({ length: 20 }, (_, i) => `swp${i + 1}`)
+  for (const [i, port] of ports.entries()) {
+    network.node(`spine${i}`, `10.0.1.${i}`).routed('leaf01', port, `spine${i}`, 'swp1')
+    network.own(`spine${i}`, 'lo', '10.0.0.9/32')
+  }
+  const hops = ports.map((port, i) => `${linkLocal(`spine${i}`, 'swp1')}: ${port}`)
+  network.route('leaf01', '10.0.0.9/32', hops)
+  // Whenever it looks, 100 ms have gone by.
+  let now = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 100))
+  onTestFinished(() => clock.mockRestore())
+  const asked = { question: 'trace', args: { ip: '10.0.0.9', source: 'leaf01', json: true as const } }
+  const { body } = await show(asked, network.reader(), NOW)
+  expect(JSON.parse(body)).toMatchObject({ verdict: 'delivered', pathCount: 20, truncatedResult: false })
+})
+
 it('an address that is none is asked about in vain, whoever says it', async () => {
   const network = endless()
   network.drop('vxlan', () => true)
@@ -55,3 +73,11 @@ it('an address that is none is asked about in vain, whoever says it', async () =
     '"nonsense" is no IP address, so nothing was traced',
   )
 })
+
+it.each(['127.0.0.1', '0.0.0.0', '224.0.0.5', '255.255.255.255', '::1', 'fe80::1', 'ff02::1'])(
+  'no router is said to lack a route to %s, which is no address of one host',
+  async (ip) => {
+    const asked = { question: 'trace', args: { ip, source: 'rogue' } }
+    await expect(show(asked, endless().reader(), NOW)).rejects.toThrow('is no address of one host')
+  },
+)

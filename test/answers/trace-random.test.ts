@@ -1,5 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { leadingTo } from '../../src/answers/trace/routes.ts'
+import { covers, parsePrefix } from '../../src/text/ip.ts'
 import { NOW, show } from './fake-reader.ts'
 import { linkLocal, MadeUp } from './made-up.ts'
 
@@ -150,6 +152,29 @@ it('comes to an end through any bridges, and floods to whom there is a way in th
       for (const _ of nodes)
         for (const [a, b] of open) if (reached.has(a) || reached.has(b)) reached.add(a).add(b)
       expect(verdict).toBe(reached.has(END) ? 'delivered' : 'dropped')
+    }),
+  )
+})
+
+/** Few networks, so that many of them have something to do with each other. */
+const byte = fc.constantFrom(0, 1, 127, 128, 255)
+const ip = fc.oneof(
+  fc.tuple(byte, byte).map(([a, b]) => `10.${a}.0.${b}`),
+  fc.tuple(byte, byte).map(([a, b]) => `fd00:${a.toString(16)}::${b.toString(16)}`),
+)
+const prefix = fc
+  .tuple(ip, fc.constantFrom(0, 1, 8, 15, 16, 24, 25, 31, 32, 64, 120, 127, 128))
+  .map(([address, length]) => `${address}/${address.includes(':') ? length : Math.min(length, 32)}`)
+
+it('routes that lead to one of many addresses are told by their keys as by looking at each', () => {
+  fc.assert(
+    fc.property(fc.array(ip), fc.array(fc.oneof(prefix, fc.constant('nonsense'))), (ips, prefixes) => {
+      const leads = leadingTo([...ips, 'nonsense'])
+      for (const text of [...prefixes, ...prefixes]) {
+        const route = parsePrefix(text)
+        const expected = route !== undefined && ips.some((one) => covers(route, parsePrefix(one)!))
+        expect(leads(`default ${text} unicast 20`), text).toBe(expected)
+      }
     }),
   )
 })

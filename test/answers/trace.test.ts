@@ -1,8 +1,9 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import type { StoredRow } from '../../src/tables/table.ts'
 import { fitted } from '../../src/text/fit.ts'
 import { HOUR, NOW, SECOND, show } from './fake-reader.ts'
 import { linkLocal, MadeUp } from './made-up.ts'
+import { PastMade } from './past-kept.ts'
 
 async function trace(network: MadeUp, to: string, from: string, args = {}, hostname?: string) {
   const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
@@ -275,6 +276,16 @@ describe('a way that ends before its end', () => {
   })
 })
 
+it('a way that is longer than another has a warning', async () => {
+  const detour = ({ hostname, row }: StoredRow) => hostname === 'spine02' && row.prefix === '10.1.2.0/24'
+  const network = leafSpine().drop('route', detour).routed('spine02', 'swp9', 'spine01', 'swp9')
+  network.route('spine02', '10.1.2.0/24', [`${linkLocal('spine01', 'swp9')}: swp9`])
+  expect(await ways(network, FAR, 'server01')).toContain(
+    '  the ways are of unequal length: one has 6 nodes, the shortest 5',
+  )
+  expect((await traced(network, FAR, 'server01')).warningCount).toBe(1)
+})
+
 describe('VRFs', () => {
   it('have routes of their own; what is not there is looked for in the default one', async () => {
     const network = leafSpine()
@@ -410,6 +421,27 @@ describe('a server with a bond to two switches', () => {
     ])
   })
 
+  it('has a warning where one of its links, or the other switch, is missing', async () => {
+    const half = pair().change('server01', 'bond0', { active: ['eth2'] })
+    expect(await ways(half, '172.16.10.1', 'server01')).toEqual([
+      '1  server01 -- server01:eth2 -- leaf02:br10',
+      '',
+      'Warnings:',
+      '  bond0 of server01 does without eth1: what is left carries all',
+      'exit 0',
+    ])
+    const waiting = half.change('server01', 'bond0', { mode: 'active-backup' })
+    expect(await ways(waiting, '172.16.10.1', 'server01')).not.toContain('Warnings:')
+    const single = pair().put('clag', 'leaf02', { sysMac: 'a', peer: 'leaf01', single: ['bond1'] })
+    expect(await ways(single, '172.16.10.101', 'leaf02')).toEqual([
+      '1  leaf02 -- leaf02:swp1 -- server01:bond0',
+      '',
+      'Warnings:',
+      '  bond1 of leaf02 is not connected to leaf01, the other switch of the pair',
+      'exit 0',
+    ])
+  })
+
   it('is found without LLDP by who has the MAC address, which is said', async () => {
     const network = pair().drop('lldp', () => true)
     expect(await ways(network, '172.16.10.101', 'leaf02')).toEqual([
@@ -436,5 +468,48 @@ describe('a server with a bond to two switches', () => {
       '   not known further: server01 has no agent',
       'exit 2',
     ])
+  })
+})
+
+it('reads the nodes on the way, and of their routes those that lead there, and no others', async () => {
+  const network = leafSpine().node('leaf99', '10.0.0.99')
+  const reader = network.reader()
+  const read = vi.spyOn(reader, 'rows')
+  const args = { ip: FAR, source: 'server01' }
+  expect((await show({ question: 'trace', args }, reader, NOW)).exit).toBe(0)
+  const ofRoutes = read.mock.calls.flatMap(([tables, hosts], i) =>
+    tables.includes('route') ? [{ hosts, rows: read.mock.results[i]!.value as Promise<StoredRow[][]> }] : [],
+  )
+  const hosts = ofRoutes.flatMap((one) => one.hosts).sort()
+  expect(hosts).toEqual(['leaf01', 'leaf02', 'server01', 'server02', 'spine01', 'spine02'])
+  const rows = (await Promise.all(ofRoutes.map((one) => one.rows))).flat(2)
+  expect(new Set(rows.map(({ row }) => row.prefix))).toEqual(
+    new Set(['0.0.0.0/0', '10.1.2.0/24', `${FAR}/32`]),
+  )
+})
+
+it('goes where it went at a moment of the past', async () => {
+  const past = new PastMade(NOW - HOUR)
+  onTestFinished(() => past.close())
+  const network = leafSpine()
+  for (const host of network.agents.keys()) {
+    const own = (name: string) => network.rows(name).filter(({ hostname }) => hostname === host)
+    const tables = ['link', 'address', 'lldp', 'route', 'neighbor']
+    past.add(
+      NOW - HOUR,
+      host,
+      Object.fromEntries(tables.map((name) => [name, own(name).map(({ row }) => row)])),
+    )
+  }
+  past.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
+  const at = async (time: number) => {
+    const args = { ip: FAR, source: 'server01', json: true } as const
+    const { body } = await show({ question: 'trace', args }, past.kept.at(time, NOW), time)
+    return JSON.parse(body)
+  }
+  expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
+  expect(await at(NOW - 60 * SECOND)).toMatchObject({
+    ...{ verdict: 'dropped', asOf: NOW / 1000 - 60 },
+    paths: [{ errors: [{ code: 'no-route' }] }],
   })
 })

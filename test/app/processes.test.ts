@@ -48,6 +48,6 @@ test('a log-in that is not well formed is no log-in, and its password is told to
   )
   expect(await answerLogIn(JSON.stringify({ user: 'alice', password: 'a\0b' }), paths)).toEqual({
     ok: false,
-    why: 'the user or the password is wrong',
+    why: 'the user or the password is wrong, or the account is locked',
   })
 })

@@ -1,7 +1,8 @@
+import { availableParallelism, loadavg } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../lab/attack/attacks.ts'
-import { attackOnce } from '../../lab/attack/trial.ts'
+import { attackOnce, MOST } from '../../lab/attack/trial.ts'
 import { TestCluster } from '../support/cluster.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
@@ -14,6 +15,9 @@ const ALL = { redis: 4096, sentinel: 384 }
 /** Where a huge command is refused as soon as it is announced, that is next to nothing. */
 const NOTHING = { redis: 256, sentinel: 64 }
 const programs = join(import.meta.dirname, '../../dist')
+
+/** How much longer things take because the machine has other work: at two processes a core, as long. */
+const howBusy = () => Math.max(1, loadavg()[0]! / availableParallelism() / 2)
 
 let cluster: TestCluster
 let rogue: string
@@ -40,21 +44,28 @@ test.each<[AttackName, typeof ALL]>([
   ['flood', ALL],
   ['askers', ALL],
   ['silent', ALL],
+  ['questions', ALL],
   ['handshakes', ALL],
   ['vanishing', ALL],
+  ['user-flood', ALL],
+  ['user-idle', ALL],
 ])(
   'a host on the network that tries %s changes no master, and all is in order after it',
   async (name, most) => {
     const { history } = cluster
     const before = history.acknowledged()
     const found = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
-    const { changes, gapMs, redisBytes, sentinelBytes } = found
+    const { changes, gapMs, recoveredMs, redisBytes, sentinelBytes } = found
     // "-": none was seen for a moment, as a machine that is busy with other tests may have it.
     expect(changes.filter((ip) => ip !== '-' && ip !== cluster.addresses[0])).toEqual([])
     expect(history.acknowledged()).toBeGreaterThan(before)
     expect(redisBytes / 2 ** 20).toBeLessThan(most.redis)
     expect(sentinelBytes / 2 ** 20).toBeLessThan(most.sentinel)
-    process.stdout.write(`${name}: ${gapMs} ms without an acknowledged change\n`)
+    process.stdout.write(
+      `${name}: ${gapMs} ms without an acknowledged change, in order ${recoveredMs} ms after its end\n`,
+    )
+    expect(gapMs).toBeLessThanOrEqual(MOST.gapMs * howBusy())
+    expect(recoveredMs).toBeLessThanOrEqual(MOST.recoveredMs * howBusy())
   },
 )
 

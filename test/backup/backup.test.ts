@@ -136,6 +136,23 @@ describe('on a single server', () => {
     config('')
   })
 
+  test('one is made when an operator asks for it, due or not, and why there is none is said', async () => {
+    const { backup, backupLog } = server.paths
+    const before = names()
+    const { out, status } = await cluster.netq('ts01', 'config', 'ts', 'backup')
+    expect(status).toBe(0)
+    expect(names()).toHaveLength(before.length + 1)
+    const made = `${join(backup, names()[0]!)} is made: `
+    expect(out).toMatch(/^ {2}the store is copied, and the copy is loaded once\n/)
+    expect(out).toContain(made)
+    config('netq-backup: {on: everywhere}\n')
+    expect(await cluster.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({
+      status: 1,
+      out: expect.stringContaining(`No backup was made, and the earlier ones stay. Why: ${backupLog}`),
+    })
+    config('')
+  })
+
   test('one of the same second as others takes the place of none of them', async () => {
     const [first] = backupsOf(server.paths)
     const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => backupName('master', Date.now() + s * 1000))

@@ -185,6 +185,22 @@ describe('a restore that is interrupted', () => {
       return true
     })
   })
+
+  test('by its operator, who gives up while the backup is read, does not happen later', async () => {
+    const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
+    const { prefix } = readSecrets(ts01.paths)!
+    await fill(ts01, keysUnder(prefix).log, 40_000)
+    const name = await backupOn(ts02)
+    const typed = cluster.typed('ts02', 'config', 'ts', 'restore', name, 'yes')
+    const forget = await whenAnswers(ts01, `HGET ${keysUnder(prefix).cluster} staged`, /\d-[0-9a-f]{8}/, () =>
+      typed.end(),
+    )
+    const { out } = await typed.done
+    forget()
+    expect(out).not.toMatch(/is brought to|is restored/)
+    await expectNothingStaged(ts01)
+    expect(await restoredOn('ts01')).toBeUndefined()
+  })
 })
 
 /** Writes so many entries of a host that no agent is of into the log of a master. */

@@ -97,7 +97,8 @@ test('it is made with every daemon down, from a configuration that is no YAML, a
   writeFileSync(server.paths.netqConfig, `${yml}\n: {`)
   const files = await made()
   expectNoSecret(files)
-  expect(files.get('cluster/servers.json')).toMatch(/^It could not be had: /)
+  for (const path of ['cluster/servers.json', 'past.json'])
+    expect(files.get(path)).toMatch(/^It could not be had: /)
   expect(files.get('redis/info.txt')).toMatch(
     /^It could not be had: .* refused the connection \(not running\)\n$/,
   )

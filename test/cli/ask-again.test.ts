@@ -6,8 +6,8 @@ import { Daemon } from './daemon.ts'
 import { Program } from './program.ts'
 
 let program: Program
-beforeAll(async () => {
-  program = await Program.make()
+beforeAll(() => {
+  program = Program.make()
 })
 afterAll(() => program.remove())
 

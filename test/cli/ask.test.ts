@@ -15,8 +15,8 @@ import { Program } from './program.ts'
 import { Terminal } from './terminal.ts'
 
 let program: Program
-beforeAll(async () => {
-  program = await Program.make()
+beforeAll(() => {
+  program = Program.make()
 })
 afterAll(() => program.remove())
 
@@ -138,6 +138,21 @@ describe('on a server', () => {
     })
   })
 
+  it.each([
+    [['show', 'bgpp', 'json'], 'not-understood', 'there is no command `show bgpp json`. Did you mean `bgp`?'],
+    [
+      ['show', 'bgp', 'arround', '1h', 'json'],
+      'not-understood',
+      '`1h` is not understood after `show bgp arround`. Did you mean `around`?',
+    ],
+    [['--on', 'ts09', 'show', 'bgp', 'json'], 'said', expect.stringContaining('`--on`')],
+    [['--watch=0', 'show', 'bgp', 'json'], 'said', expect.stringContaining('`--watch`')],
+  ])('what is not understood is told to a program, too: netq %j', async (words, code, sentence) => {
+    const { status, out, err } = await program.run(words)
+    expect(JSON.parse(out)).toEqual({ code, facts: {}, sentence, exit: EXIT.failed })
+    expect([status, err]).toEqual([EXIT.failed, ''])
+  })
+
   it('with `json` a refusal is a line like that of a step, with the exit status in it', async () => {
     const problem = problemOf(404, 'no-server', '10.0.0.9 is not a server of this cluster', { server: 'x' })
     const asked = ['config', 'ts', 'show', 'server', '10.0.0.9', 'json']
@@ -208,7 +223,7 @@ describe('on a server', () => {
     expect(out).toMatch(new RegExp(`^not known: cts-auth on this server does not answer \\(${why}.*\\)\n$`))
     const json = await program.run(['config', 'ts', 'check', 'json'])
     expect(json.status).toBe(2)
-    expect(JSON.parse(json.out)).toMatchObject({ exit: 2, writesTaken: null })
+    expect(JSON.parse(json.out)).toMatchObject({ state: 'not known', exit: 2, writesTaken: null })
   })
 
   it('says that the daemon is not running, and what to do', async () => {
@@ -464,7 +479,7 @@ describe('where several servers run', () => {
     child.stdout.on('data', (part) => (out += part))
     await new Promise((resolve) => child.on('close', resolve))
     expect(out).toBe(
-      'declare -a COMPREPLY=([0]="api-token" [1]="enrolment-token" [2]="moment" [3]="notifier" [4]="server" [5]="suppression")\n',
+      'declare -a COMPREPLY=([0]="api-token" [1]="blueprint" [2]="enrolment-token" [3]="moment" [4]="notifier" [5]="server" [6]="suppression" [7]="validation")\n',
     )
   })
 })
@@ -475,7 +490,7 @@ describe('what was typed wrong', () => {
       status: 3,
       out: '',
       err:
-        'netq: there is no command `shwo agents`.\n' +
+        'netq: there is no command `shwo agents`. Did you mean `show`?\n' +
         '  netq [<hostname>] show agents [around <text-time>] [count] [json]\n' +
         'All commands: netq help list\n',
     })

@@ -29,7 +29,7 @@ const known = {
 let program: Program
 const daemons: Daemon[] = []
 beforeAll(async () => {
-  program = await Program.make()
+  program = Program.make()
   const { netqdSocket, ctsAuthSocket } = pathsUnder(program.root)
   daemons.push(
     await Daemon.listen(netqdSocket, async ({ body }, response) => {
@@ -84,6 +84,7 @@ describe('what a word may become', () => {
     [['config', 'ts', 'restore', ''], known.backups],
     [['config', 'ts', 'add', 'notifier', 'filter', 'f', 'rule', 'h'], ['hostname']],
     [['config', 'ts', 'notifier', 'explain', 'severity', 'W'], ['WARNING']],
+    [['show', 'bgp', 'around', 'b'], ['before-upgrade']],
     [['--h'], ['--help']],
   ])('%j', async (words, expected) => {
     const { out } = await program.run(['__complete', ...words])

@@ -18,6 +18,8 @@ const samples: Readonly<Record<string, string>> = {
   ip: '10.0.0.9',
   mac: '00:02:00:00:00:11',
   addresses: '10.0.0.9',
+  sql: 'select 1',
+  file: import.meta.filename,
   'text-time': '1h',
   'text-endtime': 'now',
   span: '2h',
@@ -126,6 +128,18 @@ describe('every command ends with the status of the one rule', () => {
     await expectAll(({ changes, unanswered }) => (changes || (how === 'hangs up' && unanswered) ? 2 : 3))
   })
 
+  it.each([
+    ['config ts set limit rows 5', 'config ts show limits'],
+    ['config ts add api-token dash', 'config ts show api-token'],
+    ['config ts del suppression s1', 'config ts show suppression'],
+    ['config ts restart notifier', 'config ts show notifier'],
+    ['decommission leaf01 yes', 'show agents'],
+    ['config ts step-down', 'config ts show server'],
+  ])('whether %s was done is shown by %s', async (line, shows) => {
+    await answered((response) => response.destroy())
+    expect((await netq(...line.split(' ')))[1]).toContain(`not known. To see it: netq ${shows}\n`)
+  })
+
   it('no daemon: nothing was changed', async () => {
     await expectAll(({ unanswered }) => (unanswered ? 2 : 3))
   })
@@ -150,6 +164,22 @@ describe('every command ends with the status of the one rule', () => {
   ] as const)('netq %j: %i', async (words, status) => {
     expect((await netq(...words))[0]).toBe(status)
   })
+})
+
+it('a reason that cannot be written as JSON is said on the standard error', async () => {
+  let err = ''
+  const io = {
+    out: async () => Promise.reject(new Error('the output cannot be written (ENOSPC)')),
+    err: async (text: string) => {
+      err += text
+    },
+    confirm: async () => undefined,
+  }
+  const typed = (line: string) => run(line.split(' '), { NETQ_ROOT: root }, io)
+  expect(await typed('show agents json')).toBe(3)
+  expect(err).toContain('netqd on this server does not answer')
+  expect(await typed('help')).toBe(3)
+  expect(err).toContain('netq: the output cannot be written (ENOSPC).')
 })
 
 it('the notes of an answer go to the standard error, in text', async () => {

@@ -80,9 +80,17 @@ describe('abbreviations', () => {
 describe('what is not understood', () => {
   it.each([
     ['', 'a command is missing.'],
+    ['decommission', '`decommission` is not complete: <hostname> is missing.'],
     ['show interfaces type', '`show interfaces type` is not complete: bond, bridge or swp is missing.'],
     ['show interfaces state', '`show interfaces state` is not complete: <state> is missing.'],
-    ['show interfaces state json', '`json` is not understood after `show interfaces state`.'],
+    [
+      'show interfaces state json',
+      '`json` is not understood after `show interfaces state`: only <state> may follow.',
+    ],
+    [
+      'trace 00:02:00:00:00:11 from leaf01',
+      '`from` is not understood after `trace 00:02:00:00:00:11`: only vlan may follow.',
+    ],
     ['show interfaces json json', '`json` is not understood after `show interfaces json`.'],
     ['show interfaces lo foo', '`foo` is not understood after `show interfaces lo`.'],
     ['show vlan 4097', '`4097` is not a number from 1 to 4096.'],
@@ -92,12 +100,34 @@ describe('what is not understood', () => {
       'show ip addresses 10.0.0.256',
       '`10.0.0.256` is not an IP address or an address with a prefix length such as 10.0.0.0/24.',
     ],
+    [
+      'show ip addresses 10.0.0.1/255.255.255.0',
+      '`10.0.0.1/255.255.255.0` is not an IP address or an address with a prefix length such as 10.0.0.0/24.',
+    ],
     ['show macs 00:02:00:00:11', '`00:02:00:00:11` is not a MAC address such as 00:02:00:00:00:11.'],
-    ['show agents --json', '`--json` is not understood after `show agents`.'],
+    ['show agents --json', '`--json` is not understood after `show agents`. Did you mean `json`?'],
+    ['show agents --wtch', '`--wtch` is not understood after `show agents`. Did you mean `--watch`?'],
+    ['version', 'there is no command `version`. Did you mean `--version`?'],
+    ['shwo agents', 'there is no command `shwo agents`. Did you mean `show`?'],
+    ['leaf01 config ts check', '`config ts check` is not asked of a host: leave out `leaf01`.'],
     ['config add server 10.0.0.5 port 80', '`80` is not a number from 1025 to 65535.'],
     ['config ts add server', '`config ts add server` is not complete: <address> is missing.'],
     ['intefaces', 'there is no command `intefaces`. Did you mean `show interfaces`?'],
     ['foo', 'there is no command `foo`.'],
+    [
+      'show server',
+      'there is no command `show server`. Did you mean `config show server` or `config ts show server`?',
+    ],
+    ['restart agent', 'there is no command `restart agent`. Did you mean `config restart agent`?'],
+    ['config ts step down', '`step` is not understood after `config ts`.'],
+    [
+      'config restart netq-agent',
+      '`netq-agent` is not understood after `config restart`: only agent may follow.',
+    ],
+    [
+      'config ts add notifier silence hostname leaf01 until 2h',
+      '`2h` is not a time to come such as 2026-11-23T18:00:00Z.',
+    ],
     ['hlep', 'there is no command `hlep`. Did you mean `help`?'],
     ['show intrefaces', 'there is no command `show intrefaces`. Did you mean `interfaces`?'],
     ['config ts shwo server', '`shwo` is not understood after `config ts`. Did you mean `show`?'],
@@ -120,6 +150,7 @@ describe('what is not understood', () => {
     ['confgi ts add server 10.0.0.5', 'netq config ts add server <ip-master> <ip-replica> <ip-replica>'],
     ['config ts shwo server', 'netq config ts show server [<ip>] [json]'],
     ['show interfaces type foo', 'type (bond|bridge|swp)'],
+    ['config ts', 'more: netq config ts --help'],
   ])('%s: the nearest lines are shown', (typed, line) => {
     const found = find(commands, split(typed))
     expect('usage' in found && found.usage.join('\n')).toContain(line)
@@ -144,12 +175,13 @@ describe('completion', () => {
         'diff',
         'example',
         'help',
+        'query',
         'resolve',
         'show',
         'trace',
       ],
     ],
-    ['leaf01', ['check', 'diff', 'resolve', 'show', 'trace']],
+    ['leaf01', ['check', 'diff', 'query', 'resolve', 'show', 'trace']],
     ['show interfaces', ['count', 'json', 'state', 'type']],
     ['show interfaces lo json', ['count', 'state']],
     ['show interfaces type', ['bond', 'bridge', 'swp']],
@@ -159,6 +191,7 @@ describe('completion', () => {
       [
         'accept',
         'add',
+        'backup',
         'cancel',
         'check',
         'del',

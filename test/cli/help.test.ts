@@ -30,6 +30,24 @@ it('--version says the version', async () => {
   expect(await netq('--version')).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
 })
 
+it('help finds a command by its words, or else by what it is for', async () => {
+  expect((await netq('help check mtu')).out).toMatch(/^netq \[<hostname>\] check mtu/)
+  expect((await netq('help spanning')).out).toMatch(/^netq \[<hostname>\] show stp topology/)
+  expect(await netq('help teleport')).toMatchObject({ status: 1, out: '' })
+})
+
+it.each([
+  ['show routes', '`show ip routes` or `show ipv6 routes`'],
+  ['leaf01 show routes', '`leaf01 show ip routes` or `leaf01 show ipv6 routes`'],
+  ['show history', '`config ts show history`'],
+  ['restart agent', '`config restart agent`'],
+  ['SHOW INTERFACES', '`show interfaces`'],
+])('%s is meant as %s', async (line, meant) => {
+  const { status, err } = await netq(line)
+  expect(err).toContain(`there is no command \`${line}\`. Did you mean ${meant}?\n  netq `)
+  expect(status).toBe(3)
+})
+
 describe('-h and --help after half a command', () => {
   it('tell what it may become, with limits and examples, and what may follow', async () => {
     const { status, out } = await netq('config ts add notifier webhook --help')
@@ -60,6 +78,11 @@ describe('-h and --help after half a command', () => {
     expect(out).toContain('<key>          hostname, type, severity, ifname, message\n')
     expect(out).toContain('types are Link, BgpSession, Port, Services')
     expect((await netq('config ts add notifier silence -h')).out).toContain('for a year at most')
+  })
+
+  it('name the limits, with whom each is for', async () => {
+    const { out } = await netq('config ts set limit --help')
+    expect(out).toContain('of a host: rows, tables, mebibytes, changes a second; of all: hosts, ')
   })
 
   it('say what is wrong with words that begin no command', async () => {

@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
-import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { AgentStatus } from '../../src/model/requests.ts'
 import { replaceFile } from '../../src/platform/files.ts'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
@@ -9,14 +9,15 @@ import { Program } from './program.ts'
 
 let program: Program
 let paths: Paths
-beforeEach(async () => {
-  program = await Program.make()
+beforeAll(() => {
+  program = Program.make()
   paths = pathsUnder(program.root)
 })
+beforeEach(() => program.clear())
 afterEach(async () => {
   for (const name of ['netq-agent', 'netqd'] as const) await makeServices(paths).stop(name)
-  program.remove()
 })
+afterAll(() => program.remove())
 
 const netq = (...words: string[]) => program.run(words)
 const written = () => readFileSync(paths.netqConfig, 'utf8')
@@ -148,13 +149,28 @@ describe('netq config add server', () => {
     expect((await netq('config', 'show', 'server')).err).toContain(
       'netq-agent cannot use its configuration:\n',
     )
+    const { out } = await netq('config', 'show', 'server', 'json')
+    expect(JSON.parse(out)).toMatchObject({ code: 'bad-configuration', exit: 1 })
+  })
+
+  it('keeps the token where the servers cannot be written', async () => {
+    program.write('root/etc/netq/netq.yml', 'netq-agent:\n  servers: [\n')
+    program.write('root/var/lib/netq/agent/token', 'enrol_x\n')
+    for (const words of [
+      ['del', 'server'],
+      ['add', 'server', ...cluster, 'token', 'enrol_y'],
+    ]) {
+      expect((await netq('config', ...words)).err).toContain('Nothing was changed.')
+      expect(readFileSync(paths.agentToken, 'utf8')).toBe('enrol_x\n')
+      expect(existsSync(`${paths.agentToken}.new`)).toBe(false)
+    }
   })
 
   it('says when the agent will refuse the rest of the file', async () => {
     program.write('root/etc/netq/netq.yml', 'netq-agent:\n  colour: blue\n')
     const { status, err } = await netq('config', 'add', 'server', ...cluster)
     expect(status).toBe(1)
-    expect(err).toContain('The servers are written, but netq-agent will refuse its configuration:\n')
+    expect(err).toContain('That is written, but netq-agent will refuse its configuration:\n')
     expect(err).toContain('line 2: the key `colour` is not known')
     expect(written()).toContain('colour: blue')
   })
@@ -392,6 +408,14 @@ describe('netq config (start|stop|status|restart) agent', () => {
 })
 
 describe('bin/netq', () => {
+  // They change the checkout itself.
+  let program: Program
+  beforeEach(() => {
+    program = Program.make()
+  })
+  afterEach(() => program.remove())
+  const netq = (...words: string[]) => program.run(words)
+
   it('says what to do when it is not built', async () => {
     rmSync(`${program.folder}/dist`, { recursive: true })
     const { status, err } = await netq('help')

@@ -9,7 +9,7 @@ import { Terminal } from './terminal.ts'
 let program: Program
 let lines = 0
 beforeAll(async () => {
-  program = await Program.make()
+  program = Program.make()
   await Daemon.listen(pathsUnder(program.root).netqdSocket, (_asked, response) => {
     const rows = Array.from({ length: lines }, (_, line) => [`swp${line}`, line === 2 ? 'down' : 'up'])
     response.end(textTable(['Interface', 'State'], rows))

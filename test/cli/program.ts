@@ -2,7 +2,6 @@ import { spawn } from 'node:child_process'
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { build, stop } from 'esbuild'
 
 const checkout = resolve(import.meta.dirname, '../..')
 
@@ -12,7 +11,7 @@ export interface Ended {
   readonly err: string
 }
 
-/** A checkout in a temporary folder with the real bin/netq, bundled from the sources as they are now. */
+/** A checkout in a temporary folder with the real bin/netq, and the bundle of the checkout that is tested. */
 export class Program {
   readonly folder: string
   /** Root folder of the server or node that the command works on. */
@@ -23,25 +22,20 @@ export class Program {
     this.root = join(folder, 'root')
   }
 
-  static async make(): Promise<Program> {
+  static make(): Program {
     const program = new Program(mkdtempSync(join(tmpdir(), 'cli-')))
-    mkdirSync(program.root)
-    mkdirSync(join(program.folder, 'bin'))
-    copyFileSync(join(checkout, 'bin/netq'), join(program.folder, 'bin/netq'))
+    for (const folder of ['bin', 'dist']) mkdirSync(join(program.folder, folder))
+    for (const file of ['bin/netq', 'dist/netq.cjs'])
+      copyFileSync(join(checkout, file), join(program.folder, file))
     symlinkSync(join(checkout, 'node_modules'), join(program.folder, 'node_modules'))
-    await build({
-      absWorkingDir: checkout,
-      entryPoints: ['src/cmd/netq.ts'],
-      outfile: join(program.folder, 'dist/netq.cjs'),
-      bundle: true,
-      platform: 'node',
-      format: 'cjs',
-      packages: 'external',
-      define: { 'import.meta.dirname': '__dirname' },
-      logLevel: 'silent',
-    })
-    await stop()
+    program.clear()
     return program
+  }
+
+  /** Begins again with an empty root folder. What Node has compiled of the command stays. */
+  clear(): void {
+    rmSync(this.root, { recursive: true, force: true })
+    mkdirSync(this.root)
   }
 
   /**
@@ -54,7 +48,8 @@ export class Program {
         env: { ...process.env, NETQ_ROOT: this.root, NETQ_DEMO: '', ...env },
         stdio: 'pipe',
       })
-      child.stdin.end(input)
+      // A program that ends before it reads its input closes the pipe: a write then fails with EPIPE.
+      child.stdin.on('error', () => {}).end(input)
       let out = ''
       let err = ''
       child.stdout.setEncoding('utf8').on('data', (text) => {

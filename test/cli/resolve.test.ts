@@ -21,7 +21,7 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
 let program: Program
 let daemon: Daemon
 beforeAll(async () => {
-  program = await Program.make()
+  program = Program.make()
   daemon = await Daemon.listen(pathsUnder(program.root).netqdSocket, async ({ body }, response) => {
     response.setHeader('content-type', 'application/json')
     response.end((await show(body as ShowRequest, reader, NOW)).body)

@@ -5,7 +5,8 @@ import { find } from '../../src/cli/find.ts'
 import { tables } from '../../src/tables/index.ts'
 
 const commands = commandsFor(tables)
-const wordsOf = (line: string) => line.split(' ').map((word) => word.replaceAll("'", ''))
+const wordsOf = (line: string) =>
+  (line.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replace(/^(["'])(.*)\1$/, '$2'))
 
 it.each(Object.entries(EXAMPLES))('every line of netq example %s is a command', (_, { steps }) => {
   for (const [line] of steps) expect(find(commands, wordsOf(line)), line).toHaveProperty('command')

@@ -9,7 +9,7 @@ let program: Program
 let netqd: Daemon
 let round = 0
 beforeAll(async () => {
-  program = await Program.make()
+  program = Program.make()
   netqd = await Daemon.listen(pathsUnder(program.root).netqdSocket, (_asked, response) => {
     round += 1
     response.end(`${Array.from({ length: 30 }, (_, line) => `round ${round} line ${line}`).join('\n')}\n`)

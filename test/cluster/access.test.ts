@@ -100,6 +100,15 @@ describe('on a telemetry server, a user who is not in the group netq', () => {
     expect(statSync(paths.ctsAdminSocket).mode & 0o777).toBe(0o660)
   })
 
+  it('has a share of the connections, and no more', async () => {
+    needsUsers(nobody, program, process.execPath)
+    const code = `let ended = 0, timer = setTimeout(() => { console.log('all are held'); process.exit() }, 30_000)
+      for (let i = 0; i < 300; i++) require('node:net').connect('${paths.ctsAuthSocket}').on('error', () => {}).on('close', () => {
+        if (++ended === 44) { console.log('256 are held'); process.exit() }
+      }).resume()`
+    expect(await runAs(nobody, [process.execPath, '-e', code], {})).toMatchObject({ out: '256 are held\n' })
+  })
+
   it('cannot have it written down that something was sent: that is for the services', async () => {
     needsUsers(nobody, program, process.execPath)
     const code = `require('node:http').request({ socketPath: '${paths.ctsAuthSocket}', path: '/v1/notifier/record', method: 'POST',
@@ -112,9 +121,10 @@ describe('on a telemetry server, a user who is not in the group netq', () => {
     ).rejects.toThrow('these are no records (records.0')
   })
 
-  it('is refused what nobody has thought of', async () => {
+  // The last: samples and past of other servers are of a hundred megabytes.
+  it.each(['/v1/log-in', '/v1/stats/ask', '/v1/past/ask'])('is refused %s', async (path) => {
     needsUsers(nobody, program, process.execPath)
-    const code = `require('node:http').request({ socketPath: '${paths.ctsAuthSocket}', path: '/v1/log-in', method: 'POST',
+    const code = `require('node:http').request({ socketPath: '${paths.ctsAuthSocket}', path: '${path}', method: 'POST',
       headers: { 'content-type': 'application/json' } }, (r) => r.pipe(process.stdout)).end('{"user":"root","password":"x"}')`
     const asked = await runAs(nobody, [process.execPath, '-e', code], {})
     expect(asked.out).toContain('needs root or the group netq')

@@ -2,12 +2,14 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { restCommands } from '../../src/answers/rest/commands.ts'
 import { laneOf } from '../../src/model/questions.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { needed } from '../support/needed.ts'
-import { got } from '../support/rest.ts'
+import { begun, got } from '../support/rest.ts'
 import { until } from '../support/until.ts'
 
 let cluster: TestCluster
@@ -99,12 +101,17 @@ it('a token that is made on any server is good on all, through the loss of the m
   const left = NAMES.filter((name) => name !== master.name)
   await master.kill()
   await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
+  const { address } = cluster.named(left[1]!)
+  const followed = await begun(address, '/api/v1/stream?question=agents', { token })
+  const events = text(followed)
   await until('one of the others is the master and takes the edit', async () => {
     return (await ts(left[0]!, 'del', 'api-token', 'dashboard')).status === 0
   })
   await until('both others refuse it', async () => {
     return (await statuses(left, token)).join() === '401,401'
   })
+  // It ends with the token.
+  expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
   expect(await ts(left[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
     status: 1,
     err: 'There is no token dashboard. Nothing was changed. To see them: netq config ts show api-token\n',
@@ -145,7 +152,7 @@ it('every question has the same answer over REST as the command has on the same 
         return status === 503 && said.code === code && said.sentence === detail
       }
       if (status !== 200) throw new Error(body)
-      if (body === typed.out) return true
+      if (isDeepStrictEqual(JSON.parse(body), JSON.parse(typed.out))) return true
       throw new Error(`${body}\n${typed.out}${typed.err}`)
     })
   }
@@ -170,7 +177,10 @@ it('the examples of docs/rest.md do what they say', async () => {
 
 it('a suppression that is made on one server is known to all, until it is deleted', async () => {
   const add = (...words: string[]) => ts('ts02', 'add', 'suppression', 'spare', 'check', ...words)
-  expect(await add('nothing')).toMatchObject({ status: 1, err: expect.stringContaining('names a check') })
+  expect(await add('nothing')).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('There is no check nothing'),
+  })
   expect((await add('interfaces', 'about', 'swp3*', 'for', '2h')).out).toMatch(
     /^spare: check interfaces does not count these failures until .*Z\. Each answer that this changes says so\.\n$/,
   )

@@ -45,7 +45,7 @@ describe('who holds most of what is scarce', () => {
     )
   })
 
-  test('who has logged in, comes over the unix socket, or from a server, is no stranger', () => {
+  test('who has logged in, or comes over the unix socket, is no stranger', () => {
     const line = (id: number, rest: string) => `id=${id} ${rest} idle=7 tot-mem=20504`
     const list = [
       line(1, 'addr=10.0.0.9:4000 flags=N user=default'),
@@ -55,8 +55,9 @@ describe('who holds most of what is scarce', () => {
       line(5, 'addr=10.0.0.7:4000 flags=S user=default'),
       line(6, 'addr=[fd00::9]:4000 flags=N user=default'),
     ].join('\n')
-    expect(strangersIn(list, ['10.0.0.5', '10.0.0.6']).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
+    expect(strangersIn(list).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
       '1 10.0.0.9',
+      '4 10.0.0.6',
       '6 [fd00::9]',
     ])
   })
@@ -80,7 +81,7 @@ describe('on a Redis', () => {
       sentinel: () => Promise.reject(new Error('there is none')),
     }
     log = makeLog('crowd', 'info', (line) => logged.push(line))
-    watch = new CrowdWatch(local as never, () => [store.address], log)
+    watch = new CrowdWatch(local as never, log)
   })
   afterEach(async () => {
     for (const socket of open) socket.destroy()
@@ -123,11 +124,23 @@ describe('on a Redis', () => {
     expect(logged.join('')).toMatch(/\.91 holds 80 of \d+ connections of Redis here, and others need room/)
   })
 
+  test('nor does a user of a server take it, who has its address', async () => {
+    const few = await idle(92, 10)
+    const many = await idle(Number(store.address.split('.')[3]), 80)
+    await until('half of the room is free again', async () => {
+      await watch.look()
+      return alive(many) <= 40
+    })
+    expect(alive(few)).toBe(10)
+    // Who belongs there has logged in, and keeps its connection.
+    expect(await store.admin.ping()).toBe('PONG')
+  })
+
   test('a cts-auth that starts while all are taken has the kernel make room', async () => {
     const few = await idle(92, 10)
     const many = await idle(91, 95)
     local.redis = () => Promise.reject(new Error('max number of clients reached'))
-    watch = new CrowdWatch(local as never, () => [store.address], log, 100)
+    watch = new CrowdWatch(local as never, log, 100)
     await watch.look()
     await until('they are ended', () => alive(many) === 0)
     expect(alive(few)).toBe(10)
@@ -137,7 +150,7 @@ describe('on a Redis', () => {
   test('the kernel is not asked to make room in a Redis that does not run', async () => {
     const many = await idle(91, 95)
     local.redis = () => openRedis({ path: '/nonexistent', login: { username: '', password: '' } })
-    watch = new CrowdWatch(local as never, () => [store.address], log, 100)
+    watch = new CrowdWatch(local as never, log, 100)
     await watch.look()
     expect(alive(many)).toBe(95)
     expect(logged).toEqual([])

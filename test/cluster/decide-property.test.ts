@@ -8,6 +8,12 @@ import { anyView } from './model/views.ts'
 
 const RUNS = { numRuns: 8000, seed: 7 }
 
+const isLinked = (members: ReturnType<typeof membersOf>, to: string) =>
+  [...members.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === to)
+
+/** The same states for all rules: to make them takes ten times as long as to decide. */
+const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decide(view).action }))
+
 /**
  * Holds the rule against what is decided in every state in which `which` is decided; there have to be such
  * states.
@@ -16,17 +22,22 @@ function everywhere<Kind extends Action['do']>(
   which: Kind,
   rule: (view: View, action: Extract<Action, { do: Kind }>) => void,
 ): void {
-  let cases = 0
-  fc.assert(
-    fc.property(anyView, (view) => {
-      const { action } = decide(view)
-      if (action.do !== which) return
-      cases += 1
-      rule(view, action as Extract<Action, { do: Kind }>)
-    }),
-    RUNS,
-  )
-  expect(cases).toBeGreaterThan(2)
+  const holds = (view: View, action: Action) => rule(view, action as Extract<Action, { do: Kind }>)
+  const cases = decisions.filter(({ action }) => action.do === which)
+  expect(cases.length).toBeGreaterThan(2)
+  try {
+    for (const { view, action } of cases) holds(view, action)
+  } catch (error) {
+    // Once more, for the smallest such state.
+    fc.assert(
+      fc.property(anyView, (view) => {
+        const { action } = decide(view)
+        if (action.do === which) holds(view, action)
+      }),
+      RUNS,
+    )
+    throw error
+  }
 }
 
 test('from whatever is seen something is decided, the same again, and a sentence says why', () => {
@@ -78,6 +89,9 @@ test('only the newest copy is promoted, with a majority there, no master seen an
     const present = [...members.values()].filter((r) => r.redis && !r.redis.loading)
     expect(mastersAmong(members)).toEqual([])
     expect(present.filter((r) => r.sentinel)).toEqual([])
+    // A link to a member that cannot be asked is one to a master that works.
+    const working = order.filter((ip) => !members.has(ip) && isLinked(members, ip))
+    expect(working).toEqual([])
     expect(present.length).toBeGreaterThanOrEqual(2)
     for (const { redis, ip, voted } of present) {
       const mine = view.mine.redis!
@@ -143,12 +157,13 @@ test('no Redis is started over one that runs, and none follows its own server', 
   })
 })
 
-test('a Redis is sent to another server only, which is seen as the master or named by the Sentinels', () => {
+test('a Redis is sent to another server only, which is the master by what is seen, the Sentinels or a link', () => {
   everywhere('follow', (view, { master }) => {
     expect(master).not.toBe(view.self)
-    const members = [...membersOf(view).values()]
+    const all = membersOf(view)
+    const members = [...all.values()]
     const named = members.filter((r) => r.sentinel?.master === master).length >= 2
-    expect(named || mastersAmong(membersOf(view)).includes(master)).toBe(true)
+    expect(named || mastersAmong(all).includes(master) || isLinked(all, master)).toBe(true)
     if (view.mine.redis!.role === 'master') {
       expect(mastersAmong(membersOf(view))).toContain(master)
       expect(members.some((r) => r.sentinel?.failover)).toBe(false)

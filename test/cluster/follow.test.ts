@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { Proposal, Seen, ServerReport } from '../../src/model/cluster.ts'
 import { EXIT } from '../../src/model/exit.ts'
 import { reasons } from '../../src/model/reason.ts'
-import { steps } from '../../src/model/step.ts'
+import { type Step, steps } from '../../src/model/step.ts'
 import { unreachable } from '../../src/model/unreachable.ts'
 import { follow, type Taken } from '../../src/server/commands/follow.ts'
 import type { ServerParts } from '../../src/server/commands/parts.ts'
@@ -52,10 +52,11 @@ const parts = {
 } as unknown as ServerParts
 
 /** Follows it for so long; how it ended is undefined while it goes on. */
-function following(taken: Taken) {
+function following(taken: Taken, stays = true) {
   const lines: string[] = []
   const command = { lines, exit: undefined as number | undefined }
-  void follow(parts, taken, (step) => lines.push(steps.words(step))).then((exit) => {
+  const say = (step: Step) => lines.push(steps.words(step))
+  void follow(parts, taken, say, () => stays).then((exit) => {
     command.exit = exit
   })
   return command
@@ -118,6 +119,21 @@ describe('a list for servers that are in no cluster', () => {
 describe('another list for a cluster', () => {
   const change = (...order: string[]): Taken => ({ kind: 'change', asked: { order, base: 1 }, from: ORDER })
 
+  test('is none if it has that: where its first is not the master, it says how to have another', async () => {
+    const same = { kind: 'same', order: ORDER } as const
+    const typed = (master: string) => {
+      reports = healthy(master)(A)
+      return following(same)
+    }
+    const [first, second] = [typed(A), typed(B)]
+    await pass(0)
+    const already = `The servers are ${ORDER.join(' ')} already`
+    expect(first.lines).toEqual([`${already}; ${A} is the master. Nothing was changed.`])
+    expect(second.lines[0]).toMatch(
+      /Nothing was changed\. To have another master, on \S+: netq config ts step-down$/,
+    )
+  })
+
   test('is announced, asked for, and followed until all servers agree on it', async () => {
     reports = healthy(A)(A)
     const order = [B, A, C]
@@ -134,6 +150,14 @@ describe('another list for a cluster', () => {
     await pass(1000)
     expect(command.lines.at(-1)).toBe(`${B} is the master, ${A} and ${C} are its replicas; all three agree.`)
     expect(command.exit).toBe(EXIT.done)
+  })
+
+  test('is not asked for once whoever typed it has left', async () => {
+    reports = healthy(A)(A)
+    const command = following(change(B, A, C), false)
+    await pass(1000)
+    expect(proposal).toBeUndefined()
+    expect(command.exit).toBe(EXIT.no)
   })
 
   test('that the master refuses, or that another one came before: no, with the reason', async () => {

@@ -1,7 +1,9 @@
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { expectTrue, interrupted } from '../support/interrupted.ts'
 import { at, cluster, loadedClusterForEach, three } from '../support/loaded.ts'
 import { sample } from '../support/thorough.ts'
+import { until } from '../support/until.ts'
 
 loadedClusterForEach()
 
@@ -60,6 +62,27 @@ describe('a replacement', () => {
       expect(await cluster.verdict(order.split(' ').map((ip) => at(ip).name))).toBe('')
     },
   )
+
+  test('goes on while cts-auth of the master is dead, and leaves it the master', async () => {
+    const { address } = await cluster.newServer('ts04')
+    const { master, order } = await cluster.agreed(three)
+    const [, next = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
+    const wanted = [master, next, address]
+    await cluster.addServers('ts04', wanted)
+    const log = cluster.named('ts04').paths.logs['cts-auth']
+    const copies = () => readFileSync(log, 'utf8').includes(`a replica of ${master}`)
+    const { came } = await interrupted(
+      at(next),
+      /adopt: /,
+      at(master),
+      () => cluster.addServers(at(next).name, wanted),
+      () => until('the new server has copied all', copies),
+    )
+    expect(came).toBe(true)
+    const names = wanted.map((ip) => at(ip).name)
+    expect(await cluster.agreed(names)).toEqual({ master, order: wanted.join(' ') })
+    expect(await cluster.verdict(names)).toBe('')
+  })
 
   test('of the master while the third server is down says which server has not learned of it yet', async () => {
     const [, b, c] = cluster.addresses as [string, string, string]

@@ -38,6 +38,16 @@ test('a limit that is set on one server holds on all, and is shown there with it
     'The limit rows is 250000 for a host.\n',
   )
   expect(await typed('ts01', 'config ts set limit rows 0')).toMatchObject({ status: 3 })
+  expect((await typed('ts02', 'config ts set limit past-days 7 route')).out).toBe(
+    'The limit past-days is 7 for route.\n',
+  )
+  expect((await typed('ts01', 'config ts show limits')).out).toMatch(/^past-days +7 +route +30 *$/m)
+  expect((await typed('ts02', 'config ts set limit past-days default route')).out).toBe(
+    'The limit past-days is for route as for all.\n',
+  )
+  expect((await typed('ts01', 'config ts set limit rows 7 route')).err).toContain(
+    'No table has this limit for itself. Nothing was changed.',
+  )
 })
 
 test('an agent that sends more than it may waits and says why, is shown so everywhere, and loses nothing', async () => {

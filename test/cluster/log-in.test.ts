@@ -1,12 +1,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type FastifyInstance, fastify } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { everyoneHas, PASSWORD, pamAsks } from '../../lab/accounts.ts'
+import { makeLog } from '../../src/platform/log.ts'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import { Callers } from '../../src/server/machine/callers.ts'
 import { logInApi } from '../../src/server/machine/log-in.ts'
 import { Sessions } from '../../src/server/machine/sessions.ts'
-import { everyoneHas, PASSWORD, pamAsks } from '../support/accounts.ts'
 
 /** The group of the user nobody on Debian. */
 const NOGROUP = 65_534
@@ -48,7 +51,7 @@ describe('a log-in', () => {
     },
   )
 
-  const wrong = { ok: false, why: 'the user or the password is wrong' }
+  const wrong = { ok: false, why: 'the user or the password is wrong, or the account is locked' }
   const missing = { ok: false, why: 'the user or the password is missing' }
   it.each([
     [{ user: 'root', password: 'x' }, wrong],
@@ -99,6 +102,27 @@ describe('a session', () => {
     expect(sessions.make('alice', 0)).not.toBe(session)
   })
 
+  it('changes things only where the password was judged, until the log-out', () => {
+    const session = sessions.make('alice', 0)
+    sessions.letChange(session)
+    expect(sessions.mayChange(session)).toBe(true)
+    expect(new Sessions(() => 'the key').mayChange(session)).toBe(false)
+    sessions.end(session, 0)
+    expect(sessions.mayChange(session)).toBe(false)
+  })
+
+  it("is nobody's after the log-out, on each server that hears of it by whatever way", () => {
+    const [second, third] = [1, 2].map(() => new Sessions(() => 'the key')) as [Sessions, Sessions]
+    const session = sessions.make('alice', 0)
+    sessions.end(session, hour)
+    second.hear(sessions.ended(hour), hour)
+    third.hear(second.ended(hour), hour)
+    for (const server of [sessions, second, third]) expect(server.userOf(session, hour)).toBeUndefined()
+    expect(third.ended(13 * hour)).toEqual([])
+    second.end('alice.x', 0)
+    expect(second.ended(hour)).toEqual(sessions.ended(hour))
+  })
+
   it('is nobody else by what is changed in it', () => {
     const [claim = '', signature] = sessions.make('alice', 0).split('.')
     const root = Buffer.from(Buffer.from(claim, 'base64url').toString().replace('alice', 'root'))
@@ -109,7 +133,25 @@ describe('a session', () => {
       `${claim}.`,
       `${root.toString('base64url')}.${signature}`,
       `${claim}.x.y`,
+      // The same bytes, spelled otherwise.
+      `${claim}.${signature}=`,
+      `${claim}.!${signature}`,
     ])
       expect(sessions.userOf(text, 0)).toBeUndefined()
   })
+})
+
+it('who has left the group of administrators since the log-in changes nothing any more', async () => {
+  const sessions = new Sessions(() => 'key')
+  const session = sessions.make('nobody', Date.now())
+  const call = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
+  const callers = new Callers({ paths, sessions, log: makeLog('cts-auth', 'error'), peerOf: () => undefined })
+  const asked = () => callers.administrator(call, 'netq config ts step-down')
+  writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
+  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
+  sessions.letChange(session)
+  expect(await asked()).toBe('nobody')
+  expect(callers.userOf(call)).toBe('nobody')
+  writeFileSync(paths.groups, 'netq:x:1:\n')
+  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
 })

@@ -113,7 +113,7 @@ describe('a peer with a valid certificate answers', () => {
       (response) => {
         response.writeHead(200, { 'content-length': 1000 }).write('{"ip":', () => response.destroy())
       },
-      /aborted|hang up/,
+      /hung up/,
     ],
     [
       'lists that are none',

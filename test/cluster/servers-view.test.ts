@@ -8,7 +8,7 @@ import { statuses as vocabulary } from '../../src/model/status.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
 import { pendingChanges, pendingText } from '../../src/server/commands/pending.ts'
 import type { View } from '../../src/server/control/decision.ts'
-import { serverDetail, serverLines, serversText } from '../../src/server/control/servers-view.ts'
+import { serverDetail, serverLines, serversJson, serversText } from '../../src/server/control/servers-view.ts'
 import { checkOf } from '../../src/server/health/check.ts'
 import { verdictOn } from '../../src/server/health/verdict.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
@@ -193,7 +193,10 @@ describe('a replica that hangs', () => {
   })
 
   test('and that itself takes its link for whole, is not ok', () => {
-    expect(statuses(lines(master(0, 8)))).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
+    const shown = lines(master(0, 8))
+    expect(statuses(shown)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
+    const { servers } = serversJson(shown) as { servers: object[] }
+    expect(servers[2]).toMatchObject({ state: { code: 'not-heard', facts: { by: A, seconds: 8 } } })
   })
 
   test('with the other one leaves a master that takes no writes', () => {

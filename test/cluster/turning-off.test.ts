@@ -113,6 +113,8 @@ describe('HA is turned off', () => {
       return agent
     }
     const before = run()
+    // Else it may come to one of the others first, when that is a server of its own already.
+    await until('its changes are acknowledged', () => acknowledged.length > 0)
     expect((await turnOff('ts01')).status).toBe(0)
     const state = pathsUnder(node.root).agentState
     await until('it knows one server', () => JSON.parse(readFileSync(state, 'utf8')).learned.join() === a)

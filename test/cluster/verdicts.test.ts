@@ -75,10 +75,15 @@ interface Answer {
   readonly notes?: readonly { readonly code: string }[]
 }
 
-/** All checks as a server answers them; undefined: it does not answer. */
+/**
+ * All checks of the network as a server answers them; undefined: it does not answer. Of the servers
+ * themselves something else is true while one is lost.
+ */
 async function checkedOn(name: string): Promise<Answer | undefined> {
   const { out, status } = await cluster.netq(name, 'check', 'all', 'json')
-  return status === EXIT.failed ? undefined : (JSON.parse(out) as Answer)
+  if (status === EXIT.failed) return undefined
+  const answer = JSON.parse(out) as Answer
+  return { ...answer, checks: answer.checks.filter(({ check }) => check !== 'cluster') }
 }
 
 /** Resolves to what all three say, once they say the same, with these verdicts in it. */

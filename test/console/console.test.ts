@@ -1,79 +1,33 @@
+import { request } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import type { Browser, Locator, Page } from 'playwright-core'
+import { connect } from 'node:tls'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
+import { everyoneHas, PASSWORD, pamAsks } from '../../lab/accounts.ts'
+import { logIn } from '../../lab/browser.ts'
 import type { LabServer } from '../../lab/server.ts'
-import { agentOver } from '../../lab/synthetic.ts'
 import { CONSOLE_PORT } from '../../src/model/console.ts'
 import { link } from '../../src/tables/link.ts'
 import type { Row } from '../../src/tables/table.ts'
-import { everyoneHas, PASSWORD } from '../support/accounts.ts'
-import { hasBrowser, logIn, needsBrowser, obstaclesOn, openBrowser, visit } from '../support/browser.ts'
-import { TestCluster } from '../support/cluster.ts'
+import { needsBrowser, obstaclesOn } from '../support/browser.ts'
+import { Consoles, consoleOf, serversOn } from '../support/console.ts'
 import { until } from '../support/until.ts'
 
-let cluster: TestCluster
-let browser: Browser
+const consoles = new Consoles()
 
 beforeEach(needsBrowser)
-beforeAll(async () => {
-  if (!hasBrowser) return
-  cluster = new TestCluster()
-  for (const server of cluster.servers) {
-    everyoneHas(PASSWORD, server.paths)
-    server.netqdWhenAsked = false
-    server.extras = ['netq-gui']
-  }
-  await cluster.form()
-  browser = await openBrowser(join(cluster.folder, 'browser'))
+beforeAll(() => consoles.start())
+afterAll(() => consoles.end())
+
+const interfaceNamed = (name: string): Row => ({
+  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default' },
 })
-afterAll(async () => {
-  await browser?.close()
-  await cluster?.end()
-})
-
-/** An agent that has found interfaces of these names, and nothing else. */
-function agentWith(host: string, names: readonly string[]) {
-  const rowOf = (name: string): Row => {
-    const values: Row = { interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default' }
-    return Object.fromEntries(link.fields.map((field) => [field, values[field] ?? null]))
-  }
-  return agentOver({
-    host,
-    root: join(cluster.folder, 'agents', host),
-    servers: cluster.addresses,
-    heartbeatMs: 1000,
-    readings: (onRows) => {
-      const readAll = () => onRows(link, names.map(rowOf))
-      return { start: readAll, readAll, stop: async () => {} }
-    },
-    watch: cluster.history.watch(host),
-  })
-}
-
-const consoleOf = ({ address }: LabServer) => `https://${address}:${CONSOLE_PORT}`
-
-/** Somebody who is logged in on this server, and what went wrong in the page. */
-async function visitor(server: LabServer): Promise<{ page: Page; wrong: string[] }> {
-  const visited = await visit(browser, consoleOf(server))
-  await logIn(visited.page, 'root', PASSWORD)
-  await visited.page.getByRole('button', { name: 'Log out' }).waitFor()
-  return visited
-}
-
-/** What the page says of each server: its address, its role and how it is. */
-async function servers(page: Page): Promise<string[]> {
-  const cards = await page.getByRole('list', { name: 'Servers' }).getByRole('listitem').all()
-  const said = (card: Locator) =>
-    Promise.all(['h2', '.role', '.state'].map((part) => card.locator(part).first().textContent()))
-  return Promise.all(cards.map(async (card) => (await said(card)).map((text) => text?.trim()).join(' ')))
-}
 
 it('lets in who has an account, tells the others why not, and shows nothing without a session', async () => {
-  const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
-  const { page, wrong } = await visit(browser, consoleOf(ts01))
+  const [ts01, ts02] = consoles.cluster.servers as [LabServer, LabServer]
+  const { page, wrong } = await consoles.visit(ts01)
   await logIn(page, 'root', 'guessed')
-  await page.getByText('The user or the password is wrong.').waitFor()
+  await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
   for (const path of ['/console/session', '/console/cluster', '/console/changes', '/api/v1/agents'])
     expect((await page.request.get(path)).status(), path).toBe(401)
 
@@ -91,11 +45,59 @@ it('lets in who has an account, tells the others why not, and shows nothing with
   await page.getByRole('button', { name: 'Log out' }).click()
   await page.getByLabel('Password').waitFor()
   expect((await session(ts01)).status()).toBe(401)
+  await until('it is nobody on the other servers, too', async () => (await session(ts02)).status() === 401)
   expect(wrong).toEqual([])
 })
 
+it('tells somebody whose account is locked what may be the matter', async () => {
+  const [{ paths }] = consoles.cluster.servers as [LabServer]
+  const lock = `pam_faillock.so dir=${join(paths.root, 'faillock')} deny=2 unlock_time=600 even_deny_root`
+  onTestFinished(() => everyoneHas(PASSWORD, paths))
+  pamAsks(
+    paths,
+    `auth requisite ${lock} preauth silent`,
+    `auth [success=1 default=ignore] pam_exec.so expose_authtok quiet ${join(paths.root, 'check')}`,
+    `auth [default=die] ${lock} authfail`,
+    'auth required pam_permit.so',
+    'account required pam_permit.so',
+  )
+  const { page } = await consoles.visit(consoles.cluster.servers[0]!)
+  for (const password of ['guessed', 'guessed again', PASSWORD]) {
+    const answered = page.waitForResponse((answer) => answer.request().method() === 'POST')
+    await logIn(page, 'root', password)
+    expect((await answered).status(), password).toBe(403)
+    await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
+  }
+  everyoneHas(PASSWORD, paths)
+  await logIn(page, 'root', PASSWORD)
+  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+})
+
+it('is there for people while others send slowly, and hangs up on those', async () => {
+  const [server] = consoles.cluster.servers as [LabServer]
+  const begun = [
+    'GET / HTTP/1.1\r\nhost: x\r\nx: ',
+    'POST /console/session HTTP/1.1\r\nhost: x\r\norigin: https://x\r\ncontent-length: 99\r\n\r\n{',
+  ]
+  const slow = Array.from({ length: 40 }, (_, i) => {
+    const to = { host: server.address, port: CONSOLE_PORT, localAddress: '127.0.0.9' }
+    const socket = connect({ ...to, rejectUnauthorized: false })
+    // Whoever is hung up on while writing is told so.
+    socket.on('error', () => {})
+    const letters = setInterval(() => socket.write('x'), 500)
+    const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()))
+    const open = new Promise<void>((resolve) => socket.once('secureConnect', () => resolve()))
+    open.then(() => socket.write(begun[i % 2]!))
+    return { closed: closed.then(() => clearInterval(letters)), open: Promise.race([open, closed]) }
+  })
+  await Promise.all(slow.map(({ open }) => open))
+  const { page } = await consoles.visitor(server)
+  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  await Promise.all(slow.map(({ closed }) => closed))
+})
+
 it('is led to from port 9000', async () => {
-  const [{ address }] = cluster.servers as [LabServer]
+  const [{ address }] = consoles.cluster.servers as [LabServer]
   await until('the port is open', async () => {
     const { status, headers } = await fetch(`http://${address}:9000/cluster?around=2h`, {
       redirect: 'manual',
@@ -105,31 +107,72 @@ it('is led to from port 9000', async () => {
   })
 })
 
+it('keeps no session that somebody brings, and gives away no file, whatever is asked for', async () => {
+  const [server] = consoles.cluster.servers as [LabServer]
+  const { page } = await consoles.visit(server)
+  const brought = { name: '__Host-netq', value: 'chosen-by-others', url: consoleOf(server), secure: true }
+  await page.context().addCookies([{ ...brought, httpOnly: true, sameSite: 'Strict' }])
+  expect((await page.request.get('/console/session')).status()).toBe(401)
+  await logIn(page, 'root', PASSWORD)
+  await page.getByRole('heading', { name: 'Cluster' }).waitFor()
+  const cookies = await page.context().cookies()
+  expect(cookies.map(({ value }) => value)).toEqual([expect.not.stringContaining('chosen')])
+
+  // As they are: a browser would put the path in order first.
+  const raw = (path: string, headers = {}, body = '') =>
+    new Promise<string>((resolve) => {
+      const method = body === '' ? 'GET' : 'POST'
+      const options = { path, method, headers, rejectUnauthorized: false, agent: false }
+      const call = request(consoleOf(server), options, (answer) => {
+        text(answer).then(
+          (said) => resolve(`${answer.statusCode} ${said}`),
+          () => resolve('cut off'),
+        )
+      })
+      call.on('upgrade', () => resolve('upgraded'))
+      call.on('error', () => resolve('cut off'))
+      call.end(body)
+    })
+  for (const path of [
+    '/../../../../etc/passwd',
+    '/%2e%2e/%2e%2e/etc/passwd',
+    '//etc/passwd',
+    '/..%2fetc%2fpasswd',
+  ])
+    expect(await raw(path), path).not.toMatch(/root:/)
+  expect(await raw('/console.js/../../package.json')).toMatch(/^404 /)
+  const upgrade = { connection: 'Upgrade', upgrade: 'websocket', origin: 'https://elsewhere.example' }
+  expect(await raw('/console/session', { ...upgrade, 'sec-websocket-version': '13' })).toMatch(
+    /^(401 |cut off)/,
+  )
+  expect(await raw('/', { 'x-long': 'x'.repeat(100_000) })).toMatch(/^(431 |cut off)/)
+  const own = { origin: consoleOf(server) }
+  expect(await raw('/console/session', own, 'x'.repeat(1_000_000))).toMatch(/^(403 |413 |cut off)/)
+})
+
 it('shows what the network tells as text, by every question of the registry, and judges it', async () => {
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
-  const agent = agentWith('leaf01', names)
-  agent.start()
-  onTestFinished(() => agent.stop())
-  const [server] = cluster.servers as [LabServer]
-  const { page, wrong } = await visitor(server)
+  consoles.agent('leaf01', link, names.map(interfaceNamed))
+  const [server] = consoles.cluster.servers as [LabServer]
+  const { page, wrong } = await consoles.visitor(server)
   await page.getByRole('link', { name: 'Network' }).click()
   await page.getByRole('cell', { name: 'leaf01' }).waitFor()
   expect(await obstaclesOn(page)).toEqual([])
 
   await page.goto('/network/interfaces?find=leaf01&sort=-interface')
-  const cells = page.locator('td:nth-child(2)')
+  const cells = page.locator('td:nth-child(3)')
   await until('the last is the first', async () => {
     expect(await cells.allTextContents()).toEqual(['swp1', '=1+1', names[0]])
     return true
   })
   const download = page.waitForEvent('download')
   await page.getByRole('button', { name: 'CSV' }).click()
-  expect(await text(await (await download).createReadStream())).toContain(`"leaf01","'=1+1",`)
+  expect(await text(await (await download).createReadStream())).toContain(`"leaf01","up","'=1+1",`)
   await page.getByLabel('Find in these rows').fill('onerror')
   await page.getByText('1 of 3 rows').waitFor()
   expect(page.url()).toContain('find=onerror')
 
-  await page.getByRole('link', { name: 'Validation' }).click()
+  await page.getByRole('link', { name: 'Validation', exact: true }).click()
   await page.getByRole('link', { name: /^agents .* passed/ }).waitFor()
   await page.getByRole('link', { name: /^bgp .* unknown nothing to judge/ }).waitFor()
   expect(await obstaclesOn(page)).toEqual([])
@@ -146,42 +189,60 @@ it('shows what the network tells as text, by every question of the registry, and
     .waitFor()
   await page.getByRole('link', { name: 'Cluster' }).click()
   await page.getByText(/was the master|is not known/).waitFor()
-  expect(page.url()).toMatch(/\/cluster\?around=5m$/)
+  expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)
   expect(await page.title()).toMatch(/^Cluster/)
   expect(wrong).toEqual([])
 })
 
 it('shows who is the master, also while it is lost, and says so where nobody answers', async () => {
-  const master = (await cluster.master())!
-  const [watched, third] = cluster.servers.filter((server) => server !== master) as [LabServer, LabServer]
-  const { page, wrong } = await visitor(watched)
+  const master = (await consoles.cluster.master())!
+  const [watched, third] = consoles.cluster.servers.filter((server) => server !== master) as [
+    LabServer,
+    LabServer,
+  ]
+  const { page, wrong } = await consoles.visitor(watched)
+  const [{ page: ofThird }, { page: ofLost }] = [
+    await consoles.visitor(third),
+    await consoles.visitor(master),
+  ]
   const lines = (...of: (readonly [LabServer, string])[]) =>
     of.map(([{ address }, said]) => `${address} ${said}`).sort()
-  await until('all are in order', async () => {
-    expect(await servers(page)).toEqual(
-      lines([master, 'master ok'], [watched, 'replica ok'], [third, 'replica ok']),
-    )
-    return true
-  })
+  for (const one of [page, ofThird, ofLost])
+    await until('all are in order', async () => {
+      expect(await serversOn(one)).toEqual(
+        lines([master, 'master ok'], [watched, 'replica ok'], [third, 'replica ok']),
+      )
+      return true
+    })
+  await page.getByText(/^\d+\.\d batches a second$/).waitFor()
+  await page.getByText('3 of 3 agree, 2 have to').waitFor()
 
+  // `npm run bench -- console killed` says how long it takes.
   await master.kill()
-  await until('one of the others is the master', async () => {
-    const seen = await servers(page)
-    expect(seen.filter((line) => / master /.test(line))).toEqual([
-      expect.not.stringContaining(`${master.address} `),
-    ])
-    expect(seen.find((line) => line.startsWith(`${master.address} `))).toMatch(/ replica unreachable/)
+  for (const one of [page, ofThird])
+    await until('one of the others is the master', async () => {
+      const seen = await serversOn(one)
+      expect(seen.filter((line) => / master /.test(line))).toEqual([
+        expect.not.stringContaining(`${master.address} `),
+      ])
+      expect(seen.find((line) => line.startsWith(`${master.address} `))).toMatch(/ replica unreachable/)
+      return true
+    })
+  await until('nobody is the master where nobody answers', async () => {
+    expect((await serversOn(ofLost)).join()).not.toMatch(/\d master/)
     return true
   })
+  await ofLost.getByText(`${master.address}:${CONSOLE_PORT} does not answer.`).waitFor()
   await page.getByText('failover: the master was lost').waitFor()
+  await page.getByText('2 of 3 agree, 2 have to').waitFor()
 
   await watched.services.kill('cts-auth')
   await page.getByText(/^Not known for /).waitFor()
   await page.getByText('cts-auth does not run on this server: ask another.').waitFor()
   await watched.services.kill('netq-gui')
   await page.getByText(`${watched.address}:${CONSOLE_PORT} does not answer.`).waitFor()
-  expect((await servers(page)).join()).toMatch(/was master/)
-  expect((await servers(page)).join()).not.toMatch(/\d master/)
+  expect((await serversOn(page)).join()).toMatch(/was master/)
+  expect((await serversOn(page)).join()).not.toMatch(/\d master/)
   expect(await page.getByRole('link', { name: third.address }).getAttribute('href')).toBe(
     `${consoleOf(third)}/cluster`,
   )

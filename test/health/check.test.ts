@@ -62,6 +62,12 @@ const cases: [string, Situation, number, string][] = [
     `degraded: ${A} is the master and takes writes; waiting for ${C}; ${A}: waiting; ${B}: waiting`,
   ],
   [
+    'the notifier of the master is silent',
+    situation(master, { mine: { notifierSilentSeconds: 40 } }),
+    1,
+    `degraded: ${A} is the master and takes writes; nobody is told of anything: netq-notifier on ${A}, the master, has been silent for 40s`,
+  ],
+  [
     'a master without replicas',
     situation({ ...master, replicas: [] }),
     2,
@@ -100,6 +106,7 @@ test.each(cases)('%s', (_, given, exit, line) => {
   expect(checked.exit).toBe(exit)
   const json = JSON.parse(checkOutput(checked, true)) as typeof checked
   expect(json).toEqual(checked)
+  expect(line.startsWith(`${json.state}: `)).toBe(true)
   expect(json.writesTaken).toBe(line.startsWith('not known') ? null : exit < 2)
 })
 
@@ -118,5 +125,10 @@ test('no master among servers that all answer is known, and no writes', () => {
 test('a cts-auth that does not answer is not in order', () => {
   const reason = { code: 'unanswered', facts: {}, sentence: 'cts-auth is not running' }
   expect(checkOutput(unknownCheck(reason), false)).toBe('not known: cts-auth is not running\n')
-  expect(unknownCheck(reason)).toMatchObject({ exit: 2, writesTaken: null, ageSeconds: null })
+  expect(unknownCheck(reason)).toMatchObject({
+    state: 'not known',
+    exit: 2,
+    writesTaken: null,
+    ageSeconds: null,
+  })
 })

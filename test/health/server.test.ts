@@ -9,6 +9,7 @@ const figures: Figures = {
   memoryMaxBytes: 5000,
   logEntries: 42,
   agents: { fresh: 3, waiting: 1, rotten: 0 },
+  reporting: 3,
   unreadable: { bgp: 2, link: 0 },
   asking: 3,
   spooledSum: 17,
@@ -16,17 +17,23 @@ const figures: Figures = {
   hellosRefused: 7,
   spooledMax: 12,
 }
+const past = { begin: NOW - 86_400_000, until: NOW - 500, unknownMs: 60_000, bytes: 1e6, most: 1e9 }
 const open: ReturnType<typeof healthServer>[] = []
 afterEach(async () => {
   for (const server of open.splice(0)) await server.close()
 })
 
 /** The endpoints over this situation; `asked` counts the questions to the store. */
-function serverOf(now: Situation, store: Partial<Parameters<typeof healthServer>[0]['store']> = {}) {
+function serverOf(
+  now: Situation,
+  store: Partial<Parameters<typeof healthServer>[0]['store']> = {},
+  kept: Parameters<typeof healthServer>[0]['past'] = async () => past,
+) {
   const asked = { figures: 0, since: 0 }
   const server = healthServer({
     version: '0.1.0',
     situation: () => now,
+    past: kept,
     store: {
       figures: async () => {
         asked.figures++
@@ -115,13 +122,21 @@ describe('the endpoints', () => {
 })
 
 describe('/metrics', () => {
-  async function metrics(now: Situation, store?: Parameters<typeof serverOf>[1]) {
-    const answer = await serverOf(now, store).server.inject('/metrics')
+  async function metrics(...of: Parameters<typeof serverOf>) {
+    const answer = await serverOf(...of).server.inject('/metrics')
     expect(answer.statusCode).toBe(200)
     expect(answer.headers['content-type']).toBe('text/plain; version=0.0.4; charset=utf-8')
     const parsed = parseExposition(answer.body)
     return (name: string, labels = '') => parsed.get(`netq_${name}`)?.samples.get(labels)
   }
+
+  test('of the past: how far back it reaches and how far behind it is, and that it is not kept', async () => {
+    const of = await metrics(situation(master))
+    const names = ['up', 'behind_seconds', 'kept_seconds', 'unknown_seconds', 'bytes', 'max_bytes']
+    expect(names.map((name) => of(`past_${name}`))).toEqual([1, 0.5, 86_400, 60, 1e6, 1e9])
+    const without = await metrics(situation(master), {}, () => Promise.reject(new Error('not running')))
+    expect(names.map((name) => without(`past_${name}`))).toEqual([0, ...Array(5).fill(undefined)])
+  })
 
   test('of the master', async () => {
     const of = await metrics(situation(master, { top: { gapMs: 2240 } }))

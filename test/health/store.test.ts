@@ -57,6 +57,7 @@ describe('the figures', () => {
       memoryMaxBytes: Number(/^maxmemory:(\d+)/m.exec(memory)?.[1]),
       logEntries: 1,
       agents: { fresh: 1, waiting: 1, rotten: 2 },
+      reporting: 1,
       unreadable: expect.objectContaining({ bgp: 1, link: 0, other: 1 }),
       asking: 0,
       spooledSum: 12,

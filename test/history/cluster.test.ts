@@ -1,21 +1,44 @@
+import { mkdirSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { serviceSecrets } from '../../src/config/secrets.ts'
+import { NEWCOMER } from '../../src/history/agents.ts'
+import { HistoryFile } from '../../src/history/file.ts'
+import { TABLES } from '../../src/history/keeper.ts'
+import { packed } from '../../src/history/piece.ts'
 import { turnsOf } from '../../src/history/turns.ts'
 import { logEntryOf, type RawEntry } from '../../src/model/batch.ts'
 import { timeOfEntry } from '../../src/model/entry-id.ts'
 import { redisForReader } from '../../src/store/own-redis.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { sample } from '../support/thorough.ts'
 import { until } from '../support/until.ts'
 
 let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
   for (const server of cluster.servers) server.extras = ['netq-history']
+  keepFormerHost(cluster.named('ts01').paths.history)
   await cluster.form()
 })
 afterAll(() => cluster.end())
 
 const NAMES = ['ts01', 'ts02', 'ts03']
+const HOUR_MS = 3_600_000
+const formerly = Date.now() - 3 * HOUR_MS
+
+/** The past of a server that is there for longer than the others: of a host that is no more. */
+function keepFormerHost(path: string): void {
+  mkdirSync(dirname(path), { recursive: true })
+  const file = new HistoryFile(path)
+  const stored = { taken: formerly, changed: formerly, row: '{"interface":"swp1","mtu":9216}' }
+  const piece = { base: new Map([['swp1', stored]]), turns: [] }
+  file.addPiece({ host: 'leaf99', table: 'link', ms: formerly, bytes: packed(piece) })
+  file.addAgent('leaf99', formerly, JSON.stringify(NEWCOMER))
+  file.setBegin(formerly)
+  file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: TABLES, until: formerly + HOUR_MS })
+  file.close()
+}
 
 /** The interfaces of all hosts at a moment, as the command shows them on a server. */
 async function shownAt(name: string, at: number): Promise<string[]> {
@@ -31,31 +54,50 @@ async function shownAt(name: string, at: number): Promise<string[]> {
   return link.map(({ hostname, interface: name, mtu }) => `${hostname} ${name} ${mtu}`).sort()
 }
 
-/** What the log says of each moment at which something changed: nothing of it is shortened here. */
-async function truth(name: string): Promise<Map<number, string[]>> {
+/** The interfaces of all hosts after a moment at which something changed, and how many of them did. */
+interface Moment {
+  readonly state: string[]
+  readonly changed: number
+}
+
+/** What the log says of each moment: nothing of it is shortened here. */
+async function truth(name: string): Promise<Map<number, Moment>> {
   const { paths, address } = cluster.named(name)
   const own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
   try {
     const { redis, keys } = await own.get()
     const rows = new Map<string, string>()
-    const moments = new Map<number, string[]>()
+    const before = new Map<string, string | undefined>()
+    const moments = new Map<number, Moment>()
     for (const raw of (await redis.xrange(keys.log, '-', '+')) as RawEntry[]) {
       const entry = logEntryOf(raw)
+      const at = timeOfEntry(entry.id)
+      let changed = moments.get(at)?.changed ?? 0
       for (const { table, key, row } of turnsOf(entry).filter((one) => one.table === 'link')) {
         const id = `${entry.host} ${table} ${key}`
+        if (before.get(id) !== row) changed++
+        before.set(id, row)
         if (row === undefined) rows.delete(id)
         else {
           const { interface: name, mtu } = JSON.parse(row) as Record<string, unknown>
           rows.set(id, `${entry.host} ${name} ${mtu}`)
         }
       }
-      moments.set(timeOfEntry(entry.id), [...rows.values()].sort())
+      moments.set(at, { state: [...rows.values()].sort(), changed })
     }
     return moments
   } finally {
     own.close()
   }
 }
+
+test('a server that came later has the past of before it from another one', async () => {
+  for (const name of ['ts02', 'ts03'])
+    await until(`${name} knows the host that was there before`, async () => {
+      expect(await shownAt(name, formerly + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
+      return true
+    })
+})
 
 test('through lost masters the three servers have one past, which is what the log says', async () => {
   // Each keeps it from its own beginning on.
@@ -68,7 +110,8 @@ test('through lost masters the three servers have one past, which is what the lo
   })
   const begin = Date.now()
   await cluster.load(3)
-  for (let i = 0; i < 3; i++) {
+  const kills = sample('masters killed one after the other', Array(10).fill(0), 3)
+  for (const _ of kills) {
     const { master } = await cluster.agreed(NAMES)
     const lost = cluster.servers.find(({ address }) => address === master)!
     await lost.kill()
@@ -81,20 +124,32 @@ test('through lost masters the three servers have one past, which is what the lo
     await cluster.load(3)
     await lost.startAgain()
   }
+  process.stdout.write(`${kills.length} masters killed in ${Math.round((Date.now() - begin) / 1000)} s\n`)
   await cluster.agreed(NAMES)
   await cluster.quiet()
   const moments = [...(await truth('ts01'))].filter(([at]) => at > begin)
   const last = moments.at(-1)!
   for (const name of NAMES)
     await until(`${name} has all of it`, async () => {
-      expect(await shownAt(name, last[0])).toEqual(last[1])
+      expect(await shownAt(name, last[0])).toEqual(last[1].state)
       return true
     })
   const step = Math.ceil(moments.length / 20)
-  for (const [at, state] of moments.filter((_, i) => i % step === 0))
+  for (const [at, { state }] of moments.filter((_, i) => i % step === 0))
     for (const name of NAMES) expect(await shownAt(name, at), `${name} at ${at}`).toEqual(state)
 
   const ends = [moments[0]![0], last[0]].map((at) => new Date(at).toISOString())
+  // A part after the other: an answer is cut where the machine has no time for more.
+  for (let first = 0; first < moments.length - 1; first += step) {
+    const part = moments.slice(first, first + step + 1)
+    const changes = part.slice(1).reduce((sum, [, { changed }]) => sum + changed, 0)
+    const [from, to] = [part[0]![0], part.at(-1)![0]].map((at) => new Date(at).toISOString())
+    for (const name of NAMES) {
+      const between = ['changes', 'between', from!, 'and', to!, 'count']
+      const { out } = await cluster.netq(name, 'show', 'interfaces', ...between)
+      expect(out, `${name} between ${from} and ${to}`).toBe(`Count of matching link records: ${changes}\n`)
+    }
+  }
   const diffs = await Promise.all(NAMES.map((name) => cluster.netq(name, 'diff', ...ends, 'link')))
   expect(diffs[0]).toMatchObject({ status: 1, out: expect.stringMatching(/^link +\d+ +0 +\d+$/m) })
   for (const { out } of diffs) expect(out).toBe(diffs[0]!.out)
@@ -113,4 +168,4 @@ test('through lost masters the three servers have one past, which is what the lo
     status: 1,
     err: expect.stringContaining('"before-lod" is no time, so nothing was looked up'),
   })
-})
+}, 480_000)

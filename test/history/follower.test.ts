@@ -1,16 +1,19 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { eachTransition, type Transition } from '../../src/history/changes.ts'
+import { asideOf, isDamage, openHistory } from '../../src/history/damaged.ts'
 import { HistoryFile } from '../../src/history/file.ts'
 import { Follower } from '../../src/history/follower.ts'
+import { LogClock } from '../../src/history/log-clock.ts'
 import { PastReader } from '../../src/history/past.ts'
 import { lineOf } from '../../src/model/batch.ts'
 import { timeOfEntry } from '../../src/model/entry-id.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { startStore } from '../support/redis.ts'
+import { smallDisk } from '../support/small-disk.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -36,8 +39,9 @@ afterEach(async () => {
   await store.stop()
 })
 
-/** The master's sign of life, as cts-auth writes it each second. */
-const mark = () => store.admin.hset(keys.cluster, 'marker-time', Date.now(), 'writable-since', 1)
+/** The master's sign of life, as cts-auth writes it each second, by a clock that is so many ms ahead. */
+const mark = (ahead = 0) =>
+  store.admin.hset(keys.cluster, 'marker-time', Date.now() + ahead, 'writable-since', 1)
 
 const newest = async () => (await store.admin.xrevrange(keys.log, '+', '-', 'COUNT', 1))[0]![0]
 
@@ -52,8 +56,8 @@ async function agent(host: string) {
 }
 const put = (mtu: number, name = 'swp1') => lineOf.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
 
-async function followed(follower: Follower): Promise<void> {
-  await mark()
+async function followed(follower: Follower, ahead = 0): Promise<void> {
+  await mark(ahead)
   while ((await follower.step()) === 0);
 }
 const mtusAt = async (at: number) => {
@@ -134,6 +138,40 @@ test('what a lost master had given out last is cut off, and what comes in its pl
   expect(file.gaps()).toEqual([])
 })
 
+test('of the while that has no times, as the master’s clock was ahead and is set back, nothing is known', async () => {
+  const push = await agent('leaf01')
+  await push(put(1500))
+  const follower = new Follower({ get: async () => ({ redis: store.admin, keys }) }, file, log)
+  await followed(follower)
+  const right = Date.now()
+  const hour = 3_600_000
+  await store.admin.call('XSETID', keys.log, `${right + hour}-0`)
+  const ahead = await push(put(9000))
+  await followed(follower, hour)
+  expect(file.gaps()).toEqual([])
+  await later()
+  // The next entry has no other time than the one before it.
+  expect(await push(put(1600))).toBe(ahead)
+  await followed(follower)
+  await later()
+  await followed(follower)
+  expect(file.gaps()).toMatchObject([{ until: ahead + 1, why: expect.stringContaining('set back') }])
+  expect(file.gaps()[0]!.from).toBeLessThanOrEqual(right)
+  expect((await new PastReader(file, Date.now()).health()).past?.gap).toBeDefined()
+  expect(await mtusAt(ahead)).toEqual(['leaf01 swp1 1600'])
+})
+
+test('a clock that was set right long ago makes nothing of then unknown when it is set back', () => {
+  const clock = new LogClock()
+  const [minute, week] = [60_000, 604_800_000]
+  clock.look(0, 0, 0)
+  // It was behind by a minute, and is set right.
+  clock.look(minute + 1000, 0, 1000)
+  clock.look(week, week - 1000, week - minute)
+  const back = week - 20_000
+  expect(clock.look(back, week, week - minute + 1000)).toMatchObject({ from: back, until: week + 1 })
+})
+
 test('where the log reaches no further back, the gap is known and the rest goes on', async () => {
   const push = await agent('leaf01')
   await push(put(1500))
@@ -169,4 +207,53 @@ test('a restore is a change: the past before it stays', async () => {
   expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
   expect(await mtusAt(file.marks()!.until)).toEqual(['leaf01 swp1 1234'])
   expect(file.gaps().map(({ why }) => why)).toEqual(['a backup was restored'])
+})
+
+test('a server that joins a cluster does not take what it kept before for the past of that', async () => {
+  const push = await agent('leaf01')
+  await push(put(1500))
+  await followed(new Follower({ get: async () => ({ redis: store.admin, keys }) }, file, log))
+  const joined = keysUnder('nq:another:')
+  await store.admin.hset(joined.cluster, 'marker-time', Date.now())
+  const error = await new Follower({ get: async () => ({ redis: store.admin, keys: joined }) }, file, log)
+    .step()
+    .catch((error: unknown) => error)
+  expect(isDamage(error)).toBe(true)
+  expect(String(error)).toContain('it is of the cluster in which this server was before')
+})
+
+test('a full disk is an error: what is known stays right, and the rest comes once there is room', async () => {
+  const disk = mkdtempSync(join(tmpdir(), 'past-disk-'))
+  onTestFinished(() => rmSync(disk, { recursive: true }))
+  smallDisk(disk, '2m')
+  const path = join(disk, 'history.db')
+  const opened = () => {
+    file.close()
+    file = openHistory(path, log)
+    return new Follower({ get: async () => ({ redis: store.admin, keys }) }, file, log)
+  }
+  const push = await agent('leaf01')
+  await push(put(1500))
+  let follower = opened()
+  await followed(follower)
+  const begun = file.begin()!
+  const ballast = join(disk, 'ballast')
+  expect(() => writeFileSync(ballast, Buffer.alloc(4 * 2 ** 20))).toThrow('ENOSPC')
+  await later()
+  const lines = Array.from({ length: 400 }, (_, i) => put(9000, `swp${i + 1}`))
+  const changed = await push(...lines)
+  await mark()
+  // Also where it is started anew meanwhile: the file is not taken for a damaged one.
+  for (const round of [1, 2]) {
+    await expect(follower.step()).rejects.toThrow('database or disk is full')
+    expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
+    expect((await new PastReader(file, changed).health()).markerTime).toBeLessThan(changed)
+    if (round === 1) follower = opened()
+  }
+  expect(existsSync(asideOf(path))).toBe(false)
+  rmSync(ballast)
+  await followed(follower)
+  expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
+  expect(await mtusAt(changed)).toHaveLength(400)
+  expect((await new PastReader(file, changed).health()).markerTime).toBe(changed)
 })

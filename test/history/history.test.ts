@@ -1,9 +1,11 @@
+import { randomBytes } from 'node:crypto'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HistoryFile } from '../../src/history/file.ts'
+import { forget } from '../../src/history/forget.ts'
 import { seal } from '../../src/history/keeper.ts'
 import { stateAt } from '../../src/history/past.ts'
-import { forget } from '../../src/history/room.ts'
+import { packed, type Turn, unpacked } from '../../src/history/piece.ts'
 import { HOSTS, steps, TABLES, written } from './random.ts'
 
 test('at every moment the rows are those that the log had made by then, however much of it is packed', () => {
@@ -61,6 +63,20 @@ test('long rows are packed in pieces that can be read at once', () => {
   const longest = Math.max(...pieces.map(({ piece }) => piece.turns.length))
   expect(longest * row(100).length).toBeLessThan(2 ** 20)
   file.close()
+})
+
+test('what comes again and again is kept once', () => {
+  const rows = ['up', 'down'].map((state) =>
+    JSON.stringify({ state, why: randomBytes(2000).toString('hex') }),
+  )
+  const turns = Array.from({ length: 500 }, (_, i): Turn => {
+    const gone = i % 5 === 4
+    return { at: 1000 + i, changed: 990 + i, key: 'swp1', ...(gone ? {} : { row: rows[i % 2]! }) }
+  })
+  const base = new Map([['swp1', { taken: 7, changed: 5, row: rows[1]! }]])
+  const bytes = packed({ base, turns })
+  expect(unpacked(bytes)).toEqual({ base, turns })
+  expect(bytes.length).toBeLessThan(6000)
 })
 
 test('a damaged piece is an error, and no wrong row', () => {

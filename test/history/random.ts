@@ -31,13 +31,24 @@ type Step = typeof step extends fc.Arbitrary<infer One> ? One : never
 /** The rows of all hosts, by `<host> <table> <key>`. */
 export type Rows = ReadonlyMap<string, string>
 
-/** Writes down these steps. @returns what there was after each moment, by a plain replay */
-export function written(file: HistoryFile, steps: readonly Step[]): [ms: number, rows: Rows][] {
+/**
+ * Writes down these steps. @returns what there was after each moment, by a plain replay
+ * @param away in the steps from the first number up to the second this server heard nothing but what a lost
+ * master gave out
+ */
+export function written(
+  file: HistoryFile,
+  steps: readonly Step[],
+  away: readonly [number, number] = [0, 0],
+): [ms: number, rows: Rows][] {
+  file.setBegin(0)
+  let known = 0
   const truth = new Map<string, string>()
   const moments: [ms: number, rows: Rows][] = [[0, new Map()]]
   let ms = 1
   let n = 0
-  for (const { host, after, seals, isMissed, lines } of steps) {
+  for (const [i, { host, after, seals, isMissed, lines }] of steps.entries()) {
+    if (i <= away[0]) known = ms
     ms += after
     n++
     if (!lines)
@@ -48,7 +59,20 @@ export function written(file: HistoryFile, steps: readonly Step[]): [ms: number,
       else truth.set(`${host} ${table} ${key}`, row)
       return value === undefined ? lineOf.gone(table, key) : lineOf.put(table, key, row)
     }) ?? ['X\tdecommissioned']
-    if (isMissed) beginAnew(file, truth, ms)
+    if (i >= away[0] && i < away[1]) {
+      const lost = {
+        id: `${ms}-${n}`,
+        host,
+        seq: n,
+        changed: ms,
+        text: lineOf.put('link', 'a', '{"value":-1}'),
+      }
+      if (ms > known) file.append(lost)
+      if (i < away[1] - 1) continue
+      beginAnew(file, truth, ms)
+      if (away[0] === 0) file.setBegin(ms)
+      else if (ms > known) file.addGap({ from: known, until: ms, why: 'it was away' })
+    } else if (isMissed) beginAnew(file, truth, ms)
     else file.append({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
     if (moments.at(-1)![0] === ms) moments.pop()
     moments.push([ms, new Map(truth)])

@@ -3,14 +3,15 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Past } from '../../src/answers/past.ts'
-import { hostsOf } from '../../src/history/agents.ts'
-import { damagedOf, openHistory } from '../../src/history/damaged.ts'
+import { hostsOf, NEWCOMER } from '../../src/history/agents.ts'
+import { asideOf, openHistory } from '../../src/history/damaged.ts'
 import { HistoryFile } from '../../src/history/file.ts'
+import { forget, forgetOld } from '../../src/history/forget.ts'
 import { seal } from '../../src/history/keeper.ts'
-import { PastReader, stateAt } from '../../src/history/past.ts'
-import { forget, forgetOld, levelOf, share } from '../../src/history/room.ts'
-import { notes } from '../../src/model/note.ts'
+import { forgottenAt, PastReader, stateAt } from '../../src/history/past.ts'
+import { packed } from '../../src/history/piece.ts'
+import { levelOf, share } from '../../src/history/room.ts'
+import type { Limits } from '../../src/model/limits.ts'
 
 const DAY_MS = 86_400_000
 let folder: string
@@ -56,9 +57,11 @@ test('a host that changes all the time makes its own past shorter, and says so; 
   }
   expect(await unknownAt(150)).toEqual(['noisy'])
   expect(await unknownAt(2000)).toEqual([])
-  const between = new Past(join(folder, 'history.db')).between({ from: 100, to: 2000 }, 3000)
-  expect(between.notes.map((note) => notes.words(note))).toEqual([
-    expect.stringContaining('as noisy changed so much that its past took most of the room'),
+  expect([...forgottenAt(file, 100).hosts]).toEqual([
+    [
+      'noisy',
+      expect.stringMatching(/^nothing from before .* is kept of noisy, as it took most of the room$/),
+    ],
   ])
   const left = Number(file.all('select sum(length(bytes)) as n from piece')[0]!.n)
   expect(left).toBeLessThan(700_000)
@@ -80,11 +83,55 @@ test('made-up tables take no room, and of made-up hosts nothing is left', () => 
 
 test('a clock that is wrong for a moment costs an hour of the past, not all of it', () => {
   file.setBegin(DAY_MS)
-  forgetOld(file, 30, 1000 * DAY_MS)
+  forgetOld(file, {}, 1000 * DAY_MS)
   const begin = DAY_MS + 3_600_000
   expect(file.begin()).toBe(begin)
-  forgetOld(file, 30, 3 * DAY_MS)
+  forgetOld(file, {}, 3 * DAY_MS)
   expect(file.begin()).toBe(begin)
+})
+
+/** Of each of 20 days a row, in a piece of its own. */
+function keepDays(tables: readonly string[], row: (day: number) => string): void {
+  file.setBegin(0)
+  file.addAgent('leaf01', 0, JSON.stringify(NEWCOMER))
+  for (const table of tables)
+    for (let day = 1; day <= 20; day++) {
+      const turns = [{ at: day * DAY_MS, changed: 0, key: 'swp1', row: row(day) }]
+      file.addPiece({ host: 'leaf01', table, ms: day * DAY_MS, bytes: packed({ base: new Map(), turns }) })
+    }
+}
+
+/** As netq-history does it once a minute: an hour of the past at a time. */
+function forgetAll(limits: Limits): void {
+  for (let hour = 0; hour <= 20 * 24; hour++) forgetOld(file, limits, 20 * DAY_MS)
+}
+
+const dayOf = (table: string, day: number) => stateAt(file, 'leaf01', table, day * DAY_MS).get('swp1')?.row
+
+test('a table is kept for shorter or longer than the others, and its past is unknown before that', async () => {
+  keepDays(['link', 'route', 'bgp'], String)
+  forgetAll({ 'past-days': '10', 'past-days:route': '2', 'past-days:bgp': '15' })
+  expect(file.begin()).toBe(5 * DAY_MS)
+  expect([dayOf('bgp', 6), dayOf('link', 11), dayOf('route', 19)]).toEqual(['6', '11', '19'])
+  expect([dayOf('bgp', 4), dayOf('link', 9), dayOf('route', 17)]).toEqual([undefined, undefined, undefined])
+  const unknownOn = async (day: number) => {
+    const [agent] = await new PastReader(file, day * DAY_MS).agents()
+    return ['bgp', 'link', 'route'].filter((table) => agent?.info.unreadable?.[table])
+  }
+  expect(await unknownOn(6)).toEqual(['link', 'route'])
+  expect(await unknownOn(12)).toEqual(['route'])
+  expect(await unknownOn(19)).toEqual([])
+})
+
+test('a table that is larger than it may be loses its oldest', () => {
+  const rows = Array.from({ length: 21 }, () => randomBytes(10_000).toString('base64'))
+  keepDays(['link', 'route'], (day) => rows[day]!)
+  forgetAll({ 'past-gigabytes:route': '0.0001' })
+  const sizes = new Map(file.sizesOfTables().map(({ table, bytes }) => [table, bytes]))
+  expect(sizes.get('route')).toBeLessThan(100_000)
+  expect(sizes.get('route')).toBeGreaterThan(70_000)
+  expect(sizes.get('link')).toBeGreaterThan(200_000)
+  expect([dayOf('route', 20), dayOf('route', 5)]).toEqual([rows[20], undefined])
 })
 
 test('what all may have is shared out: who has less than a share leaves it to the others', () => {
@@ -121,6 +168,6 @@ test.each([
   const opened = openHistory(path, log)
   expect(opened.marks()).toBeUndefined()
   opened.close()
-  expect(existsSync(damagedOf(path))).toBe(true)
-  expect(said[0]).toContain(`it is ${damagedOf(path)} now, the past starts over`)
+  expect(existsSync(asideOf(path))).toBe(true)
+  expect(said[0]).toContain(`it is ${asideOf(path)} now, the past starts over`)
 })

@@ -56,6 +56,14 @@ test('those who are too many are refused at once, and one that is done makes roo
   await third.answer()
 })
 
+test('where too many wait, it is the last of who has most that is refused, and not who has few', async () => {
+  const gate = new Gate({ atWork: 1, waiting: 4, each: 10 })
+  const many = ['a', 'a', 'a', 'a', 'b'].map((who) => new Asked(gate, who))
+  const other = new Asked(gate, 'c')
+  await expect(many[3]!.over).rejects.toThrow('busy with the questions of others')
+  for (const one of [many[0]!, many[1]!, many[4]!, other, many[2]!]) await one.answer()
+})
+
 test('an answer that nobody reads counts against who asked, and holds up nobody else', async () => {
   const gate = new Gate({ atWork: 1, waiting: 10, each: 2 })
   const unread = [new Asked(gate, 'a'), new Asked(gate, 'a')]

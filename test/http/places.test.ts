@@ -8,7 +8,13 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect as secureConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { LOOK_FOR_SLOW_MS, type PlaceLimits, sharePlaces } from '../../src/http/places.ts'
+import {
+  LOOK_FOR_SLOW_MS,
+  type PlaceLimits,
+  shareAmongUsers,
+  sharePlaces,
+  whoAsks,
+} from '../../src/http/places.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
 import { freshAddresses } from '../support/addresses.ts'
@@ -16,7 +22,7 @@ import { until } from '../support/until.ts'
 
 const PORT = 9003
 const [here, one, two] = freshAddresses()
-const plenty = { eachPerSecond: 1000, strangersPerSecond: 1000 }
+const plenty = { eachPerSecond: 1000, strangersPerSecond: 1000, questionsPerSecond: 1000 }
 let server: Server
 let open: Socket[]
 let answer: RequestListener
@@ -55,14 +61,25 @@ async function ask(localAddress: string): Promise<string> {
 }
 const ended = (sockets: readonly Socket[]) => sockets.filter(({ closed }) => closed).length
 
-test('an address that has its share gets no more, and gets one again when it closes one', async () => {
+test('an address that has its share loses its own silent connections, and gets none while all are answered', async () => {
   await start({ all: 100, each: 3, ...plenty })
+  const others = await silent(two)
   const held = [await silent(one), await silent(one), await silent(one)]
+  // A load balancer and a user may have one address.
+  expect(await ask(one)).toBe('yes')
+  expect([ended(held), ended([others])]).toEqual([1, 0])
+  const release = Promise.withResolvers<void>()
+  let came = 0
+  answer = async (_, reply) => {
+    came += 1
+    await release.promise
+    reply.end('late')
+  }
+  const asked = [ask(one), ask(one), ask(one)]
+  await until('all have come', () => came === 3)
   await expect(ask(one)).rejects.toThrow()
-  expect(await ask(two)).toBe('yes')
-  held[0]!.destroy()
-  await until('it has a place', async () => (await ask(one)) === 'yes')
-  expect(ended(held)).toBe(1)
+  release.resolve()
+  expect(await Promise.all(asked)).toEqual(['late', 'late', 'late'])
 })
 
 test('when all places are taken, who was without a question for longest gives way, and who waits for an answer never', async () => {
@@ -86,8 +103,21 @@ test('when all places are taken, who was without a question for longest gives wa
   expect(await asked).toBe('late')
 })
 
+test('where all wait for answers that they may never read, who has most places gives way', async () => {
+  await start({ all: 4, each: 3, ...plenty })
+  let came = 0
+  answer = () => {
+    came += 1
+  }
+  const never = [one, one, one, two].map((from) => ask(from).catch(() => from))
+  await until('all have come', () => came === 4)
+  answer = (_, reply) => reply.end('yes')
+  expect(await ask(one.replace(/\d+$/, '98'))).toBe('yes')
+  expect(await Promise.race(never)).toBe(one)
+})
+
 test('new connections of an address, and of all strangers, are so many a second; who is known is no stranger', async () => {
-  const limits = { eachPerSecond: 4, strangersPerSecond: 2 }
+  const limits = { ...plenty, eachPerSecond: 4, strangersPerSecond: 2 }
   await start({ all: 100, each: 100, ...limits, known: (address) => address === two })
   /** How many of many connections from there are taken, and how many may be: a burst of 2 s, and the rate. */
   const tries = async (from: string, perSecond: number) => {
@@ -102,6 +132,69 @@ test('new connections of an address, and of all strangers, are so many a second;
   expect(member.taken).toBeLessThanOrEqual(member.most)
   expect(stranger.taken).toBeGreaterThanOrEqual(4)
   expect(stranger.taken).toBeLessThanOrEqual(stranger.most)
+})
+
+test('a host that has many addresses does not use up what all strangers may open', async () => {
+  await start({ all: 1000, each: 100, ...plenty, strangersPerSecond: 40 })
+  const many = Array.from({ length: 10 }, (_, i) => one.replace(/\d+$/, String(100 + i)))
+  const tries = many.flatMap((from) => Array.from({ length: 50 }, () => ask(from).catch(() => 'no')))
+  expect((await Promise.all(tries)).filter((said) => said === 'no').length).toBeGreaterThan(100)
+  expect(await ask(two)).toBe('yes')
+})
+
+test.each(['', 'expect: a wonder\r\n'])(
+  'who asks more than its share, on however few connections, loses them and gets no other; the rest are heard (%j)',
+  async (header) => {
+    const questionsPerSecond = 20
+    await start({ all: 100, each: 100, ...plenty, questionsPerSecond })
+    let answered = 0
+    answer = (_, reply) => {
+      answered += 1
+      reply.end('yes')
+    }
+    const begun = performance.now()
+    const flood = [await silent(one), await silent(one)]
+    flood[1]!.resume()
+    let said = ''
+    flood[0]!.on('data', (piece) => {
+      said += piece
+    })
+    flood[0]!.write(`GET / HTTP/1.1\r\nhost: a\r\n${header}\r\n`.repeat(5000))
+    await until('both have ended', () => ended(flood) === 2)
+    // All 5,000 were answered, and who else asked waited for that: 1.7 s on 9003.
+    answered += said.split(' 417 ').length - 1
+    expect(answered).toBeLessThanOrEqual(questionsPerSecond * (2 + (performance.now() - begun) / 1000) + 1)
+    expect(said.split('HTTP/1.1 ').at(-1)).toMatch(
+      /^503 .*retry-after: 10\r\n.*no more are heard for 10 s\./is,
+    )
+    await expect(ask(one)).rejects.toThrow()
+    expect(await ask(two)).toBe('yes')
+  },
+)
+
+describe('on a unix socket', () => {
+  test('each user has a share, and each process of the services', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'pl-'))
+    try {
+      const socketPath = join(folder, 'socket')
+      let came = 0
+      const uidOf = (nth: number) => (nth <= 300 ? 1000 : nth === 301 ? 1001 : 7)
+      server = createServer((call, reply) => reply.end(whoAsks(call.socket)))
+      shareAmongUsers(server, () => ({ pid: 812, uid: uidOf(++came) }), 7, 100)
+      server.listen(socketPath)
+      await once(server, 'listening')
+      open = Array.from({ length: 300 }, () => connect(socketPath).on('error', () => {}))
+      await until('the first user has no more than its share', () => ended(open) === 44)
+      const asked = async () => {
+        const call = request({ socketPath, agent: false }).end()
+        const [response] = await once(call, 'response')
+        return text(response)
+      }
+      expect([await asked(), await asked()]).toEqual(['uid 1001', 'a service: 812'])
+    } finally {
+      rmSync(folder, { recursive: true, force: true })
+    }
+  })
 })
 
 describe('above TLS', () => {

@@ -21,7 +21,9 @@ describe('a fabric', () => {
   )
 
   it('can be struck by every fault that there is', () => {
-    const { configured } = new FabricNetwork(scenarios[0], USUAL, '/nowhere')
+    const fabric = new FabricNetwork(scenarios[0], USUAL, '/nowhere')
+    // As its nodes do, once they run.
+    const configured = fabric.configured.map((self) => ({ ...self, followsTime: true }))
     const idle = faults.filter(({ places }) => configured.every((self) => places(self).length === 0))
     expect(idle.map(({ name }) => name)).toEqual([])
   })

@@ -95,7 +95,7 @@ function story() {
       })
     }
     await until('the notifier that sends has taken it up', async () => {
-      return /^hook .* ok/m.test(await operator('ts01', 'netq config ts show notifier'))
+      return /^hook .* (ok|nothing sent yet)/m.test(await operator('ts01', 'netq config ts show notifier'))
     })
   })
 

@@ -92,6 +92,11 @@ function story() {
     }
   })
 
+  it('answer SQL, in a process that gives up all rights before it reads the query', async () => {
+    const { out, err } = await machine.system('netq', 'query', 'select hostname, status from agents', 'csv')
+    expect(out + err).toBe('hostname,status\nts01,Fresh\n')
+  })
+
   it('keep the statistics from whoever is on the server without a log-in', async () => {
     const asked = async (user: string, password?: string) => {
       const script = `
@@ -163,6 +168,11 @@ function story() {
     expect(await made()).toMatch(/^appendonly\.aof_master_\S+\.gz$/m)
     expect(await machine.system('cts-backup')).toMatchObject({ status: 0 })
     expect((await made()).match(/\.gz$/gm)).toHaveLength(2)
+    expect(await machine.system('netq', 'config', 'ts', 'backup')).toMatchObject({
+      status: 0,
+      out: expect.stringMatching(/\.gz is made: /),
+    })
+    expect((await made()).match(/\.gz$/gm)).toHaveLength(3)
     expect((await machine.system('netq', 'config', 'ts', 'show', 'backups')).out).toMatch(
       / master .* backup$/m,
     )

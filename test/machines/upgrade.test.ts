@@ -141,9 +141,20 @@ function story() {
       expect(out).toContain(`"${on(name).address}"`)
       expect((await on(name).system('grep', '-c', 'tcp-keepalive 31', CONF)).out).toBe('1\n')
       expect((await on(name).system('cat', '/etc/app-release')).out).toContain(NEW)
+      await shows(name, 'netq switch show past', /^switch +20\d\d-/m)
     }
     await inOrder()
   }, 240_000)
+
+  it('lets new hosts wait where an operator chose that, and lets them in by themselves again', async () => {
+    await typed('ts01', 'netq config ts set enrolment approve')
+    expect(await on('switch').system('hostname', 'leaf07')).toMatchObject({ status: 0 })
+    for (const name of SERVERS) await shows(name, 'netq config ts show enrolment', /^leaf07 /m)
+    await typed('ts02', 'netq config ts set enrolment open')
+    for (const name of SERVERS) await shows(name, 'netq leaf07 show agents', /^leaf07 +Fresh /m)
+    expect(await on('switch').system('hostname', 'switch')).toMatchObject({ status: 0 })
+    await shows('ts03', 'netq switch show agents', /^switch +Fresh /m)
+  }, 120_000)
 
   it('refuses clear text, with every service as the user that it runs as, and allows it again', async () => {
     const everywhere = (choice: string) =>
@@ -162,10 +173,7 @@ function story() {
     for (const unit of ['netqd', 'netq-notifier', 'netq-history', 'netq-stats-pushd'])
       expect(await on(replica).system('systemctl', 'restart', unit)).toMatchObject({ status: 0 })
     await inOrder()
-    await until('it answers from its copy', async () => {
-      const { out } = await on(replica).type('cumulus', 'netq switch show agents')
-      return /^switch +Fresh /m.test(out)
-    })
+    await shows(replica, 'netq switch show agents', /^switch +Fresh /m)
     expect(await on(replica).system('cts-backup')).toMatchObject({ status: 0 })
     await typed('ts03', 'netq config ts set clear-text allowed')
     await everywhere('allowed')
@@ -215,6 +223,15 @@ async function processesOf(name: string): Promise<Map<string, string>> {
 async function typed(name: string, command: string): Promise<void> {
   const { out, err, status } = await on(name).type('cumulus', command)
   expect(`${command}: ${status === 0 ? '' : out + err}`).toBe(`${command}: `)
+}
+
+/** Waits until a command that is typed on a server prints this. */
+async function shows(name: string, command: string, what: RegExp): Promise<void> {
+  await until(`${command} on ${name} has ${what}`, async () => {
+    const { out, err } = await on(name).type('cumulus', command)
+    if (what.test(out)) return true
+    throw new Error(out + err)
+  })
 }
 
 /** Waits until all three agree, systemd is content with every machine, and changes are acknowledged. */

@@ -119,6 +119,12 @@ test('who does not answer holds up nobody the next time, and is heard when it an
   expect(lost).toBeGreaterThan(0)
 })
 
+test('one that ends while it is asked has hung up, in words', async () => {
+  await start()
+  respond = (reply) => reply.destroy()
+  expect(await client.report(b)).toEqual({ unreachable: unreachable.of('hung-up', { server: b }) })
+})
+
 test('what a server refuses is told in its words; who calls this one a stranger is known as such', async () => {
   await start()
   respond = (reply) => reply.writeHead(409).end('it is not the turn of this server')

@@ -17,6 +17,7 @@ import { freshAddresses } from '../support/addresses.ts'
 
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
+const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [] }
 let folder: string
 let mine: Identity
 let theirs: Identity
@@ -53,6 +54,7 @@ beforeEach(async () => {
     enrolment: vi.fn(async () => ({ outcome: 'OK' as const, changed: ['leaf02'] })),
     limit: vi.fn(async () => {}),
     stats: vi.fn(async () => ({ counts: [], upTo: 0 })),
+    past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
   }
   server = peerServer(mine, state, handlers) as never
@@ -99,6 +101,7 @@ test('what a member asks comes to its handler as it was said, with who asks', as
     await client.stage(a, { step: 'begin', id: 'id2' }, 5000)
     expect(await client.notifier(a, { do: 'settings' })).toEqual({ version: 3, text: 'x' })
     expect(await client.stats(a, { what: 'holding', from: 1, to: 2 })).toEqual({ counts: [], upTo: 0 })
+    expect(await client.past(a, { what: 'span' })).toEqual(span)
   } finally {
     client.close()
   }

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { clusterViewSchema } from '../../src/model/cluster-view.ts'
 import { answers } from '../../src/model/cluster-wire.ts'
 import { reasons } from '../../src/model/reason.ts'
 import { reportOnWire } from '../../src/model/report-wire.ts'
@@ -14,7 +15,6 @@ import {
 } from '../../src/model/status.ts'
 import { unreachable } from '../../src/model/unreachable.ts'
 import { parsed } from '../../src/model/wire.ts'
-import { clusterViewSchema } from '../../src/notifier/cluster-view.ts'
 import { A, B, C, member } from '../cluster/model/reports.ts'
 
 const overWire = (report: object) => parsed(answers.report, JSON.stringify(report), 'no report')

@@ -1,4 +1,5 @@
-import { chmodSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, chmodSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { Collector } from '../../src/node/collector.ts'
@@ -7,6 +8,7 @@ import { Readability } from '../../src/node/readability.ts'
 import { Reporter } from '../../src/node/reporter.ts'
 import { run } from '../../src/node/run.ts'
 import { readIfThere } from '../../src/platform/files.ts'
+import { socketSource } from '../../src/tables/script.ts'
 import type { Row, Table } from '../../src/tables/table.ts'
 import { freshFolder, noParts, recordingLog, sampleTable } from './helpers.ts'
 
@@ -251,6 +253,33 @@ it('a program whose news can wait is run at one in so many periodic readings, an
   ])
 })
 
+it('what the kernel tells of is read more rarely while it is heard, and as often as the rest while it is not', async () => {
+  const programs = new Programs()
+  const table: Table = {
+    ...sampleTable('both', []),
+    sources: [
+      { argv: [programs.write('polled', 'echo polled')], triggers: [] },
+      { argv: [programs.write('announced', 'echo announced')], triggers: ['link'], isAnnounced: true },
+      { argv: ['/nowhere/not-installed'], triggers: [] },
+    ],
+    parse: () => [],
+  }
+  let told = 0
+  const kernel = { listening: true, fetch: () => {} }
+  const group = groupOf(table, () => told++, noParts, kernel)
+  const read = async (times: number) => {
+    for (let reading = 1; reading <= times; reading++) {
+      const before = told
+      group.readInTurn()
+      await expect.poll(() => told, quickly).toBe(before + 1)
+    }
+    return [programs.runs('polled'), programs.runs('announced')]
+  }
+  expect(await read(21)).toEqual([21, 2])
+  kernel.listening = false
+  expect(await read(3)).toEqual([24, 5])
+})
+
 it('a script that fails is called by its name, and not quoted', async () => {
   const { collector, log } = collect([
     sampleTable('one', ['sh', '-c', 'echo "no such bus" >&2\nexit 3', 'services']),
@@ -336,7 +365,12 @@ it('what waited while news were lost is not said after the list that is newer', 
   expect(told).not.toContain('gone')
 })
 
-function groupOf(table: Table, emit: (rows: Row[]) => void, parts = noParts): Group {
+function groupOf(
+  table: Table,
+  emit: (rows: Row[]) => void,
+  parts = noParts,
+  kernel = { listening: false, fetch: () => {} },
+): Group {
   const group = new Group([table], {
     timeoutMs: 60_000,
     reporter: new Reporter(recordingLog()),
@@ -344,8 +378,74 @@ function groupOf(table: Table, emit: (rows: Row[]) => void, parts = noParts): Gr
     emit: (_, rows) => emit(rows),
     parts,
     most: 1000,
-    kernel: { listening: false, fetch: () => {} },
+    kernel,
   })
   onTestFinished(() => group.stop())
   return group
 }
+
+it('what a daemon says by itself is read at once, also after it was started again', async () => {
+  const folder = freshFolder()
+  const [socket, pidFile] = [join(folder, 'socket'), join(folder, 'pid')]
+  writeFileSync(pidFile, '1')
+  let answer = 'one 1'
+  const open: ServerResponse[] = []
+  const start = () => {
+    // A server of this test in the place of Docker's.
+    const server = createServer((call, reply) => {
+      if (call.url === '/events') open.push(reply.writeHead(200))
+      else return void reply.end(answer)
+      reply.flushHeaders()
+    }).listen(socket)
+    const stop = async () => {
+      server.closeAllConnections()
+      if (server.listening) await new Promise((resolve) => server.close(resolve))
+    }
+    onTestFinished(stop)
+    return stop
+  }
+  const { argv } = socketSource({ name: 'docker', path: '/all', socket, pidFile })
+  const table = sampleTable('all', argv)
+  const source = { ...table.sources[0]!, newsPath: '/events' }
+  // Of the periodic readings it takes none: what is read is so for what was said.
+  const { collector, last } = collect([{ ...table, sources: [{ ...source, oneIn: 1e9 }] }], 20)
+  const stop = start()
+  collector.start()
+  await expect.poll(() => [last('all'), open.length], quickly).toEqual([[{ name: 'one', size: 1 }], 1])
+  answer = 'two 2'
+  open[0]!.write('{"Type":"container"}\n')
+  await expect.poll(() => last('all'), quickly).toEqual([{ name: 'two', size: 2 }])
+  await stop()
+  answer = 'three 3'
+  start()
+  await expect.poll(() => last('all'), quickly).toEqual([{ name: 'three', size: 3 }])
+})
+
+it('what a program says that stays is read at once, also after it was started again; it ends with the rest', async () => {
+  const programs = new Programs()
+  const [said, socket, pidFile] = ['said', 'socket', 'pid'].map((name) => programs.path(name)) as [
+    string,
+    string,
+    string,
+  ]
+  writeFileSync(said, '')
+  writeFileSync(socket, '')
+  const table = sampleTable('all', [programs.write('all', 'echo one 1')])
+  const watch = { argv: [programs.write('watch', `echo $$ >${pidFile}; exec tail -n +1 -f ${said}`)], socket }
+  const source = { ...table.sources[0]!, watch, oneIn: 1e9 }
+  const { collector, last } = collect([{ ...table, sources: [source] }], 20)
+  collector.start()
+  const pid = () => Number(readIfThere(pidFile))
+  await expect.poll(() => [last('all'), pid() > 0], quickly).toEqual([[{ name: 'one', size: 1 }], true])
+  programs.write('all', 'echo two 2')
+  appendFileSync(said, 'lldp-added\n')
+  await expect.poll(() => last('all'), quickly).toEqual([{ name: 'two', size: 2 }])
+  const first = pid()
+  process.kill(first)
+  programs.write('all', 'echo three 3')
+  await expect
+    .poll(() => [last('all'), pid() !== first], quickly)
+    .toEqual([[{ name: 'three', size: 3 }], true])
+  await collector.stop()
+  expect(() => process.kill(pid(), 0)).toThrow('ESRCH')
+})

@@ -13,6 +13,9 @@ export const ready: readonly string[] = [
   'link set swp3 master br0',
   'link set swp3 up',
   'link set br0 up',
+  'link add vni10 type vxlan id 10 dstport 4789 local 10.200.1.1 nolearning',
+  'link set vni10 master br0',
+  'link set vni10 up',
 ]
 
 /** The same numbers at every run, from 0 to below the given one. */
@@ -58,7 +61,11 @@ export function changesOf(below: (below: number) => number, size: number) {
     )
   }
   const entry = () => {
-    const where = one('dev swp2 self', 'dev swp3 self', 'dev swp3 master static')
+    const behind = `dev vni10 dst 192.0.2.${1 + below(3)} self`
+    const where = one(
+      ...['dev swp2 self', 'dev swp3 self', 'dev swp3 master static', 'dev vni10 master static'],
+      ...[behind, `${behind} master extern_learn`],
+    )
     return `fdb ${one('add', 'replace', 'del')} 02:00:00:00:01:0${below(9)} ${where}`
   }
   const some = (make: () => string, many: number) => Array.from({ length: many }, make)

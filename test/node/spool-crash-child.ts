@@ -4,11 +4,14 @@
  * is killed. `made` gets each payload after append() returned; `sent` each batch before the store gets it.
  */
 import { appendFileSync, readFileSync } from 'node:fs'
+import { flushCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { Spool } from '../../src/node/spool.ts'
 import { readIfThere } from '../../src/platform/files.ts'
 import { makeLog } from '../../src/platform/log.ts'
 
+// Who is killed would leave nothing of what Node has compiled to the next life.
+flushCompileCache()
 const folder = process.argv[2]!
 const at = (name: string) => join(folder, name)
 // A kill may tear the last line of a file; the next life must not write behind the torn half.

@@ -135,7 +135,9 @@ describe('the notifier of a cluster', () => {
     expect(shown.out).toContain('netq-notifier is running; this server is the master and sends.')
     await until('its notifier has taken up the integration', async () => {
       shown = await config('ts01', 'show', 'notifier')
-      return /^hook +webhook +INFO +url: \(hidden\), secret: \(hidden\) +ok/m.test(shown.out)
+      return /^hook +webhook +INFO +url: \(hidden\), secret: \(hidden\) +(ok|nothing sent yet)/m.test(
+        shown.out,
+      )
     })
     expect(shown.out).toMatch(/^by hand +type: Fan +None/m)
     const json = (await config('ts01', 'show', 'notifier', 'json')).out
@@ -196,6 +198,9 @@ describe('the notifier of a cluster', () => {
     expect(explained.out).toContain('Sent to: nowhere, because of the silence silence-1')
     expect((await config('ts03', 'notifier', 'explain', 'severity', 'bogus')).err).toContain(
       'There is no severity bogus. It is one of INFO, WARNING, ERROR, CRITICAL',
+    )
+    expect((await config('ts03', 'notifier', 'explain', 'type', 'bogus')).err).toContain(
+      'There is no type bogus. It is one of Link, BgpSession, ',
     )
     await config('ts03', 'del', 'notifier', 'silence', 'silence-1')
 

@@ -146,7 +146,7 @@ describe('what is typed becomes an edit', () => {
       key: 'hostname',
       value: 'leaf01',
       until: true,
-      time: '2026-11-23T18:00:00Z',
+      end: '2026-11-23T18:00:00Z',
     } as const
     expect(edit('silence', { ...args })).toMatchObject({ until: Date.UTC(2026, 10, 23, 18) })
   })

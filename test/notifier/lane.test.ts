@@ -10,7 +10,7 @@ import { settingsOf } from '../../src/notifier/settings.ts'
 import type { NotifierStore } from '../../src/notifier/store.ts'
 import type { Channel, Event, Notification, Sent } from '../../src/notifier/types.ts'
 import { Unrecorded } from '../../src/notifier/unrecorded.ts'
-import { settingsText } from '../../src/notifier/view.ts'
+import { type NotifierShown, settingsText } from '../../src/notifier/view.ts'
 import { makeLog } from '../../src/platform/log.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { startStore } from '../support/redis.ts'
@@ -235,7 +235,11 @@ test('a receiver that refuses is shown with it until it takes one again', async 
   }
   const settings = await settingsOf('{"netq-notifier":{"syslog_server":"tcp://[2001:db8::9]:601"}}')
   const shown = () =>
-    settingsText({ running: true, status, settings, behind: {}, mistakes: [] }, '/log', Date.now())
+    settingsText(
+      { running: true, master: true, status, settings, behind: {}, mistakes: [] },
+      '/log',
+      Date.now(),
+    )
   expect(shown()).toMatch(/^syslog .* the last one refused \d+s ago: hooks\.example\.net answered 404/m)
   receiver.answer = (all) => ({ taken: all.length })
   await rotten('b')
@@ -249,14 +253,21 @@ test('a receiver that refuses is shown with it until it takes one again', async 
 test('a server that does not send says how far the receivers were told, and that the master does not go on', async () => {
   await rotten('a')
   const keys = keysUnder(redis.secrets.prefix)
-  const shown = async () => {
+  const shown = async (how: Partial<NotifierShown> = {}) => {
     const behind = { syslog: { behindMs: await store.behindMs('syslog') } }
     const settings = await settingsOf('{}')
-    return settingsText({ running: true, status: undefined, settings, behind, mistakes: [] }, '/log', 0)
+    const here = { running: true, master: false, status: undefined, settings, behind, mistakes: [] }
+    return settingsText({ ...here, ...how }, '/log', 0)
   }
   expect(await shown()).toMatch(/^syslog .* -$/m)
   await store.notified('syslog', await store.lastEntry(), [])
   expect(await shown()).toMatch(/^syslog .* told by the master$/m)
+  const stopped = await shown({ running: false, master: true })
+  expect(stopped).toMatch(/^netq-notifier is not running .* the master: nobody is told of anything\. /)
+  expect(stopped).toMatch(/^syslog .* not told now$/m)
+  const elsewhere = await shown({ masterSilentSeconds: 40 })
+  expect(elsewhere).toMatch(/; that of the master has been silent for 40s: nobody is told of anything\.$/m)
+  expect(elsewhere).toMatch(/^syslog .* not told now$/m)
   const minutesLater = Number((await store.lastEntry()).split('-')[0]) + 5 * 60_000
   await redis.admin.xadd(keys.log, `${minutesLater}-0`, 'h', 'leaf01', 'p', 0, 'q', 1, 't', 1, 'd', 'B\tlink')
   expect(await shown()).toMatch(/^syslog .* not told of the last 5m:0s: see the master's$/m)

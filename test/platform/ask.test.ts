@@ -3,7 +3,7 @@ import { createServer, type Server, type ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { clusterViewSchema } from '../../src/notifier/cluster-view.ts'
+import { clusterViewSchema } from '../../src/model/cluster-view.ts'
 import { ask } from '../../src/platform/ask.ts'
 import { othersBy } from '../../src/stats/others.ts'
 
@@ -39,6 +39,12 @@ describe('an answer of another daemon of this machine', () => {
       ...view,
       servers: [{ ...view.servers[0], status: { code: 'ok', facts: {} } }],
     })
+  })
+
+  test('that does not come says why in words', async () => {
+    respond = (response) => response.destroy()
+    await expect(asked()).rejects.toThrow(`${socket} hung up`)
+    await expect(ask(`${socket}.gone`, '/v1/view')).rejects.toThrow(`${socket}.gone is not there`)
   })
 
   test.each([

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -51,7 +51,7 @@ describe('what a run leaves behind', () => {
   it('fails the run, is named, and is ended', async () => {
     const pidFile = join(folder, 'pid')
     const { status, output } = await vitest(`
-      import { spawn } from 'node:child_process'
+      import { spawn, spawnSync } from 'node:child_process'
       import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
       import { tmpdir } from 'node:os'
       import { join } from 'node:path'
@@ -74,7 +74,7 @@ describe('what a run leaves behind', () => {
 
   it('is nothing where the tests clean up, and skipped tests give their reasons', async () => {
     const { status, output } = await vitest(`
-      import { spawn } from 'node:child_process'
+      import { spawn, spawnSync } from 'node:child_process'
       import { skip } from ${JSON.stringify(join(root, 'test/setup/skip.ts'))}
       it('cleans up', async () => {
         const child = spawn('sleep', ['63'])
@@ -87,4 +87,15 @@ describe('what a run leaves behind', () => {
     expect(output).not.toContain('left this behind')
     expect(status).toBe(0)
   })
+})
+
+it('an option that npm has kept for itself is named, and nothing else is done in its place', () => {
+  const { status, stderr } = spawnSync(process.execPath, [join(root, 'scripts/run.mjs'), 'demo'], {
+    env: { ...process.env, npm_config_fabric: 'true' },
+    encoding: 'utf8',
+  })
+  expect(stderr).toBe(
+    'npm took --fabric for an option of its own. Nothing was started. Put -- before it: npm run demo -- --fabric\n',
+  )
+  expect(status).toBe(1)
 })

@@ -20,6 +20,8 @@ const longest = [
   'traps/sentinels',
   'lab/fabric',
   'cluster/step-down',
+  'traps/cold-start',
+  'answers/hostile-rows',
 ]
 
 /** Files that run servers begin before those that run none and fill the gaps at the end. */
@@ -33,7 +35,7 @@ export default class LongestFirst extends BaseSequencer {
 function rank(path: string): number {
   const known = longest.findIndex((name) => path.endsWith(`/test/${name}.test.ts`))
   if (known >= 0) return known
-  return /\/(lab|support\/(cluster|ground))\b/.test(readFileSync(path, 'utf8'))
+  return /\/(lab|support\/(cluster|grounds?|loaded|console|fabric|influx))\b/.test(readFileSync(path, 'utf8'))
     ? longest.length
     : longest.length + 1
 }

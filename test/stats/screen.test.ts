@@ -23,6 +23,8 @@ const agents = [agent('leaf01', {}, { stats: true }), agent('spine01', {}, { sta
 
 const links = ['swp2', 'swp10', 'swp11'].map((port) => stored('leaf01', { interface: port }))
 
+const nobody = () => Promise.reject(new Error('nobody asks'))
+
 /** What netqd answers; `end` is when the newest entry of the stream was written. */
 async function shown(args: Record<string, string | true>, hostname?: string, end?: number, markerTime = now) {
   const health = { markerTime, writableSince: now - 1e9 }
@@ -30,7 +32,10 @@ async function shown(args: Record<string, string | true>, hostname?: string, end
   const request = { question: 'interface-stats', args, ...(hostname ? { hostname } : {}) }
   const { body, notes: known } = await answer(
     request,
-    { store: reader, past: new Past('/nowhere'), statistics: database, suppressions: async () => [] },
+    {
+      ...{ store: reader, past: new Past('/nowhere'), statistics: database, suppressions: async () => [] },
+      ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody },
+    },
     now,
   )
   return [...(args.json ? [] : known.map((note) => `${notes.words(note)}\n`)), body].join('')
@@ -96,6 +101,24 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     ])
   })
 
+  it('joins them to the rows of the tables in SQL', async () => {
+    const sql = `select s.hostname, s.interface, rx_drop, samples from interface_stats s
+      join link l on l.hostname = s.hostname and l.interface = s.interface where rx_bytes > 0`
+    const { body } = await answer(
+      { question: 'query', args: { sql, csv: true } },
+      {
+        ...{
+          store: new FakeReader(agents, { link: links }),
+          past: new Past('/nowhere'),
+          statistics: database,
+        },
+        ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody, suppressions: nobody },
+      },
+      now,
+    )
+    expect(body).toBe('hostname,interface,rx_drop,samples\nleaf01,swp10,3,2\n')
+  })
+
   it('says what an empty or an old answer means', async () => {
     expect(await shown({}, 'leaf9')).toBe(
       'UNKNOWN: no agent called leaf9 has ever reported to these servers.\nNo matching interface-stats records found\n',
@@ -125,7 +148,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     await expect(between('now', 'yesterday')).rejects.toThrow(
       /^"yesterday" is no time, so nothing was looked up\. A time is now, how long ago/,
     )
-    await expect(between('999999w', 'now')).rejects.toThrow(/^that is about \d+ samples of 3 interfaces/)
+    await expect(between('5000w', 'now')).rejects.toThrow(/^that is about \d+ samples of 3 interfaces/)
     await expect(between('9998-01-01', '9998-01-02')).rejects.toThrow(
       /^both times are in the future \(it is \S+Z here\), so nothing was looked up$/,
     )

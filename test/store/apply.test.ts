@@ -350,14 +350,21 @@ describe('what the network may do', () => {
       await expect(network.call('FCALL', name!, 0, ...args)).rejects.toThrow('Function not found')
   })
 
-  test('it cannot call the functions for cts-auth', async () => {
-    await expect(network.call('FCALL', 'netq_cluster', 0, 'x', '1', '127.0.0.1')).rejects.toThrow(
-      /can't access/,
-    )
-    await expect(
-      network.call('FCALL', 'netq_marker', 0, '9', '0', '0', 'why', '1.2.3.4', 'master'),
-    ).rejects.toThrow(/can't access/)
-    expect(await store.admin.hgetall(keys.cluster)).toEqual({})
+  test('it is refused by every function for the servers, before that has read anything', async () => {
+    const forAgents = ['netq_apply', 'netq_beat', 'netq_hello', 'netq_push', 'netq_vouched']
+    const [library] = (await store.admin.call('FUNCTION', 'LIST')) as unknown[][]
+    const functions = library![library!.indexOf('functions') + 1] as string[][]
+    const forServers = functions.map(([, name]) => name!).filter((name) => !forAgents.includes(name))
+    expect(forServers.length).toBeGreaterThan(12)
+    const kept = () => Promise.all([store.admin.hgetall(keys.cluster), store.admin.hgetall(keys.limits)])
+    const before = await kept()
+    // `netq_names` looked at all hosts, and `netq_record` and `netq_observe` said OK.
+    for (const name of forServers)
+      for (const args of [[], ['x', '1', '127.0.0.1']])
+        await expect(network.call('FCALL', name, 0, ...args), name).rejects.toThrow(
+          'only the servers may call',
+        )
+    expect(await kept()).toEqual(before)
   })
 
   test('no other command that Redis has lets it write, list, read or administer', async () => {

@@ -4,6 +4,7 @@ import { lineOf } from '../../src/model/batch.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { NotNow, Session } from '../../src/store/session.ts'
 import { startStore } from '../support/redis.ts'
+import { until } from '../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -155,6 +156,22 @@ test('a host that was decommissioned begins with nothing on its account', async 
   await store.admin.call('FCALL', 'netq_decommission', 0, 'leaf01', 'made-up')
   const again = await agent('leaf01')
   expect(await again([put('b')])).toBe('OK 1')
+})
+
+test('of hosts that end full readings of many rows together, one is taken at a time; the others are heard', async () => {
+  await tend('rows=250000')
+  const [large, larger, small] = [await agent('leaf01'), await agent('leaf02'), await agent('leaf03')]
+  const rows = (nth: number) => Array.from({ length: 1000 }, (_, i) => put(`${nth}.${i}`))
+  const gone = [lineOf.begin('made-up'), lineOf.end('made-up')]
+  for (let nth = 0; nth < 150; nth++) await large(rows(nth))
+  await larger(rows(0))
+  await larger([put('a')])
+  await small([put('a')])
+  const answers = await Promise.all([large(gone), larger(gone), larger([put('b')]), small(gone)])
+  expect(answers).toEqual(['OK 151', expect.stringMatching(/^LIMITED readings 1000 \d+ /), 'OK 3', 'OK 2'])
+  // Nobody has to look at that.
+  expect(await store.admin.hget(keys.agent('leaf02'), 'limited')).toBeNull()
+  await until('it has its turn', async () => (await larger(gone)) === 'OK 4')
 })
 
 test('rows that come and go during a full reading leave nothing behind', async () => {

@@ -41,12 +41,31 @@ test('an agent that was away when HA was turned off finds the server that went o
   for (let i = 0; i < 20; i++) await expect(member.find()).rejects.toThrow(/Sentinel at/)
 })
 
+test('a proxy in the place of the servers is said to be another program, in words of ours', async () => {
+  const [a] = freshAddresses()
+  for (const port of [SENTINEL_PORT, REDIS_PORT]) await answering(a, port, 'HTTP/1.1 400 Bad Request\r\n\r\n')
+  const why = (port: number) =>
+    `${a}:${port} answers, and not as Redis does: another program is there, or a proxy`
+  const found = new MasterFinder([a], REDIS_PORT).find()
+  await expect(found).rejects.toThrow(why(REDIS_PORT))
+  const { tried } = await new MasterFinder([a], REDIS_PORT).others('')
+  expect(tried[a]?.why).toBe(`Sentinel at ${why(SENTINEL_PORT)}`)
+})
+
+test('who does not answer is named once', async () => {
+  const [a] = freshAddresses()
+  await answering(a, SENTINEL_PORT, '')
+  const { tried } = await new MasterFinder([a], REDIS_PORT).others('')
+  expect(tried[a]?.why).toBe(`Sentinel at ${a}:${SENTINEL_PORT} did not answer within 0.8 s`)
+})
+
 test('what is no answer of a Redis or a Sentinel is named, and no name is connected to', async () => {
   const [a, b, c] = freshAddresses()
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
   await answering(a, SENTINEL_PORT, sent(['evil.example.net', '6379']))
   await answering(b, SENTINEL_PORT, sent(1))
-  const learned = await finder.others(c)
+  const { tried: learned, agree } = await finder.others(c)
+  expect(agree).toBe(false)
   for (const server of [a, b])
     expect(learned[server]?.why).toMatch(
       new RegExp(`^Sentinel at ${server}:${SENTINEL_PORT} answered what is no address \\(`),

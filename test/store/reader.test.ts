@@ -40,6 +40,21 @@ test('rows are read in portions, so that Redis answers others in between; each c
   expect(await calls('hvals')).toBe(4)
 })
 
+test('rows are read by their keys where only some are wanted: the others are not given out, and take no room', async () => {
+  for (const [host, amount] of Object.entries({ few: 3000, huge: 60_000, none: 3 }))
+    await stored(host, amount)
+  const reader = await store.reader()
+  const isWanted = (key: string) => key.endsWith(' 7') || key.endsWith(' 2999')
+  const [rows = []] = await reader.rows(['route'], ['few', 'huge', 'none'], undefined, isWanted)
+  expect(rows.map(({ hostname, row }) => `${hostname} ${row.prefix}`).sort()).toEqual([
+    'few p2999',
+    'few p7',
+    'huge p2999',
+    'huge p7',
+  ])
+  expect([await calls('hvals'), await calls('hkeys'), await calls('hmget')]).toEqual([0, 2, 1])
+})
+
 test('rows of a megabyte are read few at a time: Redis does not give out all of them at once', async () => {
   const { admin, secrets } = store
   const { state } = keysUnder(secrets.prefix)

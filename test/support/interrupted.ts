@@ -20,6 +20,7 @@ export function expectTrue(out: string, now: { master: string; order: string }):
 
 /**
  * Makes a change, kills cts-auth of `victim` when `on` logs this, and starts it again.
+ * @param meanwhile what has to come while it is dead
  * @returns what the command of the change said, and whether it came to that: a step that is over at once is
  * not always logged
  */
@@ -28,6 +29,7 @@ export async function interrupted(
   pattern: RegExp,
   victim: LabServer,
   change: () => Promise<{ out: string }>,
+  meanwhile: () => Promise<unknown> = async () => {},
 ): Promise<{ out: string; came: boolean }> {
   const kill = await killer(victim, 'cts-auth')
   let struck = 0
@@ -38,8 +40,10 @@ export async function interrupted(
   try {
     const answer = change()
     const came = await struckBefore(answer, () => struck)
-    if (came) await startDead(victim)
-    else process.stdout.write(`${on.name} passed over ${pattern}\n`)
+    if (came) {
+      await meanwhile()
+      await startDead(victim)
+    } else process.stdout.write(`${on.name} passed over ${pattern}\n`)
     return { out: (await answer).out, came }
   } finally {
     forget()

@@ -32,4 +32,11 @@ export const needed: Readonly<Record<string, Needed>> = {
     words: '10.0.0.1,fd00::1',
     args: { addresses: '10.0.0.1,fd00::1' },
   },
+  query: {
+    query: '?sql=select+hostname+from+agents',
+    // One word for whoever takes these apart at the spaces.
+    words: 'select\thostname\tfrom\tagents',
+    args: { sql: 'select hostname from agents' },
+  },
+  'query-fields': { query: '?table=bgp', words: 'bgp', args: { table: 'bgp' } },
 }

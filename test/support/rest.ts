@@ -1,4 +1,5 @@
 import { mkdtempSync, rmSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,12 +29,19 @@ export interface Asking {
 }
 
 /** What a server's port for nodes and the REST API answers, whatever its certificate is. */
-export function got(
+export async function got(...asking: Parameters<typeof begun>): Promise<Got> {
+  const response = await begun(...asking)
+  const { statusCode: status, headers } = response
+  return { status, headers, body: await text(response) }
+}
+
+/** The same as soon as it begins. */
+export function begun(
   host: string,
   path: string,
   asking: Asking = {},
   agent: Agent | false = false,
-): Promise<Got> {
+): Promise<IncomingMessage> {
   const { token, method = 'GET', headers, body } = asking
   return new Promise((resolve, reject) => {
     const call = request({
@@ -48,12 +56,9 @@ export function got(
     // A kept connection may be closed as idle just when the next question is sent: clients ask again then.
     call.on('error', (error: NodeJS.ErrnoException) => {
       if (!call.reusedSocket || error.code !== 'ECONNRESET') reject(error)
-      else resolve(got(host, path, asking, agent))
+      else resolve(begun(host, path, asking, agent))
     })
-    call.on('response', async (response) => {
-      const { statusCode: status, headers } = response
-      resolve({ status, headers, body: await text(response) })
-    })
+    call.on('response', resolve)
     call.end(body)
   })
 }

@@ -18,7 +18,7 @@ export interface Ended {
 export function needsUsers(user: User, ...files: string[]): void {
   if (process.getuid?.() !== 0) skip('needs root, to be another user')
   for (const file of files) {
-    const [command = '', ...rest] = [...become(user), 'head', '-c', '1', file]
+    const [command = '', ...rest] = asUser(user, ['head', '-c', '1', file])
     try {
       execFileSync(command, rest, { stdio: 'ignore' })
     } catch {
@@ -29,7 +29,7 @@ export function needsUsers(user: User, ...files: string[]): void {
 
 /** Runs a command as this user. */
 export function runAs(user: User, argv: readonly string[], env: Record<string, string>): Promise<Ended> {
-  const [command = '', ...rest] = [...become(user), ...argv]
+  const [command = '', ...rest] = asUser(user, argv)
   const { NETQ_ROOT: _, NETQ_DEMO: __, ...inherited } = process.env
   return new Promise((resolve) => {
     execFile(command, rest, { env: { ...inherited, ...env } }, (error, out, err) => {
@@ -38,7 +38,8 @@ export function runAs(user: User, argv: readonly string[], env: Record<string, s
   })
 }
 
-function become({ uid, groups = [] }: User): string[] {
+/** A command as this user runs it. */
+export function asUser({ uid, groups = [] }: User, argv: readonly string[]): string[] {
   const others = groups.length > 0 ? ['--groups', groups.join()] : ['--clear-groups']
-  return ['setpriv', '--reuid', String(uid), '--regid', String(uid), ...others]
+  return ['setpriv', '--reuid', String(uid), '--regid', String(uid), ...others, ...argv]
 }

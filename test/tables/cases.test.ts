@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { tableNamed } from '../../src/tables/index.ts'
+import { ItemStream } from '../../src/tables/item-stream.ts'
 import type { Row } from '../../src/tables/table.ts'
 import { captured, inCase, screen } from './fixtures.ts'
 
@@ -146,6 +147,17 @@ describe('what ip and bridge print', () => {
       `no | default | 198.51.100.0/26 | 192.0.2.2: swp1, ${second}`,
       'no | default | 198.51.100.128/26 | 192.0.2.2: swp1',
       'no | default | 198.51.100.64/26 | Blackhole (metric 20)',
+    ])
+  })
+
+  it('31: is read of a full table as it comes, in whatever pieces', () => {
+    const line = inCase('31-route-full-table-line').trim()
+    const stream = new ItemStream(['ip', 'route'], ['dst'])
+    const items = [...`[${line},\n${line}]`].flatMap((letter) => stream.push(Buffer.from(letter)))
+    stream.end()
+    expect(items).toEqual([JSON.parse(line), JSON.parse(line)])
+    expect(said('route', [`[${line}]`, '[]', interfaces], 'prefix', 'nexthops')).toEqual([
+      '198.51.100.0/24 | 192.0.2.2: swp1',
     ])
   })
 

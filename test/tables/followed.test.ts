@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { mac } from '../../src/tables/mac.ts'
 import { route } from '../../src/tables/route.ts'
 import type { Item, News } from '../../src/tables/table.ts'
 
@@ -32,4 +33,12 @@ it('where the news do not say what is left, the routes are read again', () => {
   const one = via('2001:db8::1', { dev: undefined })
   expect(after([several], said('gone', one, 'ipv6-route'))).toBeUndefined()
   expect(after([several], said('added', one, 'ipv6-route'))).toBeUndefined()
+})
+
+it('a kernel that tells of an address behind a VTEP once more, without the VTEP, takes it from nobody', () => {
+  const own: Item = { mac: '02:00:00:00:00:01', ifname: 'vni10', flags: ['self', 'extern_learn'], state: '' }
+  const nameOf = (item: Item) => mac.followed!.nameOf(item, 'fdb')
+  expect(nameOf({ ...own, dst: '192.0.2.1' })).toBe('02:00:00:00:00:01')
+  expect(nameOf({ ...own, nhid: 7 })).toBe('02:00:00:00:00:01')
+  expect(nameOf(own)).toBeUndefined()
 })

@@ -103,6 +103,14 @@ describe('show ip|ipv6 addresses', () => {
 describe('show ip|ipv6 routes', () => {
   const leaf = [captured('route4'), captured('route6'), captured('addr')]
 
+  it.each([
+    [0, '127.0.0.1'],
+    [1, '::1'],
+    [1, 'FE80:0::1'],
+  ])('%i: no default route is said to lead to %s', (show, ip) => {
+    expect(() => tableNamed('route')!.shows[show]!.filter!({ ip })).toThrow(`no route leads to ${ip}`)
+  })
+
   it('shows what leads where, without the entries that the kernel makes for itself', () => {
     expect(shown('route', 0, leaf)).toEqual([
       'no | default | 0.0.0.0/0 | 10.9.2.2: swp2',

@@ -143,6 +143,13 @@ describe('a screen on a terminal', () => {
     expect(usage.replaceAll(/\|\n +/g, '|')).toContain(kinds)
   })
 
+  it('breaks alternatives that may be left out, too', () => {
+    const tables = `[${Array.from({ length: 20 }, (_, i) => `table${i}`).join('|')}]`
+    const usage = fitted(`netq diff <text-time> <text-endtime> ${tables} [json]\n`, 80)
+    expect(widest(usage)).toBeLessThanOrEqual(80)
+    expect(usage.replace(/\n +/g, '')).toContain(tables)
+  })
+
   it('leaves JSON and an unknown width alone', () => {
     const json = `{\n    "notes": ["${'long '.repeat(40)}"]\n}\n`
     expect(fitted(json, 80)).toBe(json)

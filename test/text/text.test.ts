@@ -5,7 +5,7 @@ import { count } from '../../src/text/count.ts'
 import { ago } from '../../src/text/duration.ts'
 import { globMatcher } from '../../src/text/glob.ts'
 import { inSeconds } from '../../src/text/in-seconds.ts'
-import { covers, hasHostBits, parsePrefix } from '../../src/text/ip.ts'
+import { canonicalIp, covers, hasHostBits, parsePrefix } from '../../src/text/ip.ts'
 import { byNature } from '../../src/text/natural.ts'
 import { textTable } from '../../src/text/table.ts'
 
@@ -98,6 +98,12 @@ describe('natural order', () => {
     ])
   })
 
+  it('has MAC addresses in the order of their letters, and what stands behind them by its numbers', () => {
+    const rows = ['4a:00:00:00:00:01 2', '12:00:00:00:00:01 10', '12:00:00:00:00:01 9', '02:00:00:00:00:0a 1']
+    expect(rows.toSorted(byNature)).toEqual([rows[3], rows[2], rows[1], rows[0]])
+    expect(['5a:89:19:43:62:b4', '12:1d:64:43:53:a7'].sort(byNature)[0]).toBe('12:1d:64:43:53:a7')
+  })
+
   it('orders the same prefix by its number, however large', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n }), fc.bigInt({ min: 0n }), (a, b) => {
@@ -172,6 +178,16 @@ describe('addresses and prefixes', () => {
     expect(prefix('2001:DB8:0:0::1')).toEqual(prefix('2001:db8::0001'))
     expect(prefix('::ffff:10.0.0.1').bits).toBe(0xffff0a000001n)
     expect(prefix('::').bits).toBe(0n)
+  })
+
+  it.each([
+    ['FD00:0:0::1', 'fd00::1'],
+    ['::FFFF:10.0.0.1', '10.0.0.1'],
+    ['::ffff:a00:1', '10.0.0.1'],
+    ['10.0.0.1', '10.0.0.1'],
+    ['10.0.0.0/24', '10.0.0.0/24'],
+  ])('%s is %s as programs write it', (text, expected) => {
+    expect(canonicalIp(text)).toBe(expected)
   })
 
   it.each([

@@ -23,6 +23,7 @@ describe('a time', () => {
     ['2026-11-23T14:59:00Z', 60],
     ['2026-11-23T15:59:00+01:00', 60],
     ['2026-11-23T14:59', 60],
+    ['2026-11-23 14:59:00', 60],
     ['2026-11-23T14:59:59.500Z', 0.5],
     ['2026-11-23', 15 * 3600],
   ])('%s is so many seconds ago: %d', (word, seconds) => {
@@ -31,7 +32,7 @@ describe('a time', () => {
 
   it.each([
     ...['', '5', 'm', '5 m', '-5m', '5y', '1.5h', 'Now', '1d:12h', '12h1', 'yesterday'],
-    ...['2026-13-01', '2026-02-30', '2026-11-23T25:00Z', '2026-11-23 15:00', '2026-11-23T15', '20261123'],
+    ...['2026-13-01', '2026-02-30', '2026-11-23T25:00Z', '999999999w', '2026-11-23T15', '20261123'],
   ])('%j is none', (word) => {
     expect(momentOf(word, NOW)).toBeUndefined()
   })
@@ -55,7 +56,7 @@ describe('a length of time', () => {
     expect(parseSpan(text)).toBe(ms)
   })
 
-  it.each(['0s', '1h 30m', 'P1D', '1H'])('%j is none', (text) => {
+  it.each(['0s', '1h 30m', 'P1D', '1H', '999999999w', '5300w'])('%j is none', (text) => {
     expect(parseSpan(text)).toBeUndefined()
   })
 })

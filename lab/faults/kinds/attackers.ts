@@ -1,4 +1,4 @@
-import { type AttackName, attackNames } from '../../attack/attacks.ts'
+import { type AttackName, attackNames, isOfUser } from '../../attack/attacks.ts'
 import { type Fault, struck } from './fault.ts'
 
 /** Those that write what the store takes: the log would have changes of hosts that are no agents here. */
@@ -23,4 +23,6 @@ const attack = (name: AttackName): Fault => ({
   },
 })
 
-export const attackFaults: readonly Fault[] = attackNames.filter((name) => !WRITES.has(name)).map(attack)
+export const attackFaults: readonly Fault[] = attackNames
+  .filter((name) => !WRITES.has(name) && !isOfUser(name))
+  .map(attack)

@@ -73,6 +73,9 @@ const replacement: Fault = {
       async heal() {
         const [answer] = await Promise.all(commands.map(ended))
         if (down) await leaves.start()
+        // Whoever types a list next has to know the new one: with the former server in it, that would be
+        // another replacement, which nobody has typed on that server. The round says if they do not agree.
+        await field.agreed(PATIENCE_MS).catch(() => undefined)
         return outcome(answer!)
       },
     }

@@ -1,4 +1,5 @@
 import { newestOf, type Span, type Transition } from '../../history/changes.ts'
+import { forgottenAt } from '../../history/past.ts'
 import { type Note, notes } from '../../model/note.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { copyNotes } from '../../store/copy-notes.ts'
@@ -9,8 +10,8 @@ import { byNature } from '../../text/natural.ts'
 import { isoSecond } from '../../text/time.ts'
 import { agentNotes } from '../notes.ts'
 import { rangeAsked } from '../past.ts'
-import { type Asked, fitting, type KnownSpan, type Sources, unknownHost } from '../question.ts'
-import { Missing, unreadableNotes, unreadableOf } from '../unreadable.ts'
+import { type Asked, fitting, type KnownSpan, type PastKept, type Sources, unknownHost } from '../question.ts'
+import { forgottenNotes, Missing, unreadableNotes, unreadableOf } from '../unreadable.ts'
 
 /** The range where none is given, in milliseconds. */
 const LATELY_MS = 3_600_000
@@ -72,9 +73,7 @@ export async function foundBetween<T>(
   take: (transition: Transition) => T | undefined,
   observed: readonly string[] = [],
 ): Promise<Found<T>> {
-  const range = rangeAsked(asked, now)
-  const { from, to } = range ?? { from: now - LATELY_MS, to: now }
-  const known = past.between({ from, to: Math.min(to, now) }, now)
+  const { known, notes: ofWhile } = knownLately(asked, tables, past, now)
   const fits = fitting(asked.hostname)
   const servers = observed.length > 0 ? known.file.namesOfServers() : []
   // Anybody can call a host like a server.
@@ -89,8 +88,7 @@ export async function foundBetween<T>(
   if (since === known.to && known.from < known.to) throw new Declined(refusals.of('many-changes'))
   const isCut = since > known.from
   const about = [
-    ...(range ? [notes.of('changes', timesOf(known))] : [notes.of('changes-lately')]),
-    ...known.notes,
+    ...ofWhile,
     ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
     ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
     ...(await agentsNotes(known, tables, fits)),
@@ -98,12 +96,40 @@ export async function foundBetween<T>(
   return { found, count, isCut, known, notes: about }
 }
 
+/** The last day, where no while is given: of what changes rarely, or by the hour. */
+export function sinceYesterday(asked: Asked): Asked {
+  const day = { 'text-time': '1d', 'text-endtime': 'now' }
+  return { ...asked, args: { ...day, ...asked.args } }
+}
+
+/** The while of which changes are asked for, as far as it is known, and what is to be known of it. */
+export function knownLately(
+  asked: Asked,
+  tables: readonly Table[],
+  past: PastKept,
+  now: number,
+): { readonly known: KnownSpan; readonly notes: readonly Note[] } {
+  const range = rangeAsked(asked, now)
+  const { from, to } = range ?? { from: now - LATELY_MS, to: now }
+  const known = past.between({ from, to: Math.min(to, now) }, now)
+  // The last hour of a moment that is past is none of now.
+  const isLately = !range && asked.args.around !== true
+  const about = isLately ? notes.of('changes-lately') : notes.of('changes', timesOf(known))
+  return { known, notes: [about, ...known.notes, ...notKept(known, tables, fitting(asked.hostname))] }
+}
+
 export const timesOf = ({ from, to }: Span) => ({ from: isoSecond(from), until: isoSecond(to) })
 
-/** Undefined where what was sent as a row is none. */
-export function changedIn({ hostname, table, at, changed, before, after }: Transition): Changed | undefined {
+/**
+ * Undefined where what was sent as a row is none.
+ * @param read reads a row as `storedRow` does
+ */
+export function changedIn(
+  { hostname, table, at, changed, before, after }: Transition,
+  read = storedRow,
+): Changed | undefined {
   const rowOf = (row: string | undefined) =>
-    row === undefined ? undefined : storedRow(hostname, { taken: at, changed, row })
+    row === undefined ? undefined : read(hostname, { taken: at, changed, row })
   const rows = { before: rowOf(before), after: rowOf(after) }
   if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
   return {
@@ -115,6 +141,19 @@ export function changedIn({ hostname, table, at, changed, before, after }: Trans
   }
 }
 
+/** What is not known of the beginning of a range, as less is kept of it than of the rest. */
+export function notKept(
+  { file, from }: Pick<KnownSpan, 'file' | 'from'>,
+  tables: readonly Table[],
+  fits: (hostname: string) => boolean,
+): Note[] {
+  const forgotten = forgottenAt(file, from)
+  const names = new Set(tables.map(({ name }) => shownAs(name)))
+  const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
+    [...all].flatMap(([name, why]) => (isAsked(name) ? why : []))
+  return forgottenNotes([...of(forgotten.tables, (name) => names.has(name)), ...of(forgotten.hosts, fits)])
+}
+
 /** Of whom the newest changes are not known: as of the end of the range. */
 export async function agentsNotes(
   { store, to }: KnownSpan,
@@ -123,7 +162,7 @@ export async function agentsNotes(
 ): Promise<Note[]> {
   const [agents, { past: _, ...health }] = await Promise.all([store.agents(fits), store.health()])
   const names = new Set(tables.map(({ name }) => shownAs(name)))
-  const unreadable = unreadableOf(agents).filter(({ table }) => names.has(table))
+  const unreadable = unreadableOf(agents).filter(({ table, forgotten }) => names.has(table) && !forgotten)
   return [
     ...copyNotes(health, to),
     ...agentNotes(agents, health, to, ['Rotten', 'Waiting']),

@@ -1,21 +1,33 @@
 import { eachDifference, eachHost } from '../../history/changes.ts'
 import { Shelf } from '../../history/shelf.ts'
 import { EXIT } from '../../model/exit.ts'
-import { notes, notesJson } from '../../model/note.ts'
+import { type Note, notes, notesJson } from '../../model/note.ts'
 import { ownLines } from '../../model/questions.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { copyNotes } from '../../store/copy-notes.ts'
 import { shownAs, shownNames, shownTables } from '../../tables/index.ts'
-import { jsonText } from '../../text/json-text.ts'
 import { byNature } from '../../text/natural.ts'
 import { textTable } from '../../text/table.ts'
 import { rangeAsked } from '../past.ts'
-import { type Answer, type Asked, fitting, type Question, type Sources, unknownHost } from '../question.ts'
+import {
+  type AnswerValue,
+  type Asked,
+  fitting,
+  type Question,
+  type Sources,
+  unknownHost,
+} from '../question.ts'
 import { number, seconds, secondsOrNull, text } from '../schema.ts'
 import { Missing } from '../unreadable.ts'
-import { agentsNotes, type Changed, changedIn, MOST, timesOf, WITHIN_MS } from './between.ts'
+import { agentsNotes, type Changed, changedIn, MOST, notKept, timesOf } from './between.ts'
 import { summaryFields, summaryRecord, together } from './summary.ts'
 import { dbState } from './table.ts'
+
+/**
+ * Half of it is no answer, so it has longer than others that look through changes. All tables of 1,000 hosts
+ * with 333 changes a day take some 2 s, and more on a busy server.
+ */
+const WITHIN_MS = 15_000
 
 /** How many rows of a table differ. */
 interface Counts {
@@ -49,7 +61,7 @@ export const diffQuestion: Question = {
   answer: differences,
 }
 
-async function differences(asked: Asked, { past }: Sources, now: number): Promise<Answer> {
+async function differences(asked: Asked, { past }: Sources, now: number): Promise<AnswerValue> {
   const range = rangeAsked(asked, now)!
   const before = past.at(range.from, now)
   const known = past.between(range, now)
@@ -85,6 +97,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   const about = [
     notes.of('differences', timesOf(range)),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
+    ...notKept(known, tables, fits),
     ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
     ...(await agentsNotes(known, tables, fits)),
     ...missing.notes,
@@ -96,19 +109,24 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
     differences: found.map(changeRecord),
     truncatedResult: isCut,
   }
+  const isKnown = hosts.length > 0 || asked.hostname === undefined
+  const isCertain = about.every(({ code }) => HARMLESS.includes(code))
+  const equal = !isKnown
+    ? 'Nothing was compared.'
+    : `Nothing is different${isCertain ? '' : ', as far as is known'}.`
   return {
     ...(asked.args.json === true
-      ? { type: 'json', body: `${jsonText(json, 4)}\n` }
-      : { type: 'text', body: screenOf(tally, found, isCut) }),
+      ? { json }
+      : {
+          text: tally.length > 0 ? screenOf(tally, found, isCut) : `${equal}\n`,
+        }),
     notes: about,
-    exit:
-      hosts.length === 0 && asked.hostname !== undefined
-        ? EXIT.failed
-        : counts.size > 0
-          ? EXIT.no
-          : EXIT.done,
+    exit: !isKnown ? EXIT.failed : tally.length > 0 ? EXIT.no : isCertain ? EXIT.done : EXIT.unjudged,
   }
 }
+
+/** What may be noted where all was compared; the others name what is not known of one of the moments. */
+const HARMLESS: readonly Note['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function count(counts: Map<string, Counts>, change: Changed): void {
   const table = shownAs(change.table.name)
@@ -124,7 +142,6 @@ function changeRecord(change: Changed): Record<string, unknown> {
 }
 
 function screenOf(counts: readonly Counts[], found: readonly Changed[], isCut: boolean): string {
-  if (counts.length === 0) return 'Nothing is different.\n'
   const numbers = counts.map(({ table, added, removed, changed }) => [
     table,
     ...[added, removed, changed].map(String),

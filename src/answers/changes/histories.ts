@@ -1,5 +1,7 @@
-import type { Transition } from '../../history/changes.ts'
+import { eachHost, type Transition } from '../../history/changes.ts'
+import { stateAt } from '../../history/past.ts'
 import { ownLines } from '../../model/questions.ts'
+import { Declined, refusals } from '../../model/refusal.ts'
 import { address } from '../../tables/address.ts'
 import { macArgument, vlanArgument, word } from '../../tables/arguments.ts'
 import { told } from '../../tables/changes.ts'
@@ -8,10 +10,10 @@ import { neighbor } from '../../tables/neighbor.ts'
 import type { QuestionLine, Row, Table } from '../../tables/table.ts'
 import { ago } from '../../text/duration.ts'
 import { canonicalIp } from '../../text/ip.ts'
-import { type Asked, answerOf, type Question } from '../question.ts'
+import { type Asked, answerOf, fitting, type KnownSpan, type Question } from '../question.ts'
 import { numberOrNull, oneOf, seconds, text, textOrNull } from '../schema.ts'
-import { type Changed, changedIn, foundBetween } from './between.ts'
-import { type Place, storyOf, WHAT, wordsOf } from './story.ts'
+import { type Changed, changedIn, foundBetween, sinceYesterday, WITHIN_MS } from './between.ts'
+import { type Place, type Sighting, storyOf, WHAT, wordsOf } from './story.ts'
 
 /** Where a row of one of these tables has the address. */
 const PLACES: Readonly<Record<string, (row: Row) => Place>> = {
@@ -51,19 +53,19 @@ function historyOf(
         const change = changedIn(transition)
         return change && (vlan === undefined || vlanOf(change) === vlan) ? change : undefined
       }
-      const { found, isCut, notes } = await foundBetween(tables, sinceYesterday(asked), from, now, take)
-      const story = storyOf(
-        found.toReversed().map((change) => {
-          const place = PLACES[change.table.name]!
-          return {
-            hostname: change.hostname,
-            time: change.changed,
-            vlan: vlanOf(change),
-            before: change.before && place(change.before.row),
-            after: change.after && place(change.after.row),
-          }
-        }),
+      const { found, isCut, known, notes } = await foundBetween(
+        tables,
+        sinceYesterday(asked),
+        from,
+        now,
+        take,
       )
+      // Whoever asks who had an address means those, too, with whom it has been all the time.
+      const first = await rowsAt(known, tables, fitting(asked.hostname), take)
+      const story = storyOf([
+        ...first.map((change) => ({ ...sightingOf(change), time: known.from, already: true as const })),
+        ...found.toReversed().map(sightingOf),
+      ])
       const listing = {
         name: line.name,
         count: story.length,
@@ -77,15 +79,39 @@ function historyOf(
   }
 }
 
+/** What is taken of the rows that were there when the while began. */
+async function rowsAt(
+  { file, from, hosts }: KnownSpan,
+  tables: readonly Table[],
+  fits: (hostname: string) => boolean,
+  take: (transition: Transition) => Changed | undefined,
+): Promise<Changed[]> {
+  const found: Changed[] = []
+  const isWhole = await eachHost(hosts.filter(fits), performance.now() + WITHIN_MS, (hostname) => {
+    for (const { name: table } of tables)
+      for (const [key, { row, changed }] of stateAt(file, hostname, table, from)) {
+        const change = take({ hostname, table, key, at: from, changed, after: row })
+        if (change) found.push(change)
+      }
+  })
+  if (!isWhole) throw new Declined(refusals.of('many-changes'))
+  return found
+}
+
+function sightingOf(change: Changed): Sighting {
+  const place = PLACES[change.table.name]!
+  return {
+    hostname: change.hostname,
+    time: change.changed,
+    vlan: vlanOf(change),
+    before: change.before && place(change.before.row),
+    after: change.after && place(change.after.row),
+  }
+}
+
 function vlanOf({ before, after }: Changed): number | null {
   const { vlan } = (after ?? before)!.row
   return typeof vlan === 'number' ? vlan : null
-}
-
-/** Addresses change rarely: without a while, the last day is asked for. */
-function sinceYesterday(asked: Asked): Asked {
-  const day = { 'text-time': '1d', 'text-endtime': 'now' }
-  return { ...asked, args: { ...day, ...asked.args } }
 }
 
 /** Where a MAC address was learned, and where it went. */

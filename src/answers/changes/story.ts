@@ -15,9 +15,11 @@ export interface Sighting {
   readonly vlan: number | null
   readonly before: Place | undefined
   readonly after: Place | undefined
+  /** It was there when the while began that is asked for. */
+  readonly already?: true
 }
 
-export const WHAT = ['configured', 'removed', 'learned', 'gone', 'moved', 'changed'] as const
+export const WHAT = ['was', 'configured', 'removed', 'learned', 'gone', 'moved', 'changed'] as const
 
 /** One sentence of the story of an address; `from` and `to` are a host and its interface. */
 export interface Sentence {
@@ -65,9 +67,9 @@ export function storyOf(sightings: readonly Sighting[]): Sentence[] {
 }
 
 /** Undefined where nothing is to be said: that an address is behind another switch, all others tell. */
-function sentenceOf({ hostname, time, vlan, before, after }: Sighting): Sentence | undefined {
+function sentenceOf({ hostname, time, vlan, before, after, already }: Sighting): Sentence | undefined {
   const [from, to] = [before, after].map((place) => (place?.kind === 'far' ? undefined : place))
-  const what = whatOf(from, to)
+  const what = already && to ? 'was' : whatOf(from, to)
   const textOf = (place: Place | undefined) =>
     place ? `${hostname} ${place.interface}${place.mac === undefined ? '' : ` (${place.mac})`}` : null
   return what && { time, hostname, what, vlan, from: textOf(from), to: textOf(to) }
@@ -84,6 +86,7 @@ function whatOf(from: Place | undefined, to: Place | undefined): Sentence['what'
 /** As an operator reads it. */
 export function wordsOf({ what, vlan, from, to }: Sentence): string {
   const where = {
+    was: `on ${to}`,
     configured: `on ${to}`,
     learned: `on ${to}`,
     removed: `from ${from}`,

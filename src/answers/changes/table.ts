@@ -2,7 +2,7 @@ import { lastChanged } from '../../tables/columns.ts'
 import { link } from '../../tables/link.ts'
 import type { Column, Show, StoredRow, Table } from '../../tables/table.ts'
 import { cellOf, type Listing } from '../listing.ts'
-import { type Answer, type Asked, answerOf, type Sources } from '../question.ts'
+import { type AnswerValue, type Asked, answerOf, type Sources } from '../question.ts'
 import { oneOf, type Records } from '../schema.ts'
 import { unknownNotes } from '../unknown.ts'
 import { type Changed, changesBetween } from './between.ts'
@@ -26,7 +26,7 @@ export async function changesAnswer(
   asked: Asked,
   from: Sources,
   now: number,
-): Promise<Answer> {
+): Promise<AnswerValue> {
   const { found, count, isCut, known, notes } = await changesBetween([table], asked, from, now, asks)
   const rowsOf = async (one: Table) => (await known.store.rows([one.name], known.hosts)).flat()
   const unknown =

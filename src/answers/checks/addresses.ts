@@ -86,6 +86,7 @@ export const addresses: Check = {
     ['Checked Addresses', 'checkedAddressCount', 'things'],
     ['Failed Addresses', 'failedAddressCount', 'failedThings'],
   ],
+  apart: true,
   tests: [
     test('IPv4 Duplicate Address', (address) => !address.includes(':')),
     test('IPv6 Duplicate Address', (address) => address.includes(':')),

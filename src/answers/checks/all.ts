@@ -1,8 +1,7 @@
 import { checkLines, checkNameOf } from '../../model/checks.ts'
 import { notesJson } from '../../model/note.ts'
-import { jsonText } from '../../text/json-text.ts'
 import { textTable } from '../../text/table.ts'
-import type { Question } from '../question.ts'
+import type { Asked, Question } from '../question.ts'
 import { number, oneOf, text } from '../schema.ts'
 import { against, comparedSchema } from './against.ts'
 import { EXIT_OF, VERDICTS } from './answer.ts'
@@ -22,12 +21,19 @@ export const allQuestion: Question = {
   },
   judges: true,
   async answer(asked, from, at) {
-    const judged = await judgement(checks, asked, from, at)
+    const declared = checks.filter(({ of }) => of === undefined || asksAll(asked))
+    // Where it cannot be read what they judge by, they have no test, and are unknown.
+    const prepared = await Promise.all(
+      declared.map(async (one) => (await one.prepared?.(from).catch(() => one)) ?? one),
+    )
+    // What operators have not said is not missed.
+    const all = prepared.filter(({ lacks }) => lacks === undefined)
+    const judged = await judgement(all, asked, from, at)
     const { results } = judged
-    const compared = asked.args.against === true ? await against(checks, judged, asked, from, at) : undefined
+    const compared = asked.args.against === true ? await against(all, judged, asked, from, at) : undefined
     const notes = [...judged.notes, ...(compared?.notes ?? [])]
     const rows = results.map(({ verdict, counts, failed, unknown }, i) => ({
-      check: checkNameOf(checks[i]!.line),
+      check: checkNameOf(all[i]!.line),
       verdict,
       judged: counts.things,
       failed: failed.length,
@@ -49,10 +55,9 @@ export const allQuestion: Question = {
     ])
     return {
       ...(asked.args.json === true
-        ? { type: 'json', body: `${jsonText(json, 4)}\n` }
+        ? { json }
         : {
-            type: 'text',
-            body:
+            text:
               compared?.text ??
               `${textTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\nWhat is behind a line: netq check <name>\n`,
           }),
@@ -61,3 +66,7 @@ export const allQuestion: Question = {
     }
   },
 }
+
+/** Whether it is asked of everything as it is now: of the servers no past is kept, and they are no hosts. */
+const asksAll = ({ hostname, args }: Asked) =>
+  [hostname, args.hostnames, args.around, args.against].every((one) => one === undefined)

@@ -1,16 +1,17 @@
 import { EXIT } from '../../model/exit.ts'
 import { type Note, notesJson } from '../../model/note.ts'
+import { Declined, refusals } from '../../model/refusal.ts'
 import { ago } from '../../text/duration.ts'
-import { jsonText } from '../../text/json-text.ts'
 import { textTable } from '../../text/table.ts'
 import { cellsOf, HEADS, summaryFields, summaryRecord } from '../changes/summary.ts'
-import type { Answer, Asked, Question } from '../question.ts'
+import type { Asked, Content, Question } from '../question.ts'
 import { number, oneOf, type Records, seconds, secondsOrNull, text, textOrNull } from '../schema.ts'
 import { against, type Comparison, comparedSchema } from './against.ts'
 import type { Check, Verdict } from './check.ts'
 import { type Explanation, explain } from './explain.ts'
 import type { Found, Result, SuppressedFailure } from './judge.ts'
 import { judgement } from './judgement.ts'
+import { numbered } from './numbered.ts'
 
 /** The exit status of a check, for pipelines. */
 export const EXIT_OF: Readonly<Record<Verdict, number>> = {
@@ -21,12 +22,16 @@ export const EXIT_OF: Readonly<Record<Verdict, number>> = {
 export const VERDICTS: readonly Verdict[] = ['passed', 'failed', 'unknown']
 
 /** The question that a check is. */
-export function questionOf(check: Check): Question {
+export function questionOf(declared: Check): Question {
   return {
-    name: check.line.name,
-    command: { line: check.line, records: recordsOf(check) },
+    name: declared.line.name,
+    command: { line: declared.line, records: recordsOf(declared) },
     judges: true,
     async answer(asked, from, at) {
+      const { args } = asked
+      if (args.numbered === true && (args.explain === true || args.against === true))
+        throw new Declined(refusals.of('numbered-alone'))
+      const check = (await declared.prepared?.(from)) ?? declared
       const judged = await judgement([check], asked, from, at)
       const { results, evidence, notes } = judged
       const [result] = results as [Result]
@@ -36,9 +41,15 @@ export function questionOf(check: Check): Question {
         asked.args.explain === true && result.failed.length > 0
           ? await explain(check, result.failed, evidence, from.past.between({ from: 0, to: at }, at))
           : undefined
-      const all = [...notes, ...(explained?.notes ?? []), ...(compared?.notes ?? [])]
-      const body = bodyOf({ check, result, explained, compared, at }, all, asked)
-      return { ...body, notes: all, exit: compared?.exit ?? EXIT_OF[result.verdict] }
+      const lacks = check.lacks ? [check.lacks] : []
+      const all = [...notes, ...lacks, ...(explained?.notes ?? []), ...(compared?.notes ?? [])]
+      const content =
+        asked.args.numbered === true
+          ? numbered({ check, result, evidence }, all, asked, (found) =>
+              tableOf(check, found, changedAgo(at)),
+            )
+          : contentOf({ check, result, explained, compared, at }, all, asked)
+      return { ...content, notes: all, exit: compared?.exit ?? EXIT_OF[result.verdict] }
     },
   }
 }
@@ -53,18 +64,15 @@ interface Checked {
   readonly at: number
 }
 
-function bodyOf(checked: Checked, notes: readonly Note[], { args }: Asked): Pick<Answer, 'type' | 'body'> {
+function contentOf(checked: Checked, notes: readonly Note[], { args }: Asked): Content {
   return args.json === true
-    ? { type: 'json', body: `${jsonText(checkJson(checked, notes), 4)}\n` }
-    : { type: 'text', body: checked.compared?.text ?? screenOf(checked) }
+    ? { json: checkJson(checked, notes) }
+    : { text: checked.compared?.text ?? screenOf(checked) }
 }
 
 function screenOf({ check, result, explained, at }: Checked): string {
   const { counts, failed, suppressed, unknown, verdict, tests } = result
-  const changed: Last = {
-    head: 'Last Changed',
-    cell: ({ since }) => (since === undefined ? '-' : ago(at - since)),
-  }
+  const changed = changedAgo(at)
   const summary = check.summary.map(([label, , counted]) => `${label}: ${counts[counted]}`).join(', ')
   const nothing = verdict === 'unknown' && unknown.length === 0 ? 'There was nothing to judge.\n' : ''
   return [
@@ -88,6 +96,11 @@ interface Last<One extends Found = Found> {
   readonly head: string
   cell(found: One): string
 }
+
+const changedAgo = (at: number): Last => ({
+  head: 'Last Changed',
+  cell: ({ since }) => (since === undefined ? '-' : ago(at - since)),
+})
 
 const suppressedBy: Last<SuppressedFailure> = { head: 'Suppressed By', cell: ({ by }) => by }
 
@@ -124,7 +137,7 @@ function checkJson({ check, result, explained, compared }: Checked, notes: reado
   }
   return {
     ...notesJson(notes),
-    verdict: result.verdict,
+    ...{ verdict: result.verdict, judged: result.counts.things },
     failedNodes: result.failed.map((found) => ({ ...foundRecord(check, found), ...failingSince(found) })),
     ...(explained ? { changes: explained.changes.map(summaryRecord) } : {}),
     ...(compared ? { against: compared.records } : {}),
@@ -168,6 +181,7 @@ function recordsOf(check: Check): Records {
       },
       against: comparedSchema,
       verdict,
+      judged: { ...number, description: 'how many things, such as sessions' },
       suppressedNodes: {
         type: 'array',
         items: { type: 'object', properties: { ...fields, suppressedBy: text } },

@@ -1,4 +1,6 @@
+import type { Note } from '../../model/note.ts'
 import type { QuestionLine, StoredRow, Table } from '../../tables/table.ts'
+import type { Sources } from '../question.ts'
 import type { Evidence } from './evidence.ts'
 
 /**
@@ -33,6 +35,10 @@ export interface Test {
   readonly name: string
   /** What has to be known of a node before it can be judged. */
   readonly needs: readonly Table[]
+  /** It costs much, and is made only where this word, or its number, asks for it. */
+  readonly word?: string
+  /** It judges what has been, and what follows from that: it has no earlier moment at which it began. */
+  readonly isOfPast?: true
   /**
    * Prepares what is the same for all nodes, and returns what judges one. Only nodes of which all that it
    * needs is known are given to that.
@@ -52,6 +58,8 @@ export type Counted =
 
 export interface Check {
   readonly line: QuestionLine
+  /** It judges the telemetry servers, as they are now, and no node. */
+  readonly of?: 'servers'
   /** The tables that it reads, those of the far ends among them. */
   readonly reads: readonly Table[]
   /** Between Hostname and Reason: the head, and the key of `about` and of the JSON. */
@@ -59,6 +67,14 @@ export interface Check {
   /** The line that comes first: the words of NetQ 1.x, its keys in JSON, and what is counted. */
   readonly summary: readonly (readonly [label: string, key: string, counted: Counted])[]
   readonly tests: readonly Test[]
+  /** Each test judges things of its own, such as sensors of one type; else all judge the same. */
+  readonly apart?: true
+  /** Whether it judges by what operators have said: the same with that. */
+  prepared?(from: Sources): Promise<Check>
+  /** Why it has nothing to judge by. */
+  readonly lacks?: Note
+  /** What is to be judged besides the nodes that have an agent. */
+  nodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
 /** The first line of a check of sessions. */

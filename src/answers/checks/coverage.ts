@@ -15,6 +15,7 @@ export const coverage: Check = {
     ['Nodes with Gaps', 'failedNodeCount', 'failedNodes'],
     ['Gaps', 'gapCount', 'failedThings'],
   ],
+  apart: true,
   tests: [
     {
       name: 'Agents Heard',

@@ -1,4 +1,5 @@
-import type { AgentRecord, StoreHealth, StoreReader } from '../../model/rows.ts'
+import type { ClusterView } from '../../model/requests.ts'
+import type { AgentRecord, OnMissing, StoreHealth, StoreReader } from '../../model/rows.ts'
 import { shownAs } from '../../tables/index.ts'
 import { mac } from '../../tables/mac.ts'
 import { neighbor } from '../../tables/neighbor.ts'
@@ -8,6 +9,14 @@ import { canonicalHost } from '../../text/host-name.ts'
 import type { Changed } from '../changes/between.ts'
 import { type Freshness, statusOf } from '../freshness.ts'
 import { isCurrent, type UnreadableTable, unreadableOf } from '../unreadable.ts'
+
+/** What the past says of the links of a host. */
+export interface LostLinks {
+  /** When each was lost, by its interface, the first time first; ms since the epoch. */
+  readonly lost: ReadonlyMap<string, readonly number[]>
+  /** Why that may have been more often than is known. */
+  readonly why?: string
+}
 
 interface Known {
   readonly agents: ReadonlyMap<string, AgentRecord>
@@ -19,6 +28,8 @@ interface Known {
   readonly at: number
   readonly fits: (stored: StoredRow) => boolean
   readonly onRead?: (table: Table, hostname: string) => void
+  readonly servers?: ClusterView
+  readonly flaps?: ReadonlyMap<string, LostLinks>
 }
 
 /**
@@ -53,20 +64,34 @@ export class Evidence {
     at: number,
     fits: (stored: StoredRow) => boolean = () => true,
   ): Promise<Evidence> {
-    const hostnames = agents.map(({ hostname }) => hostname)
+    const agentsByName = new Map(agents.map((agent) => [agent.hostname, agent]))
+    const none = new Evidence({ agents: agentsByName, rows: new Map(), large: new Set(), health, at, fits })
+    return none.and(tables, none.hostnames, store)
+  }
+
+  /**
+   * The same, with these tables of these hosts, which are read now.
+   * @param isWanted which of their rows, by their keys
+   */
+  async and(
+    tables: readonly Table[],
+    hostnames: readonly string[],
+    store: StoreReader,
+    isWanted?: (key: string) => boolean,
+  ): Promise<Evidence> {
+    const { fits } = this.known
     const names = [...new Set(tables.map(({ name }) => name))]
-    const large = new Set<string>()
-    const all = await store.rows(names, hostnames, (hostname, why) => {
+    const large = new Set(this.known.large)
+    const onMissing: OnMissing = (hostname, why) => {
       if (why === 'no-room') large.add(hostname)
-    })
-    const rows = names.map(
-      (name, i) => [name, Map.groupBy(all[i]!.filter(fits), ({ hostname }) => hostname)] as const,
-    )
-    return new Evidence({
-      agents: new Map(agents.map((agent) => [agent.hostname, agent])),
-      rows: new Map(rows),
-      ...{ large, health, at, fits },
-    })
+    }
+    const all = await store.rows(names, hostnames, onMissing, isWanted)
+    const rows = new Map(this.known.rows)
+    for (const [i, name] of names.entries()) {
+      const read = Map.groupBy(all[i]!.filter(fits), ({ hostname }) => hostname)
+      rows.set(name, new Map([...(rows.get(name) ?? []), ...read]))
+    }
+    return new Evidence({ ...this.known, rows, large })
   }
 
   /** The same, with the rows as they were before these changes, the last of which comes first. */
@@ -85,6 +110,30 @@ export class Evidence {
   /** The same, which tells of whose rows it is asked for. */
   telling(onRead: NonNullable<Known['onRead']>): Evidence {
     return new Evidence({ ...this.known, onRead })
+  }
+
+  /** The same, with what is in no table: what the telemetry servers know of each other, and what has been. */
+  with(besides: Pick<Known, 'servers' | 'flaps'>): Evidence {
+    return new Evidence({ ...this.known, ...besides })
+  }
+
+  get servers(): ClusterView | undefined {
+    return this.known.servers
+  }
+
+  /** What the past says of links, of the hosts where some changed lately. */
+  get flaps(): ReadonlyMap<string, LostLinks> | undefined {
+    return this.known.flaps
+  }
+
+  /** The moment that is judged, ms since the epoch. */
+  get at(): number {
+    return this.known.at
+  }
+
+  /** Whether there is an agent, or a telemetry server, of this name. */
+  knows(name: string): boolean {
+    return this.known.agents.has(name) || this.servers?.servers.some(({ server }) => server === name) === true
   }
 
   /** All hosts that have an agent. */

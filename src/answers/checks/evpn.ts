@@ -1,7 +1,9 @@
 import { checkLines } from '../../model/checks.ts'
 import { evpn as table } from '../../tables/evpn.ts'
+import { link } from '../../tables/link.ts'
 import type { Row } from '../../tables/table.ts'
 import { type Check, judgeRows } from './check.ts'
+import { places } from './evpn-places.ts'
 import { sameOnAll } from './shared.ts'
 
 const about = ({ vni }: Row) => ({ vni: String(vni) })
@@ -9,7 +11,7 @@ const of = ({ vni }: Row) => String(vni)
 
 export const evpn: Check = {
   line: checkLines.evpn,
-  reads: [table],
+  reads: [table, link],
   columns: [['VNI', 'vni']],
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
@@ -31,6 +33,20 @@ export const evpn: Check = {
           return { verdict: 'failed', about: about(row), reason: `on two VTEPs: ${duplicates.join(', ')}` }
         }),
     },
+    {
+      // Where EVPN does not announce what is there, or the kernel learns besides it, hosts come and go.
+      name: 'Announcement and Learning',
+      needs: [table, link],
+      judge: (evidence) => (hostname) =>
+        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
+          const failed = (reason: string) => ({ verdict: 'failed', about: about(row), reason }) as const
+          if (row.advertiseAll === false) return failed('not announced: advertise-all-vni is off')
+          const [port] = evidence.rowsWith(link, hostname, 'interface', row.interface)
+          return port?.row.learning === true
+            ? failed(`${row.interface} learns addresses by itself, besides EVPN`)
+            : undefined
+        }),
+    },
     sameOnAll({ name: 'VNI Type Consistency', table, of, field: 'type', word: 'type', about }),
     // Only an L3 VNI stands for one VRF everywhere.
     sameOnAll({
@@ -41,5 +57,6 @@ export const evpn: Check = {
       word: 'VRF',
       about,
     }),
+    places,
   ],
 }

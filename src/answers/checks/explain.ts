@@ -53,15 +53,17 @@ export async function explain(
 ): Promise<Explanation> {
   const end = performance.now() + WITHIN_MS
   const begun = new Map<Found, Beginning>()
-  let reach = known.from
+  let back: Back = { reach: known.from, isAll: true }
   for (const test of check.tests) {
     const own = failed.filter((found) => found.test === test.name)
-    if (own.length > 0) reach = Math.max(reach, await lookBack(test, own, { evidence, known, end }, begun))
+    if (own.length === 0) continue
+    const one = await lookBack(test, own, { evidence, known, end }, begun)
+    if (one.reach > back.reach) back = one
   }
+  const { reach, isAll } = back
   const isOpen = failed.some((found) => !begun.has(found))
   const oldest = isOpen ? reach : Math.min(...[...begun.values()].map(({ at }) => at))
-  const why =
-    reach === known.from ? 'this server keeps no more of the past' : 'there is too much to look through'
+  const why = isAll ? 'this server keeps no more of the past' : 'there is too much to look through'
   return {
     begun,
     reach,
@@ -82,13 +84,19 @@ interface Where {
   readonly end: number
 }
 
-/** Finds when these began to fail by this test. @returns how far back it looked for what is not found */
+/** How far back was looked for what is not found, and whether no more is kept. */
+interface Back {
+  readonly reach: number
+  readonly isAll: boolean
+}
+
+/** Finds when these began to fail by this test. */
 async function lookBack(
   test: Test,
   failed: readonly Found[],
   { evidence, known, end }: Where,
   begun: Map<Found, Beginning>,
-): Promise<number> {
+): Promise<Back> {
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
   const failing = (then: Evidence) => {
     const judgeNode = test.judge(then)
@@ -106,11 +114,12 @@ async function lookBack(
     }),
   )
   // An agent that is silent is no row that changed: the check knows since when.
-  for (const found of tables.size === 0 ? failed : [])
+  for (const found of tables.size === 0 || test.isOfPast ? failed : [])
     if (found.since !== undefined) begun.set(found, { at: found.since, changed: found.since })
+  const from = keptSince(known, hosts, tables)
   let [open, then, reach] = [failed.filter((found) => !begun.has(found)), evidence, known.to]
-  for (let most = FEW; open.length > 0 && reach > known.from && performance.now() < end; most *= 4) {
-    const asked = { hosts: [...hosts], tables: [...tables], from: known.from, to: reach }
+  for (let most = FEW; open.length > 0 && reach > from && performance.now() < end; most *= 4) {
+    const asked = { hosts: [...hosts], tables: [...tables], from, to: reach }
     const { found, since } = await newestOf(
       known.file,
       asked,
@@ -134,7 +143,17 @@ async function lookBack(
       if (open.length === 0) break
     }
   }
-  return open.length > 0 ? reach : known.from
+  return { reach: open.length > 0 ? reach : known.from, isAll: reach <= from }
+}
+
+/** Since when all of these rows are kept. */
+function keptSince({ file, from }: KnownSpan, hosts: ReadonlySet<string>, tables: ReadonlySet<string>) {
+  let latest = from
+  for (const host of hosts) {
+    const ofTable = file.keptSince(host)
+    for (const table of tables) latest = Math.max(latest, ofTable(table))
+  }
+  return latest
 }
 
 /** What changed on both ends of each failure in the minute before it, and then. */

@@ -4,6 +4,7 @@ import { lldp } from '../../tables/lldp.ts'
 import { port } from '../../tables/port.ts'
 import type { Table } from '../../tables/table.ts'
 import type { Check, Test } from './check.ts'
+import { flaps } from './flaps.ts'
 import { compareEnds, ENDS } from './links.ts'
 
 /** A field that both ends tell has to be the same: `Speed mismatch (100G, 40G)`, this end first. */
@@ -35,5 +36,6 @@ export const interfaces: Check = {
     same('Oper State', link, 'state'),
     same('Speed', port, 'speed'),
     same('Autoneg', port, 'autoneg'),
+    flaps,
   ],
 }

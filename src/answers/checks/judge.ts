@@ -26,6 +26,8 @@ export interface SuppressedFailure extends Found {
 
 export interface Result {
   readonly verdict: Verdict
+  /** All nodes that were asked for, whether or not they could be judged. */
+  readonly hostnames: readonly string[]
   readonly counts: Readonly<Record<Counted, number>>
   readonly failed: readonly Found[]
   /** What failed, and is not counted. */
@@ -45,15 +47,15 @@ export function judge(
   suppresses: Suppresses = () => undefined,
 ): Result {
   const suppressed: SuppressedFailure[] = []
-  const counts = (one: Found) => {
-    const by = one.verdict === 'failed' ? suppresses(one) : undefined
+  const counts = (one: Found, number: number) => {
+    const by = one.verdict === 'failed' ? suppresses(one, number) : undefined
     if (by !== undefined) suppressed.push({ ...one, by })
     return by === undefined
   }
   const judged = check.tests.flatMap((test, number) => {
     if (!asks(number)) return []
     const all = judgeBy(test, evidence, hostnames)
-    return [{ number, ...all, found: all.found.filter(counts) }]
+    return [{ number, ...all, found: all.found.filter((one) => counts(one, number)) }]
   })
   const found = judged.flatMap(({ found }) => found)
   const failed = found.filter(({ verdict }) => verdict === 'failed')
@@ -69,13 +71,14 @@ export function judge(
       failed.length,
       open.length,
     ),
+    hostnames,
     counts: {
       nodes: hostnames.length,
       judgedNodes: hostnames.length - notJudged.size,
       failedNodes: nodesOf(failed),
       unknownNodes: nodesOf(unknown),
-      // Tests of one check judge the same things: the most that one has seen.
-      things: Math.max(0, ...judged.map(({ things }) => things)),
+      // Of tests that judge the same things the most that one has seen.
+      things: check.apart ? sum(({ things }) => things) : Math.max(0, ...judged.map(({ things }) => things)),
       failedThings: thingsOf(failed),
       unknownThings: thingsOf(unknown.filter(({ about }) => Object.keys(about).length > 0)),
     },
@@ -100,7 +103,7 @@ function judgeBy(test: Test, evidence: Evidence, hostnames: readonly string[]) {
   const notJudged: string[] = []
   let things = 0
   for (const hostname of hostnames) {
-    const isStranger = !evidence.heard(hostname)
+    const isStranger = !evidence.knows(hostname)
     const missing = test.needs.find((table) => !evidence.rows(table, hostname))
     if (isStranger || missing) {
       const reason = isStranger ? 'no agent has this name' : evidence.whyUnknown(missing!, hostname)

@@ -1,11 +1,14 @@
 import { checkNameOf } from '../../model/checks.ts'
-import type { Note } from '../../model/note.ts'
+import { type Note, notes } from '../../model/note.ts'
 import { copyNotes } from '../../store/copy-notes.ts'
-import { nameAsked } from '../../tables/arguments.ts'
+import { nameAsked, word } from '../../tables/arguments.ts'
+import { link } from '../../tables/link.ts'
 import { lldp } from '../../tables/lldp.ts'
 import { type Asked, fitting, hostNotes, type Sources } from '../question.ts'
+import { unknownValue } from '../unknown.ts'
 import type { Check } from './check.ts'
 import { Evidence } from './evidence.ts'
+import { flaps, lostLinks } from './flaps.ts'
 import { judge, type Result } from './judge.ts'
 import { hostsAsked, notAskedNotes, testsAsked } from './scope.ts'
 import { Suppressing } from './suppressed.ts'
@@ -17,46 +20,92 @@ export interface Judgement {
   readonly notes: readonly Note[]
 }
 
-/** Judges the hosts that were asked for, by one reading of all tables that these checks need. */
+/**
+ * Judges the hosts that were asked for, by one reading of all tables that these checks need, and the
+ * telemetry servers, where a check is of them.
+ */
 export async function judgement(
   checks: readonly Check[],
   asked: Asked,
-  { store, suppressions }: Sources,
+  { store, suppressions, servers, past }: Sources,
   at: number,
 ): Promise<Judgement> {
-  const [agents, health, suppressed] = await Promise.all([
+  const ofServers = checks.some(isOfServers)
+  const unknown: Note[] = []
+  const [agents, health, suppressed, view] = await Promise.all([
     store.agents(),
     store.health(),
     // The past can be judged while the store does not answer: then everything counts.
     suppressions().catch(() => []),
+    ofServers
+      ? servers().catch((error: unknown) => {
+          unknown.push(notes.of('servers-unknown', { why: (error as Error).message }))
+        })
+      : undefined,
   ])
-  // By LLDP it is known who is at the other end.
-  const tables = [...checks.flatMap(({ reads }) => reads), ...(asked.args.explain === true ? [lldp] : [])]
+  const vrf = word(asked.args, 'vrf')
+  const asks = checks.map((check) => testsAsked(check, asked))
+  const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => asks[i]!(number)))
+  const tables = [
+    ...checks.flatMap(({ reads }) => reads),
+    ...tests.flatMap(({ needs }) => needs),
+    // By LLDP it is known who is at the other end, by the interfaces which VRFs there are.
+    ...(asked.args.explain === true ? [lldp] : []),
+    ...(vrf === undefined ? [] : [link]),
+  ]
   const inVrf = nameAsked(asked.args, 'vrf')
-  const evidence = await Evidence.read(
-    tables,
-    store,
-    agents,
-    health,
-    at,
-    ({ row }) =>
-      // What is of no VRF, such as who is at the other end of a cable, is of each.
-      row.vrf === undefined || inVrf(row.vrf),
-  )
+  const vrfs = new Set<string>()
+  const read = await Evidence.read(tables, store, agents, health, at, ({ row }) => {
+    if (typeof row.vrf === 'string') vrfs.add(row.vrf)
+    // What is of no VRF, such as who is at the other end of a cable, is of each.
+    return row.vrf === undefined || inVrf(row.vrf)
+  })
+  if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
+    unknown.push(unknownValue('VRF', vrf, vrfs))
+  const evidence = read.with({
+    ...(view ? { servers: view } : {}),
+    ...(tests.includes(flaps) ? { flaps: await lostLinks(read, past) } : {}),
+  })
   const { hostnames, strangers } = hostsAsked(agents, asked)
   const fits = fitting(asked.hostname)
+  const nodes = [...hostnames, ...strangers]
+  const addresses = (view?.servers ?? []).map(({ server }) => server).filter(fits)
   const here = agents.filter(({ hostname }) => fits(hostname))
   const suppressing = checks.map(({ line }) => new Suppressing(suppressed, checkNameOf(line), at))
+  const results = checks.map((check, i) =>
+    judge(
+      check,
+      evidence,
+      isOfServers(check) ? addresses : [...nodes, ...nodesBesides(check, asked, evidence)],
+      asks[i]!,
+      suppressing[i]!.by,
+    ),
+  )
   return {
     evidence,
-    results: checks.map((check, i) =>
-      judge(check, evidence, [...hostnames, ...strangers], testsAsked(check, asked), suppressing[i]!.by),
-    ),
+    results,
     notes: [
-      ...copyNotes(health, at),
-      ...hostNotes(here, asked.hostname, health),
-      ...notAskedNotes(hostnames.length, agents.length),
-      ...suppressing.flatMap((one) => one.notes),
+      // Of the servers this server's copy of the store says nothing.
+      ...(checks.every(isOfServers)
+        ? []
+        : [
+            ...copyNotes(health, at),
+            ...hostNotes(here, asked.hostname, health),
+            ...notAskedNotes(hostnames.length, agents.length),
+          ]),
+      ...unknown,
+      ...suppressing.flatMap((one, i) => one.notes(isWhole(asked) ? results[i]!.open : undefined)),
     ],
   }
 }
+
+/** What a check judges besides the agents' nodes, unless some of these were asked for. */
+function nodesBesides({ nodes }: Check, { hostname, args }: Asked, evidence: Evidence): Set<string> {
+  if (hostname !== undefined || args.hostnames !== undefined) return new Set()
+  return new Set(nodes?.((name) => evidence.hostCalled(name) !== undefined))
+}
+
+const isOfServers = ({ of }: Check) => of === 'servers'
+/** Whether everything is asked for that a check can judge. */
+const isWhole = ({ hostname, args }: Asked) =>
+  [hostname, args.hostnames, args.tests, args.vrf].every((one) => one === undefined)

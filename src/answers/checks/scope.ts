@@ -18,9 +18,14 @@ export type AsksTest = (number: number) => boolean
  */
 export function testsAsked({ tests }: Check, { args }: Asked): AsksTest {
   const named = word(args, 'tests')
-  if (named === undefined) return () => true
+  const isUsual = (number: number) => {
+    const asking = tests[number]?.word
+    return asking === undefined || args[asking] === true
+  }
+  if (named === undefined) return isUsual
   const ranges = named.split(',')
-  const asks = (number: number) => has(ranges, number) !== (args.exclude === true)
+  const asks = (number: number) =>
+    args.exclude === true ? isUsual(number) && !has(ranges, number) : has(ranges, number)
   const known = { tests: tests.map(({ name }, number) => `${number} ${name}`) }
   const isThere = (range: string) =>
     range.split('-').every((number) => tests[Number(number)]) &&

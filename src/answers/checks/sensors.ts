@@ -30,5 +30,6 @@ export const sensors: Check = {
     ['Checked Sensors', 'checkedSensorCount', 'things'],
     ['Failed Sensors', 'failedSensorCount', 'failedThings'],
   ],
+  apart: true,
   tests: [test('PSU Sensors', 'psu'), test('Fan Sensors', 'fan'), test('Temperature Sensors', 'temp')],
 }

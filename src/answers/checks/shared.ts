@@ -84,7 +84,8 @@ export function sameOnAll({
   }
 }
 
-function mostOften(values: readonly unknown[]): unknown {
+/** The value that most of them have; undefined: none is told. */
+export function mostOften(values: readonly unknown[]): unknown {
   const told = values.filter((value) => value !== null && value !== undefined)
   const counted = Map.groupBy(told, (value) => value)
   return [...counted].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]

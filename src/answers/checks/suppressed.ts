@@ -2,16 +2,17 @@ import { type Note, notes } from '../../model/note.ts'
 import type { Suppression } from '../../model/suppression.ts'
 import { globMatcher } from '../../text/glob.ts'
 import { hostMatcher } from '../../text/host-name.ts'
+import { has } from '../../text/ranges.ts'
 import type { Finding } from './check.ts'
 
 type At = Finding & { readonly hostname: string }
 
-/** By which of these a failure is suppressed; undefined: it counts. */
-export type Suppresses = (failed: At) => string | undefined
+/** By which of these a failure of the test of that number is suppressed; undefined: it counts. */
+export type Suppresses = (failed: At, test: number) => string | undefined
 
 /** What the operators' suppressions do with the failures of one check at a moment, and what is to be said. */
 export class Suppressing {
-  private readonly rules: readonly (Suppression & { readonly fits: (failed: At) => boolean })[]
+  private readonly rules: readonly (Suppression & { readonly fits: Fits })[]
   private readonly counts = new Map<string, { held: number; over: number }>()
 
   /** @param at ms since the epoch */
@@ -21,10 +22,10 @@ export class Suppressing {
       .map((one) => ({ ...one, fits: fitting(one) }))
   }
 
-  readonly by: Suppresses = (failed) => {
+  readonly by: Suppresses = (failed, test) => {
     let by: string | undefined
     for (const rule of this.rules) {
-      if (!rule.fits(failed)) continue
+      if (!rule.fits(failed, test)) continue
       const counted = this.counts.get(rule.name) ?? { held: 0, over: 0 }
       this.counts.set(rule.name, counted)
       // Made for this failure: one that has changed since is another.
@@ -35,8 +36,21 @@ export class Suppressing {
     return by
   }
 
-  /** Of each that had to do with the answer. */
-  get notes(): Note[] {
+  /**
+   * Of each that had to do with the answer, and of each whose cause has ended: nothing fails any more of what
+   * it was made for.
+   * @param open what could not be judged; undefined: not everything was asked for
+   */
+  notes(open: readonly Pick<At, 'hostname'>[] | undefined): Note[] {
+    const isOpen = ({ hostname = '*' }: Suppression) =>
+      open === undefined || open.some((one) => hostMatcher(hostname)(one.hostname))
+    const ended = this.rules.filter(
+      (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isOpen(rule),
+    )
+    return [...this.touched(), ...ended.map(({ name }) => notes.of('suppression-ended', { name }))]
+  }
+
+  private touched(): Note[] {
     return [...this.counts].flatMap(([name, { held, over }]) => [
       ...(held > 0 ? [notes.of('suppressed', { name, failures: held })] : []),
       ...(over > 0 ? [notes.of('suppression-over', { name, failures: over })] : []),
@@ -44,10 +58,22 @@ export class Suppressing {
   }
 }
 
-function fitting({ hostname, about }: Suppression): (failed: At) => boolean {
+type Fits = (failed: At, test: number) => boolean
+
+function fitting({ tests, hostname, about }: Suppression): Fits {
   const isHost = hostname === undefined ? () => true : hostMatcher(hostname)
-  const isAbout = about === undefined ? () => true : globMatcher(about)
-  return (failed) =>
-    isHost(failed.hostname) &&
-    [...Object.values(failed.about), failed.reason].some((one) => isAbout(String(one)))
+  const isAbout = about === undefined ? () => true : aboutMatcher(about)
+  const ranges = tests?.split(',')
+  return (failed, test) =>
+    (ranges === undefined || has(ranges, test)) && isHost(failed.hostname) && isAbout(failed)
+}
+
+/** `swp5*`: whatever has it; `peerName=swp5*`: that column alone. */
+function aboutMatcher(about: string): (failed: At) => boolean {
+  const [, column, pattern] = /^(\w+)=(.*)$/s.exec(about) ?? []
+  const fits = globMatcher(pattern ?? about)
+  return (failed) => {
+    const all: Readonly<Record<string, string>> = { ...failed.about, reason: failed.reason }
+    return column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? '')
+  }
 }

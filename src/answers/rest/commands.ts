@@ -35,5 +35,5 @@ export function askedBy({ parameters }: RestCommand, query: URLSearchParams): As
     given.set(name, text)
   }
   const { hostname, ...args } = parameters.argumentsOf(given)
-  return { args, ...(typeof hostname === 'string' ? { hostname } : {}) }
+  return { args, inOneLine: true, ...(typeof hostname === 'string' ? { hostname } : {}) }
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { BadParameters } from '../../grammar/parameters.ts'
 import { Gates } from '../../http/gate.ts'
 import { Rate } from '../../http/rate.ts'
@@ -6,11 +7,14 @@ import { type Reply, refusal, send, unanswered } from '../../http/reply.ts'
 import type { Unread } from '../../http/unread.ts'
 import type { ApiToken } from '../../model/api-token.ts'
 import { problemOf } from '../../model/problem.ts'
+import { laneOf } from '../../model/questions.ts'
+import { Declined, refusals } from '../../model/refusal.ts'
 import type { ShowRequest } from '../../model/requests.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import { jsonText } from '../../text/json-text.ts'
 import { API, askedBy, restCommands } from './commands.ts'
-import { openApi } from './openapi.ts'
+import type { Followed } from './followed.ts'
+import { openApi, STREAM } from './openapi.ts'
 
 /** Questions of one token: at once, and then a second. The answers are made one after the other anyway. */
 const BURST = 100
@@ -25,11 +29,13 @@ const REFUSED_EVERY_MS = 60_000
 export interface RestParts {
   /** What it rejects with is answered as 503, with its message as the sentence. */
   show(request: ShowRequest): Promise<Reply>
-  /** Whose token this is; undefined: nobody's. Rejects if that cannot be known now. */
-  token(text: string): Promise<Pick<ApiToken, 'name'> | undefined>
+  /** Whose token this is, on this connection; undefined: nobody's. Rejects if that cannot be known now. */
+  token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   readonly log: Log
   /** The same for all through whom this process is asked. */
   readonly unread: Unread
+  /** Undefined: no answer is followed here. */
+  readonly followed?: Followed
 }
 
 /**
@@ -96,7 +102,7 @@ class Door {
       this.document ??= json(openApi())
       return this.parts.unread.send(response, this.document)
     }
-    const { name } = await this.allowed(call)
+    const { name, token } = await this.allowed(call)
     if (!this.rate.takes(name, performance.now()))
       throw new Refused(
         429,
@@ -104,30 +110,29 @@ class Door {
         `More than ${PER_SECOND} questions a second were asked with this token.`,
         { 'retry-after': '1' },
       )
-    const command = url?.pathname.startsWith(API) && restCommands().get(url.pathname.slice(API.length))
-    if (!url || !command)
-      throw new Refused(
-        404,
-        'unknown-question',
-        `There is no such question; ${API}openapi.json has all there are.`,
-      )
-    const request = { question: command.line.name, ...askedBy(command, url.searchParams) }
+    const followed = url?.pathname === `${API}${STREAM}` ? this.parts.followed : undefined
+    const request = requestOf(url, followed !== undefined)
+    const ask = () => this.parts.show(request)
     const make = async () => {
       // Whoever asked has hung up meanwhile.
       if (call.socket.destroyed) return json({})
-      return notKept(await this.parts.show(request))
+      return notKept(await ask())
     }
-    return this.gates.of(request).pass(name, make, (reply) => this.parts.unread.send(response, reply))
+    return this.gates.of(request).pass(name, make, async (reply) => {
+      if (!followed || reply.status !== 200) return this.parts.unread.send(response, reply)
+      const isAllowed = async () => (await this.parts.token(token, call.socket)) !== undefined
+      followed.begin({ who: name, response, ask, isAllowed }, reply)
+    })
   }
 
-  private async allowed(call: IncomingMessage): Promise<Pick<ApiToken, 'name'>> {
+  private async allowed(call: IncomingMessage): Promise<{ name: string; token: string }> {
     const [, text] = /^Bearer +(\S+) *$/i.exec(call.headers.authorization ?? '') ?? []
     if (text === undefined) {
       const how = 'A token is missing. To make one: netq config ts add api-token <name>'
       throw new Refused(401, 'no-token', how, { 'www-authenticate': 'Bearer realm="netq"' })
     }
-    const token = await this.parts.token(text)
-    if (token) return token
+    const known = await this.parts.token(text, call.socket)
+    if (known) return { name: known.name, token: text }
     const now = performance.now()
     if (now - this.refused > REFUSED_EVERY_MS) {
       this.refused = now
@@ -147,6 +152,24 @@ class Door {
 }
 
 const HERE = 'https://netq'
+
+/** What is asked for: by its path, or as a parameter where the answer is to be followed. Throws why not. */
+function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
+  const query = new URLSearchParams(url?.searchParams)
+  const path = url?.pathname.startsWith(API) ? url.pathname.slice(API.length) : ''
+  const command = restCommands().get(isFollowed ? (query.get('question') ?? '') : path)
+  if (!command)
+    throw new Refused(
+      404,
+      'unknown-question',
+      `There is no such question; ${API}openapi.json has all there are.`,
+    )
+  if (isFollowed) query.delete('question')
+  const request = { question: command.line.name, ...askedBy(command, query) }
+  if (isFollowed && !['now', 'compared'].includes(laneOf(request)))
+    throw new Declined(refusals.of('only-now'))
+  return request
+}
 
 /** What changes from one second to the next is in no cache. */
 const notKept = (reply: Reply): Reply => ({

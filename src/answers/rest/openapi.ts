@@ -16,6 +16,10 @@ const PROBLEMS = {
   503: 'The server cannot answer now; the detail says what is missing.',
 } as const
 
+const problems = Object.fromEntries(
+  Object.keys(PROBLEMS).map((status) => [status, { $ref: `#/components/responses/Problem${status}` }]),
+)
+
 /** The OpenAPI 3.1 document of the REST API. */
 export function openApi(): object {
   const commands = [...restCommands().values()]
@@ -30,9 +34,12 @@ export function openApi(): object {
     },
     servers: [{ url: '/' }],
     security: [{ token: [] }],
-    paths: Object.fromEntries(
-      commands.map((command) => [API + command.line.name, { get: operation(command) }]),
-    ),
+    paths: {
+      ...Object.fromEntries(
+        commands.map((command) => [API + command.line.name, { get: operation(command) }]),
+      ),
+      [API + STREAM]: { get: stream(commands.map(({ line }) => line.name)) },
+    },
     components: {
       securitySchemes: {
         token: {
@@ -52,6 +59,23 @@ export function openApi(): object {
   }
 }
 
+/** Where answers are followed. */
+export const STREAM = 'stream'
+
+function stream(names: readonly string[]): object {
+  return {
+    operationId: STREAM,
+    summary: 'An answer, and then what changes in it',
+    description:
+      'Server-sent events: `answer`, `change` and `problem`. It takes the parameters of the question, too.',
+    parameters: [{ name: 'question', in: 'query', required: true, schema: { ...text, enum: names } }],
+    responses: {
+      200: { description: 'The events.', content: { 'text/event-stream': { schema: text } } },
+      ...problems,
+    },
+  }
+}
+
 function operation({ line, records, parameters }: RestCommand): object {
   return {
     operationId: line.name,
@@ -60,9 +84,7 @@ function operation({ line, records, parameters }: RestCommand): object {
     parameters: parameters.all.map(parameterOf),
     responses: {
       200: { description: 'The answer.', content: { 'application/json': { schema: answerSchema(records) } } },
-      ...Object.fromEntries(
-        Object.keys(PROBLEMS).map((status) => [status, { $ref: `#/components/responses/Problem${status}` }]),
-      ),
+      ...problems,
     },
   }
 }

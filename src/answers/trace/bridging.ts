@@ -182,7 +182,8 @@ export class Bridging {
       members.map((own) => [this.network.peerOf({ hostname, interface: own.name })?.hostname, own]),
     )
     if (peers.size === 0) yield dropped(trail, drops.of('interface-down', { hostname, interface: bond.name }))
-    for (const own of peers.values()) yield* this.cable(own, vlan, frame, trail)
+    const next = this.network.lacking(hostname, bond).reduce(remarked, trail)
+    for (const own of peers.values()) yield* this.cable(own, vlan, frame, next)
   }
 
   /** Over the cable at a port. */

@@ -47,6 +47,10 @@ export const gaps = vocabulary({
     { hostname: name, why: text },
     (f) => `of ${f.hostname} nothing is known now: ${f.why}`,
   ),
+  'not-read': kind(
+    { hostname: name },
+    (f) => `what ${f.hostname} tells was not looked at any more: there are too many ways to it`,
+  ),
   'no-neighbor': kind(
     { ...port, ip: name },
     (f) =>
@@ -93,6 +97,18 @@ export const remarks = vocabulary({
     { hostname: name, bridge: name, mac: name },
     (f) => `${f.bridge} of ${f.hostname} has not learned ${f.mac}: it floods`,
   ),
+  'bond-part': kind(
+    { ...port, idle: name },
+    (f) => `${f.interface} of ${f.hostname} does without ${f.idle}: what is left carries all`,
+  ),
+  'single-homed': kind(
+    { ...port, peer: name },
+    (f) => `${f.interface} of ${f.hostname} is not connected to ${f.peer}, the other switch of the pair`,
+  ),
+  longer: kind(
+    { nodes: amount, fewest: amount },
+    (f) => `the ways are of unequal length: one has ${f.nodes} nodes, the shortest ${f.fewest}`,
+  ),
   'rules-not-followed': kind(
     { hostname: name },
     (f) => `${f.hostname} has rules that choose the route by more than the address: they were not followed`,
@@ -105,6 +121,7 @@ export const remarks = vocabulary({
 })
 
 export type Gap = Value<typeof gaps>
+export type Remark = Value<typeof remarks>
 
 export const delivered = (trail: Trail, name: string): Path => ({
   ...trail,
@@ -118,5 +135,4 @@ export const open = (trail: Trail, why: Gap): Path => ({
   ...trail,
   end: { verdict: 'unknown', why: gaps.json(why) },
 })
-export const remarked = (trail: Trail, remark: Value<typeof remarks>): Trail =>
-  warned(trail, remarks.json(remark))
+export const remarked = (trail: Trail, remark: Remark): Trail => warned(trail, remarks.json(remark))

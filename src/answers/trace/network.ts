@@ -1,4 +1,5 @@
 import { address } from '../../tables/address.ts'
+import { clag } from '../../tables/clag.ts'
 import { link } from '../../tables/link.ts'
 import { lldp } from '../../tables/lldp.ts'
 import { mac } from '../../tables/mac.ts'
@@ -9,10 +10,10 @@ import { stp } from '../../tables/stp.ts'
 import type { Row, StoredRow, Table, Value } from '../../tables/table.ts'
 import { vxlan } from '../../tables/vxlan.ts'
 import type { Evidence } from '../checks/evidence.ts'
-import { type Gap, gaps } from './causes.ts'
+import { type Gap, gaps, type Remark, remarks } from './causes.ts'
 
-/** The tables that a trace is made of. */
-export const TABLES: readonly Table[] = [address, link, lldp, mac, neighbor, route, rule, stp, vxlan]
+/** The tables that are read of each node on the way; of its routes those alone that lead where it is sent. */
+export const TABLES: readonly Table[] = [address, clag, link, lldp, mac, neighbor, rule, stp, vxlan]
 
 /** What a trace needs of an interface. Anybody can push a row that lacks what its table says. */
 export interface Link {
@@ -26,8 +27,9 @@ export interface Link {
   readonly parent: string | null
   readonly vlans: readonly string[]
   readonly pvid: number | null
-  /** Of a bond: its members that carry traffic. */
+  /** Of a bond: its members that carry traffic, and those that should and do not. */
   readonly active: readonly string[]
+  readonly idle: readonly string[]
 }
 
 /** A place in the network. */
@@ -48,25 +50,45 @@ const stringOrNull = (value: Value | undefined) => (typeof value === 'string' ? 
 const numberOrNull = (value: Value | undefined) => (typeof value === 'number' ? value : null)
 const textsIn = (value: Value | undefined): readonly string[] => (Array.isArray(value) ? value : [])
 
+/** What is read already; what is not is read once it was asked for (Gathering). */
+export interface Reading {
+  /** Whether all of `TABLES` are there, of this node. */
+  has(hostname: string): boolean
+  /** Whether the routes of this node are there that lead to an address. */
+  hasRoutes(hostname: string, ip: string): boolean
+  /** Whether these tables are there, of all nodes. */
+  hasAll(...tables: readonly Table[]): boolean
+}
+
 /** The network as its agents know it now, for one who goes through it. What is from before is not there. */
 export class Network {
   private readonly evidence: Evidence
+  private readonly reading: Reading
   private readonly known = new Map<string, ReadonlyMap<string, Link>>()
   private ends: ReadonlyMap<string, readonly Port[]> | undefined
   private cards: ReadonlyMap<string, readonly Port[]> | undefined
   private learned: ReadonlyMap<string, readonly Port[]> | undefined
 
-  /** @param evidence of `TABLES` */
-  constructor(evidence: Evidence) {
+  constructor(evidence: Evidence, reading: Reading) {
     this.evidence = evidence
+    this.reading = reading
   }
 
   /** Why these tables of a node cannot be gone by; undefined: they can. To be asked before they are read. */
   gap(hostname: string, ...tables: readonly Table[]): Gap | undefined {
+    if (!this.evidence.heard(hostname)) return gaps.of('no-agent', { hostname })
+    if (!this.reading.has(hostname)) return gaps.of('not-read', { hostname })
     const missing = tables.find((table) => this.evidence.rows(table, hostname) === undefined)
     if (!missing) return undefined
-    if (!this.evidence.heard(hostname)) return gaps.of('no-agent', { hostname })
     return gaps.of('not-current', { hostname, why: this.evidence.whyUnknown(missing, hostname) })
+  }
+
+  /** The same of where a node sends what is for an address. */
+  gapTo(ip: string, hostname: string): Gap | undefined {
+    // Asked for first: what is missing of a node is read together.
+    const isThere = !this.evidence.heard(hostname) || this.reading.hasRoutes(hostname, ip)
+    const gap = this.gap(hostname, link, route, neighbor)
+    return gap ?? (isThere ? undefined : gaps.of('not-read', { hostname }))
   }
 
   /** The host that is called so, by whoever speaks of it; undefined: no agent is. */
@@ -112,6 +134,17 @@ export class Network {
     return [...above, ...own].find(({ macAddress, isUp }) => isUp && macAddress === address)?.name
   }
 
+  /** What a bond does without: some of its links, or the other switch of an MLAG pair. */
+  lacking(hostname: string, { name, idle }: Link): Remark[] {
+    const port = { hostname, interface: name }
+    const [pair] = this.gap(hostname, clag) ? [] : this.rows(clag, hostname)
+    const peer = String(pair?.peer ?? 'its peer')
+    return [
+      ...(textsIn(pair?.single).includes(name) ? [remarks.of('single-homed', { ...port, peer })] : []),
+      ...(idle.length > 0 ? [remarks.of('bond-part', { ...port, idle: idle.join(', ') })] : []),
+    ]
+  }
+
   vnis(hostname: string): readonly Vni[] {
     return this.rows(vxlan, hostname).map((row) => ({
       vni: Number(row.vni),
@@ -128,6 +161,7 @@ export class Network {
       const peer = String(heard.peerHostname)
       return { hostname: this.hostCalled(peer) ?? peer, interface: String(heard.peerInterface) }
     }
+    if (!this.reading.hasAll(lldp)) return undefined
     this.ends ??= this.everywhere(lldp, ({ row }) => {
       const peer = this.hostCalled(String(row.peerHostname))
       return peer === undefined ? undefined : [`${peer} ${row.peerInterface}`, String(row.interface)]
@@ -141,6 +175,7 @@ export class Network {
    * address on such a port, too; or else the one node that has the MAC address to which something is sent.
    */
   likelyPeers(own: Port, wanted: string | undefined): readonly Port[] {
+    if (!this.reading.hasAll(lldp) || !this.reading.hasAll(link, mac)) return []
     const isOther = ({ hostname }: Port) => hostname !== own.hostname
     const { macAddress } = this.links(own.hostname).get(own.interface)!
     this.learned ??= this.everywhere(mac, ({ row }) =>
@@ -169,11 +204,14 @@ export class Network {
 
   /** The interfaces that have an IP address, as programs write it. */
   withAddress(ip: string): readonly Port[] {
+    if (!this.reading.hasAll(address)) return []
     return this.portsIn(address, (row) => String(row.address).split('/')[0] === ip)
   }
 
   /** Where an IP address is known as a neighbour's, but for what other switches tell. */
   withNeighbor(ip: string): readonly Port[] {
+    // It is looked for where nobody has the address, and that has to be known first.
+    if (!this.reading.hasAll(address) || !this.reading.hasAll(neighbor)) return []
     return this.portsIn(neighbor, (row) => row.ipAddress === ip && row.remote !== true)
   }
 
@@ -202,6 +240,9 @@ export class Network {
 }
 
 function linkOf(row: Row): Link {
+  const active = textsIn(row.active)
+  // All but one of its members wait for that one to fail.
+  const waits = row.mode === 'active-backup'
   return {
     name: String(row.interface),
     type: String(row.type),
@@ -213,6 +254,7 @@ function linkOf(row: Row): Link {
     parent: stringOrNull(row.parent),
     vlans: textsIn(row.vlans),
     pvid: numberOrNull(row.pvid),
-    active: textsIn(row.active),
+    active,
+    idle: waits ? [] : textsIn(row.members).filter((member) => !active.includes(member)),
   }
 }

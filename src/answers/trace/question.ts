@@ -4,8 +4,7 @@ import { ownLines } from '../../model/questions.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { copyNotes } from '../../store/copy-notes.ts'
 import { macArgument, vlanArgument, word } from '../../tables/arguments.ts'
-import { parsePrefix } from '../../text/ip.ts'
-import { jsonText } from '../../text/json-text.ts'
+import { canonicalIp, isRouted, parsePrefix } from '../../text/ip.ts'
 import { Evidence } from '../checks/evidence.ts'
 import { type Asked, fitting, hostNotes, type Question } from '../question.ts'
 import {
@@ -19,7 +18,7 @@ import {
   text,
   textOrNull,
 } from '../schema.ts'
-import { Network, TABLES } from './network.ts'
+import { Gathering } from './gathering.ts'
 import { screenOf, summaryOf } from './screen.ts'
 import { type Traced, trace, traceBack, type Way } from './trace.ts'
 import { mtuOf, type Path } from './trail.ts'
@@ -39,20 +38,21 @@ export const traceQuestion: Question = {
   judges: true,
   async answer(asked, { store }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
-    const network = new Network(await Evidence.read(TABLES, store, agents, health, at))
+    const gathering = new Gathering(await Evidence.read([], store, agents, health, at), store)
     const fits = fitting(asked.hostname)
     const by = (traced: Traced): Traced => ({
       ...traced,
       paths: traced.paths.filter(({ hops }) => hops.some(({ hostname }) => fits(hostname))),
     })
-    const there = await trace(network, wayOf(asked))
-    const both = asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
+    const way = wayOf(asked)
+    const both = await gathering.through(async (network) => {
+      const there = await trace(network, way)
+      return asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
+    })
     const named = agents.filter(({ hostname }) => fits(hostname))
     const notes = [...copyNotes(health, at), ...hostNotes(named, asked.hostname, health)]
     return {
-      ...(asked.args.json === true
-        ? { type: 'json', body: `${jsonText(traceJson(both, notes, at), 4)}\n` }
-        : { type: 'text', body: screensOf(both, asked) }),
+      ...(asked.args.json === true ? { json: traceJson(both, notes, at) } : { text: screensOf(both, asked) }),
       notes,
       exit: EXIT_OF[verdictOf(both)],
     }
@@ -61,8 +61,10 @@ export const traceQuestion: Question = {
 
 function wayOf({ args }: Asked): Way {
   const [from, vrf, mac] = [word(args, 'source') ?? '', word(args, 'vrf'), macArgument(args)]
-  const ip = word(args, 'ip') ?? ''
-  if (mac === undefined && !parsePrefix(ip)) throw new Declined(refusals.of('no-ip', { word: ip }))
+  const ip = canonicalIp(word(args, 'ip') ?? '')
+  const address = parsePrefix(ip)
+  if (mac === undefined && !address) throw new Declined(refusals.of('no-ip', { word: ip }))
+  if (address && !isRouted(address)) throw new Declined(refusals.of('not-routed', { ip }))
   const to = mac === undefined ? { ip } : { mac, vlan: vlanArgument(args)! }
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
 }

@@ -1,6 +1,6 @@
-import { type Nexthop, nexthopIn } from '../../tables/route.ts'
+import { type Nexthop, nexthopIn, prefixInKey } from '../../tables/route.ts'
 import type { Row } from '../../tables/table.ts'
-import { covers, type Prefix, parsePrefix } from '../../text/ip.ts'
+import { covers, firstIn, type Prefix, parsePrefix } from '../../text/ip.ts'
 
 /** The route that the kernel takes to an address. */
 export interface Route {
@@ -23,14 +23,48 @@ export function routeTo(rows: readonly Row[], vrf: string, ip: Prefix): Route | 
     if (row.vrf !== vrf || !text.includes(separator)) return []
     // One for packets of certain sources alone, `::/0 from fd00::/64`, is no prefix.
     const prefix = parsePrefix(text)
+    if (!prefix || !covers(prefix, ip)) return []
     const ways = waysOf(row)
-    return prefix && ways && covers(prefix, ip) ? [{ row, length: prefix.length, ways }] : []
+    return ways ? [{ row, length: prefix.length, ways }] : []
   })
   const rank = ({ row, length }: (typeof fitting)[number]) => (row.type === 'local' ? 1000 : length)
   const [best] = fitting.sort((a, b) => rank(b) - rank(a) || Number(a.row.metric) - Number(b.row.metric))
   if (best && best.row.type !== 'throw')
     return { prefix: String(best.row.prefix), type: String(best.row.type), ways: best.ways }
   return vrf === 'default' ? undefined : routeTo(rows, 'default', ip)
+}
+
+/**
+ * Whether a route, by its key, leads to one of these addresses. Nodes have mostly the same prefixes: each is
+ * looked at once. And there may be many addresses: agents may call anything a VTEP.
+ */
+export function leadingTo(ips: Iterable<string>): (key: string) => boolean {
+  const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(inOrder)
+  const known = new Map<string, boolean>()
+  return (key) => {
+    const text = prefixInKey(key)
+    const leads = known.get(text) ?? isIn(parsePrefix(text), wanted)
+    known.set(text, leads)
+    return leads
+  }
+}
+
+/** Whether a prefix has one of these addresses: the first that does not come before all of its own. */
+function isIn(prefix: Prefix | undefined, sorted: readonly Prefix[]): boolean {
+  if (!prefix) return false
+  const lowest = { ...prefix, bits: firstIn(prefix) }
+  let [from, to] = [0, sorted.length]
+  while (from < to) {
+    const middle = (from + to) >> 1
+    if (inOrder(sorted[middle]!, lowest) < 0) from = middle + 1
+    else to = middle
+  }
+  return from < sorted.length && covers(prefix, sorted[from]!)
+}
+
+function inOrder(a: Prefix, b: Prefix): number {
+  if (a.version !== b.version) return a.version - b.version
+  return a.bits < b.bits ? -1 : a.bits > b.bits ? 1 : 0
 }
 
 /** Undefined where the kernel passes over the route, as all its ways are dead, or are for marked packets. */

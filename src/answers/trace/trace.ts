@@ -1,10 +1,11 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import { canonicalIp, parsePrefix } from '../../text/ip.ts'
-import { gaps, open } from './causes.ts'
+import { gaps, open, remarked, remarks } from './causes.ts'
 import type { Network } from './network.ts'
 import { addressOf, interfacesIn, type Start, startsFrom } from './source.ts'
 import { here, type Path, startAt, type Ways } from './trail.ts'
 import { Walk } from './walk.ts'
+import { LONGEST_MS, MOST_MS, workedMs } from './work.ts'
 
 /** What packets are sent to: an IP address, or a MAC address in a VLAN. */
 type Destination = { readonly ip: string } | { readonly mac: string; readonly vlan: number }
@@ -29,11 +30,7 @@ export interface Traced extends Way {
 
 /** Ways that are followed at most: who has more does not read them all either. */
 const MOST = 1000
-/**
- * For so long they are looked for, in milliseconds, and at once, so that others are answered in between. Any
- * host on the network can tell of routes with more ways than could ever be gone.
- */
-const MOST_MS = 5000
+/** For so long they are looked for at once, in milliseconds: others are answered in between. */
 const AT_ONCE_MS = 10
 const ORDER: readonly Path['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
 
@@ -41,20 +38,39 @@ const ORDER: readonly Path['end']['verdict'][] = ['dropped', 'unknown', 'deliver
 export async function trace(network: Network, way: Way): Promise<Traced> {
   const paths: Path[] = []
   let isCut = false
-  let worked = 0
-  let since = performance.now()
+  const [begun, worked] = [performance.now(), workedMs()]
+  let since = begun
   for (const path of pathsOf(network, way)) {
-    const now = performance.now()
-    isCut = (path !== undefined && paths.length === MOST) || worked + now - since > MOST_MS
+    isCut = path !== undefined && paths.length === MOST
     if (isCut) break
     if (path) paths.push(path)
+    const now = performance.now()
     if (now - since < AT_ONCE_MS) continue
-    worked += now - since
+    isCut = workedMs() - worked > MOST_MS || now - begun > LONGEST_MS
+    if (isCut) break
     await turnOfLoop()
     since = performance.now()
   }
   const rank = ({ end }: Path) => ORDER.indexOf(end.verdict)
-  return { ...way, paths: paths.sort((a, b) => rank(a) - rank(b)), isCut }
+  return { ...way, paths: compared(paths).sort((a, b) => rank(a) - rank(b)), isCut }
+}
+
+/**
+ * The ways, those with a warning that are longer than another from the same node: what is sent by them comes
+ * later, and has more that may fail.
+ */
+function compared(paths: readonly Path[]): Path[] {
+  const fewest = new Map<string, number>()
+  const isWhole = ({ end }: Path) => end.verdict === 'delivered'
+  for (const { hops } of paths.filter(isWhole)) {
+    const { hostname } = hops[0]!
+    fewest.set(hostname, Math.min(hops.length, fewest.get(hostname) ?? Infinity))
+  }
+  return paths.map((path) => {
+    const [nodes, least] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
+    const isLonger = isWhole(path) && nodes > least
+    return isLonger ? { ...path, ...remarked(path, remarks.of('longer', { nodes, fewest: least })) } : path
+  })
 }
 
 function* pathsOf(network: Network, { from, to, vrf, hostnames }: Way): Ways {

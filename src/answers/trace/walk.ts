@@ -17,7 +17,8 @@ import { here, noted, seenAt, type Trail, type Ways } from './trail.ts'
 export class Walk {
   private readonly network: Network
   private readonly bridging: Bridging
-  private readonly found = new Map<string, Route | undefined>()
+  /** What was found already, by node, VRF and address: many ways come to the same. */
+  private readonly routes = new Map<string, Route | undefined>()
 
   constructor(network: Network) {
     this.network = network
@@ -32,7 +33,7 @@ export class Walk {
     yield undefined
     const { hostname } = here(trail)
     const next = seenAt(trail, `${hostname} ${vrf} ${ip}`)
-    const gap = this.network.gap(hostname, link, route, neighbor)
+    const gap = this.network.gapTo(ip, hostname)
     if (!next) {
       yield dropped(trail, drops.of('routing-loop', { hostname, vrf }))
       return
@@ -118,9 +119,9 @@ export class Walk {
     const key = `${hostname} ${vrf} ${ip}`
     // An agent may have called anything a VTEP.
     const prefix = parsePrefix(ip)
-    if (prefix && !this.found.has(key))
-      this.found.set(key, routeTo(this.network.rows(route, hostname), vrf, prefix))
-    return this.found.get(key)
+    if (prefix && !this.routes.has(key))
+      this.routes.set(key, routeTo(this.network.rows(route, hostname), vrf, prefix))
+    return this.routes.get(key)
   }
 
   private neighbourOf(asked: { hostname: string; interface: string; ip: string }): string | undefined {

@@ -22,7 +22,7 @@ export function backupsText({ made, aside, restored }: BackupsShown, now: number
   ]
   const lines = [...made.map(line('backup')), ...aside.map(line('before a restore'))]
   const table = textTable(['File', 'Made', 'On The', 'Size', 'Why'], lines)
-  const none = 'There are no backups on this server. To make one: sudo cts-backup\n'
+  const none = 'There are no backups on this server. To make one: netq config ts backup\n'
   const last = restored ? `\nRestored ${ago(now - restored.time)} ago: ${restored.name}\n` : ''
   return (lines.length > 0 ? table : none) + last
 }

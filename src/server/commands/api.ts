@@ -32,6 +32,7 @@ import { backupsOf, storesPutAside } from '../backup/files.ts'
 import { backupsJson, backupsText } from '../backup/view.ts'
 import { historyJson, historyText, masterChanges } from '../control/history.ts'
 import { acceptAgents, whomToAccept } from './accept.ts'
+import { backUp } from './back-up.ts'
 import { cancelChanges } from './cancel.ts'
 import { clusterView, viewOnWire } from './cluster-view.ts'
 import { configLines, configText } from './config-view.ts'
@@ -42,7 +43,7 @@ import { follow, type Taken } from './follow.ts'
 import { showCopy } from './kept.ts'
 import { untilLeft } from './leaving.ts'
 import { look } from './look.ts'
-import { momentsHere } from './moments.ts'
+import type { Stays } from './parts.ts'
 import { pendingChanges, pendingJson, pendingText } from './pending.ts'
 import { resetCluster } from './reset.ts'
 import { restoreBackup } from './restore.ts'
@@ -52,6 +53,7 @@ import { suppressionsHere } from './suppressions.ts'
 import { tokensHere } from './tokens.ts'
 import { trustServer, whomToTrust } from './trust.ts'
 import { turnOff } from './turn-off.ts'
+import { validationsHere } from './validations.ts'
 
 export interface ApiParts extends Shown {
   /** The address that this server works with; undefined as long as it knows none. */
@@ -90,7 +92,7 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
       reply.raw.once('close', () => parts.startAnew(why))
       throw new Declined(refusals.of('starting-anew', { why }))
     }
-    return streamed(reply, (say) => follow(parts, taken, say), call.body)
+    return streamed(reply, (say, stays) => follow(parts, taken, say, stays), call.body)
   })
   server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (call, reply) => {
     const asked = whomToTrust(parts, call.body)
@@ -106,7 +108,7 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
     return streamed(reply, (say) => acceptAgents(parts, asked, say), call.body)
   })
   server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (call, reply) => {
-    return streamed(reply, (say) => turnOff(parts, call.body?.yes === true, say), call.body)
+    return streamed(reply, (say, stays) => turnOff(parts, call.body?.yes === true, say, stays), call.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/cancel', async (call, reply) => {
     return streamed(reply, (say) => cancelChanges(parts, say), call.body)
@@ -117,10 +119,14 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   server.post<{ Body: JsonRequest }>('/v1/step-down', async (call, reply) => {
     return streamed(reply, (say) => stepDown(parts, say), call.body)
   })
+  server.post<{ Body: JsonRequest }>('/v1/backup', async (call, reply) => {
+    return streamed(reply, (say) => backUp(parts, say), call.body)
+  })
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
     const { file, yes } = call.body ?? {}
     if (typeof file !== 'string' || file === '') throw new Declined(refusals.of('file-missing'))
-    return streamed(reply, (say) => restoreBackup(parts, { file, yes: yes === true }, say), call.body)
+    const asked = { file, yes: yes === true }
+    return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
     const restored = (await parts.controller.report()).redis?.restored
@@ -154,19 +160,22 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
       enrolmentTokens: (enrolment?.tokens ?? []).map(({ name }) => name),
       asking: (enrolment?.asking ?? []).map(({ hostname }) => hostname),
       tokens: (await tokensHere(parts).catch(() => [])).map(({ name }) => name),
-      moments: (await momentsHere(parts).catch(() => [])).map(({ name }) => name),
       suppressions: (await suppressionsHere(parts).catch(() => [])).map(({ name }) => name),
+      validations: (await validationsHere(parts).catch(() => [])).map(({ name }) => name),
     }
   })
   server.post('/v1/console', async () => consoleView(parts))
   server.post('/v1/view', async () => viewOnWire(await clusterView(parts)))
-  server.post('/v1/stats/servers', async () => ({ servers: othersOf(parts) }))
-  server.post<{ Body: { server?: unknown } }>('/v1/stats/ask', async (call) => {
-    const ip = String(call.body?.server)
+  server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
+  server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
     const question = wellFormed(questions.stats, call.body, 'that is no question about statistics')
-    if (!parts.peers || !othersOf(parts).includes(ip))
-      throw new Declined(refusals.of('no-other-server', { server: ip }))
-    return parts.peers.stats(ip, question)
+    const { peers, ip } = otherNamed(parts, call.body)
+    return peers.stats(ip, question)
+  })
+  server.post<{ Body: Relayed }>('/v1/past/ask', async (call) => {
+    const question = wellFormed(questions.past, call.body, 'that is no question about the past')
+    const { peers, ip } = otherNamed(parts, call.body)
+    return peers.past(ip, question)
   })
   server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (call, reply) => {
     const answer = await showServers(parts, call.body ?? {})
@@ -181,14 +190,14 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
  */
 function streamed(
   reply: FastifyReply,
-  run: (say: Say) => Promise<number>,
+  run: (say: Say, stays: Stays) => Promise<number>,
   asked: JsonRequest | undefined,
 ): FastifyReply {
   const json = asked?.json === true
   const stream = new PassThrough()
   const line = (text: string) => stream.writable && stream.write(`${text}\n`)
   const say: Say = (step) => line(json ? jsonText(steps.json(step)) : steps.words(step))
-  run(say)
+  run(say, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
       if (error instanceof Declined) {
         say(steps.of('declined', { why: error.reason }))
@@ -245,6 +254,18 @@ function configure(
     throw new Declined(refusals.of('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }
   return { kind: 'change', asked: { order, base: known.generation }, from: known.order }
+}
+
+/** A question of a service of this server to another one, which is handed on. */
+interface Relayed {
+  readonly server?: unknown
+}
+
+function otherNamed(parts: ApiParts, { server }: Relayed) {
+  const ip = String(server)
+  if (!parts.peers || !othersOf(parts).includes(ip))
+    throw new Declined(refusals.of('no-other-server', { server: ip }))
+  return { peers: parts.peers, ip }
 }
 
 /** The other members of the cluster that this server belongs to. */

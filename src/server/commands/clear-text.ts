@@ -75,7 +75,9 @@ async function lookOf(parts: KeptParts): Promise<Look> {
   const clear = list.split('\n').filter((line) => line.includes(`:${REDIS_PORT} `) && onPage(line))
   const speakers = mine.redis?.onlyTls
     ? []
-    : strangersIn(clear.join('\n'), [parts.self, ...order]).map(({ ip }) => ip)
+    : strangersIn(clear.join('\n'))
+        .map(({ ip }) => ip)
+        .filter((ip) => ip !== parts.self && !order.includes(ip))
   const waysOf = ({ redis, sentinel }: ServerReport) => {
     if (!redis) return null
     const refuses = redis.onlyTls === true && (!sentinel || sentinel.onlyTls === true)

@@ -2,6 +2,7 @@ import type { ClusterView } from '../../model/requests.ts'
 import { statusSent } from '../../model/status.ts'
 import { masterChanges } from '../control/history.ts'
 import { serverLines } from '../control/servers-view.ts'
+import { datesOf } from '../members/certificate-dates.ts'
 import { look } from './look.ts'
 import type { ServerParts } from './parts.ts'
 
@@ -18,8 +19,17 @@ export async function clusterView({
     self,
     formed: mine.desired?.formed === true,
     servers: lines.map(({ server, role, status }) => {
-      const load = reports.find(({ ip }) => ip === server)?.redis?.load
-      return { server, role, status, ...(load ? { room: load } : {}) }
+      const report = reports.find(({ ip }) => ip === server)
+      const { redis, clock, certificate, backups, notifierSilentSeconds: silent } = report ?? {}
+      const dates = certificate === undefined ? undefined : datesOf(certificate)
+      return {
+        ...{ server, role, status },
+        ...(redis?.load ? { room: redis.load } : {}),
+        ...(clock === undefined ? {} : { clock }),
+        ...(dates ? { certificateEnd: dates.until } : {}),
+        ...(backups ? { backups } : {}),
+        ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
+      }
     }),
     ...(lastChange ? { lastChange } : {}),
   }

@@ -2,9 +2,10 @@ import type { Checked } from '../../model/check.ts'
 import type { ServerReport } from '../../model/cluster.ts'
 import type { ConsoleCluster, ConsoleServer } from '../../model/console.ts'
 import { gradeOf, statuses } from '../../model/status.ts'
+import { majorityOf } from '../control/picture.ts'
 import type { ServerLine } from '../control/servers-view.ts'
 import { look } from './look.ts'
-import { linesOf, type Shown } from './show-servers.ts'
+import { type AgentsSeen, linesOf, type Shown } from './show-servers.ts'
 
 /** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
 export async function consoleView(parts: Shown & { check(): Checked }): Promise<ConsoleCluster> {
@@ -19,12 +20,24 @@ export async function consoleView(parts: Shown & { check(): Checked }): Promise<
     state,
     writesTaken,
     reasons: reasons.map(({ sentence }) => sentence),
-    servers: lines.map((line) => serverOf(line, looked.reports)),
-    agents: agents ?? null,
+    servers: lines.map((line) => serverOf(line, looked.reports, agents)),
+    agents: agents?.words ?? null,
+    sentinels: looked.mine.desired?.formed ? sentinelsOf(looked.reports, looked.mine.desired.order) : null,
   }
 }
 
-function serverOf(line: ServerLine, reports: readonly ServerReport[]): ConsoleServer {
+/** One that cannot be asked agrees with nobody, as far as is known here. */
+function sentinelsOf(reports: readonly ServerReport[], { length: all }: readonly string[]) {
+  const named = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
+  const agree = Math.max(0, ...named.map((master) => named.filter((one) => one === master).length))
+  return { agree, all, needed: majorityOf(all) }
+}
+
+function serverOf(
+  line: ServerLine,
+  reports: readonly ServerReport[],
+  agents: AgentsSeen | undefined,
+): ConsoleServer {
   const { server, role, master, status, since } = line
   const report = reports.find(({ ip }) => ip === server)
   const heard = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
@@ -37,7 +50,9 @@ function serverOf(line: ServerLine, reports: readonly ServerReport[]): ConsoleSe
     since: since === undefined ? null : since / 1000,
     redis: report ? report.redis !== undefined : null,
     sentinel: report ? report.sentinel !== undefined : null,
+    agents: role === 'replica' ? 0 : (agents?.reporting ?? null),
     lagSeconds: heard?.lag ?? null,
+    applied: report?.redis?.applied ?? null,
     version: report?.version ?? null,
     room: load
       ? {

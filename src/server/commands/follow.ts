@@ -7,7 +7,7 @@ import { absentFrom, agreement, isUntold, lacking } from './agreement.ts'
 import { foresee } from './foresee.ts'
 import { type Looked, look } from './look.ts'
 import { followed } from './outcome.ts'
-import type { ServerParts } from './parts.ts'
+import type { ServerParts, Stays } from './parts.ts'
 import { type Asked, propose } from './propose.ts'
 import { Telling } from './telling.ts'
 
@@ -33,7 +33,7 @@ export type Taken =
  * Tells the operator what is done and how it goes on, each step once, and ends when there is nothing more to
  * do on this server. @returns the exit status of the command
  */
-export async function follow(parts: ServerParts, taken: Taken, tell: Say): Promise<number> {
+export async function follow(parts: ServerParts, taken: Taken, tell: Say, stays: Stays): Promise<number> {
   const telling = new Telling(tell)
   const { say } = telling
   if (taken.kind === 'formation') return followFormation(parts, taken.order, telling)
@@ -49,7 +49,7 @@ export async function follow(parts: ServerParts, taken: Taken, tell: Say): Promi
     say(steps.of('dry-run'))
     return able ? EXIT.done : EXIT.no
   }
-  const proposed = await propose(parts, taken.asked)
+  const proposed = await propose(parts, taken.asked, stays)
   if ('obstacle' in proposed) {
     say(steps.of('refused', { why: proposed.obstacle }))
     return EXIT.no

@@ -1,6 +1,18 @@
 import type { FastifyInstance } from 'fastify'
 import { done, doneText } from '../../model/done.ts'
-import { LIMITS, type LimitEdit, limitNames, limitsOf, MOST_OF_A_LIMIT, unitOf } from '../../model/limits.ts'
+import {
+  LIMITS,
+  type LimitEdit,
+  type LimitName,
+  type Limits,
+  limitNames,
+  limitsOf,
+  limitsOfTables,
+  MOST_OF_A_LIMIT,
+  pastTables,
+  tableLimitsIn,
+  unitOf,
+} from '../../model/limits.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import type { JsonRequest } from '../../model/requests.ts'
 import { setLimit } from '../../store/limits.ts'
@@ -9,20 +21,24 @@ import { atTheMaster, copyHere, howManyServers, type KeptParts, type StoreParts,
 
 /** `netq config ts set limit`, `netq config ts show limits`. */
 export function limitsApi(server: FastifyInstance, parts: KeptParts): void {
-  server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown } }>(
+  server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
     '/v1/limits/set',
     async (call, reply) => {
-      const { name: asked, amount } = call.body ?? {}
+      const { name: asked, amount, table } = call.body ?? {}
       const name = limitNames.find((one) => one === asked)
       if (name === undefined) throw new Declined(refusals.of('no-limit', { known: [...limitNames] }))
       if (amount !== undefined && !isAmount(amount)) throw new Declined(refusals.of('bad-limit'))
-      const edit = { name, ...(amount === undefined ? {} : { amount }) }
+      const ofTable = table === undefined ? {} : { table: tableNamed(name, table) }
+      const edit = { name, ...(amount === undefined ? {} : { amount }), ...ofTable }
       await atTheMaster(
         parts,
         () => limitHere(parts, edit),
         (peers, master) => peers.limit(master, edit),
       )
-      const set = done.of('limit-set', { limit: name, amount: amount ?? LIMITS[name].amount })
+      const set =
+        ofTable.table === undefined || amount !== undefined
+          ? done.of('limit-set', { limit: name, amount: amount ?? LIMITS[name].amount, ...ofTable })
+          : done.of('limit-of-all', { limit: name, table: ofTable.table })
       return reply.type('text/plain').send(doneText(call.body, [set]))
     },
   )
@@ -39,23 +55,29 @@ export async function limitHere(parts: StoreParts, edit: LimitEdit): Promise<voi
   await setLimit(await parts.local.patientRedis(), await howManyServers(parts), edit)
 }
 
+/** Throws Declined if this limit is none of single tables, or there is no such table. */
+function tableNamed(limit: LimitName, asked: unknown): string {
+  const table = pastTables.find((one) => one === asked)
+  if (table === undefined || !limitsOfTables.some((one) => one === limit))
+    throw new Declined(refusals.of('no-limit-of-table', { known: [...limitsOfTables] }))
+  return table
+}
+
 const isAmount = (amount: unknown): amount is number =>
   Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MOST_OF_A_LIMIT
 
-type Set = Readonly<Record<string, string>>
-
-function limitsJson(set: Set) {
+function limitsJson(set: Limits) {
   const limits = limitsOf(set)
-  return limitNames.map((name) => ({
-    ...{ name, amount: limits[name], unit: LIMITS[name].unit || null, of: LIMITS[name].of },
-    default: LIMITS[name].amount,
+  const all = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
+  const ofTables = tableLimitsIn(set).map(({ table, ...limit }) => ({ ...limit, of: table }))
+  return [...all, ...ofTables].map((one) => ({
+    ...{ ...one, unit: LIMITS[one.name].unit || null, default: LIMITS[one.name].amount },
   }))
 }
 
-function limitsText(set: Set): string {
-  const limits = limitsOf(set)
-  const rows = limitNames.map((name) => [
-    ...[name, `${limits[name]}${unitOf(name)}`, LIMITS[name].of, `${LIMITS[name].amount}${unitOf(name)}`],
+function limitsText(set: Limits): string {
+  const rows = limitsJson(set).map(({ name, amount, of, default: usual }) => [
+    ...[name, `${amount}${unitOf(name)}`, of, `${usual}${unitOf(name)}`],
   ])
   return textTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

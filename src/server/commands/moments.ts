@@ -18,7 +18,7 @@ export function momentsApi(server: FastifyInstance, parts: TokenParts): void {
     const { time = created } = call.body
     if (!isMomentName(name)) throw new Declined(refusals.of('bad-moment-name'))
     if (!Number.isInteger(time) || Number(time) > created) throw new Declined(refusals.of('bad-moment'))
-    const moment: Moment = { name, created, by: whoAsks(parts, call.raw.socket), time: Number(time) }
+    const moment: Moment = { name, created, by: whoAsks(parts, call.raw), time: Number(time) }
     const outcome = await keep(parts, { do: 'add-moment', moment })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('moment-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-moments'))
@@ -34,7 +34,7 @@ export function momentsApi(server: FastifyInstance, parts: TokenParts): void {
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-export async function momentsHere(parts: StoreParts): Promise<Moment[]> {
+async function momentsHere(parts: StoreParts): Promise<Moment[]> {
   return momentsIn(await copyHere(parts))
 }
 

@@ -3,6 +3,12 @@ import type { LocalConnections } from '../engine/local.ts'
 import type { PeerClient } from '../members/peer-client.ts'
 import type { ClusterState } from '../members/state.ts'
 
+/**
+ * Whether whoever typed a command still listens. Who ends it with Ctrl-C, or loses the session, before a
+ * change of the cluster was asked for, has changed nothing; after that the servers go on by themselves.
+ */
+export type Stays = () => boolean
+
 /** What the commands of a server work with. */
 export interface ServerParts {
   /** The address of this server. */

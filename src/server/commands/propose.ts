@@ -3,7 +3,7 @@ import type { Proposal, Seen } from '../../model/cluster.ts'
 import { type Obstacle, obstacles } from '../../model/obstacle.ts'
 import { lacksQuorum, masterOf } from '../control/picture.ts'
 import { type Looked, looks, within } from './look.ts'
-import type { ServerParts } from './parts.ts'
+import type { ServerParts, Stays } from './parts.ts'
 import { pendingChanges, wordsOf } from './pending.ts'
 
 /**
@@ -29,6 +29,7 @@ interface Proposed {
 export async function propose(
   parts: ServerParts,
   asked: Asked,
+  stays: Stays,
 ): Promise<Proposed | { readonly obstacle: Obstacle }> {
   const { self, controller, state } = parts
   let reports: Looked['reports'] = []
@@ -41,6 +42,7 @@ export async function propose(
     if (obstacle === undefined) break
   }
   if (obstacle !== undefined) return { obstacle }
+  if (!stays()) return { obstacle: obstacles.of('asker-left') }
   const { proposal: before } = state
   // The command was typed again: it follows what it asked for the first time.
   if (before && before.base === asked.base && before.order.join() === asked.order.join() && !before.cancelled)

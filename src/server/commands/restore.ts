@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ServerReport } from '../../model/cluster.ts'
 import { EXIT } from '../../model/exit.ts'
+import { obstacles } from '../../model/obstacle.ts'
 import { RESTORE_STEPS } from '../../model/reason.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { NEEDS_YES, type RestoreRequest } from '../../model/requests.ts'
@@ -18,7 +19,7 @@ import { StoreStage, stage } from '../backup/stage.ts'
 import { clockOfMarks } from '../control/picture.ts'
 import { look, looks, within, writerIn } from './look.ts'
 import { followed } from './outcome.ts'
-import type { ServerParts } from './parts.ts'
+import type { ServerParts, Stays } from './parts.ts'
 import { PeerStage } from './staging.ts'
 import { Telling } from './telling.ts'
 
@@ -43,7 +44,12 @@ interface RestoreParts extends ServerParts {
  * what is there. Rejects with a sentence; nothing was changed then.
  * @returns the exit status of the command
  */
-export async function restoreBackup(parts: RestoreParts, request: RestoreRequest, say: Say): Promise<number> {
+export async function restoreBackup(
+  parts: RestoreParts,
+  request: RestoreRequest,
+  say: Say,
+  stays: Stays,
+): Promise<number> {
   const path = pathOf(parts.paths, request.file)
   if (path === undefined) throw new Declined(refusals.of('no-backup', { file: request.file }))
   const name = basename(path)
@@ -56,7 +62,7 @@ export async function restoreBackup(parts: RestoreParts, request: RestoreRequest
     const contents = await contentsOfBackup(backup, path)
     for (const step of planOf(parts, contents, master)) say(step)
     if (!request.yes) return NEEDS_YES
-    await bring(parts, { backup, contents, master, id, name }, say)
+    await bring(parts, { backup, contents, master, id, name }, say, stays)
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error)
     throw new Declined(refusals.of('not-restored', { problem }))
@@ -125,12 +131,15 @@ interface Bringing {
 }
 
 /** Stages the backup on the master, and asks for its restore. */
-async function bring(parts: RestoreParts, bringing: Bringing, say: Say): Promise<void> {
+async function bring(parts: RestoreParts, bringing: Bringing, say: Say, stays: Stays): Promise<void> {
   const { backup, contents, master, id, name } = bringing
   const { controller, state } = parts
   expectMemory(await memoryUsedBy(backup), master)
   const keys = await stage({ from: backup, prefix: contents.prefix, to: await stageOf(parts, master), id })
   say(steps.of('brought', { keys, server: master.ip }))
+  // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
+  // later.
+  if (!stays()) throw new Error(obstacles.words(obstacles.of('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
   controller.hurry()

@@ -3,6 +3,7 @@ import { reasons } from '../../model/reason.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import type { ShowServersRequest } from '../../model/requests.ts'
 import { keysUnder } from '../../store/keys.ts'
+import { roleIn } from '../../store/role.ts'
 import {
   detailJson,
   type ServerLine,
@@ -20,8 +21,15 @@ import type { ServerParts } from './parts.ts'
 import { pendingChanges, pendingJson, pendingText } from './pending.ts'
 
 export interface Shown extends ServerParts {
-  /** How the agents are, in a few words; undefined while the store does not answer. */
-  agents(): Promise<string | undefined>
+  /** Undefined while the store does not answer. */
+  agents(): Promise<AgentsSeen | undefined>
+}
+
+export interface AgentsSeen {
+  /** How they are. */
+  readonly words: string
+  /** How many report to the master of now. */
+  readonly reporting: number
 }
 
 /** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
@@ -50,7 +58,7 @@ export async function showServers(
   }
   const seen = line.server === self ? { report: mine } : peers.get(line.server)!
   const master = reports.find(({ ip }) => ip === line.master)
-  const detail = serverDetail(line, seen, now, await parts.agents(), master)
+  const detail = serverDetail(line, seen, now, (await parts.agents())?.words, master)
   if (request.json) return { json: detailJson(line, seen) }
   const width = Math.max(...detail.map(([name]) => name.length))
   return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
@@ -94,9 +102,9 @@ async function readRoles(local: LocalConnections, prefix: string): Promise<Store
     ])
     return new Map(
       Object.entries(hash).map(([ip, text]) => {
-        const [role, since] = text.split(' ')
+        const { role, since } = roleIn(text)
         // A store of a version that did not write it down has the time of the role.
-        return [ip, { role: role!, since: Number(changed ?? since) }]
+        return [ip, { role, since: Number(changed ?? since) }]
       }),
     )
   } catch {

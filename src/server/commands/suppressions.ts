@@ -18,7 +18,7 @@ const LONGEST = 253
 /** `netq config ts add|show|del suppression`. */
 export function suppressionsApi(server: FastifyInstance, parts: TokenParts): void {
   server.post<{ Body: SuppressionRequest }>('/v1/suppressions/add', async (call, reply) => {
-    const suppression = suppressionIn(call.body, whoAsks(parts, call.raw.socket), Date.now())
+    const suppression = suppressionIn(call.body, whoAsks(parts, call.raw), Date.now())
     const { name } = suppression
     const outcome = await keep(parts, { do: 'add-suppression', suppression })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('suppression-taken', { name }))
@@ -45,16 +45,18 @@ export async function suppressionsHere(parts: StoreParts): Promise<Suppression[]
 
 function suppressionIn(body: SuppressionRequest, by: string, created: number): Suppression {
   const name = nameIn(body)
-  const { check, hostname, about, forMs } = body
-  const patterns = [hostname, about].filter((one) => one !== undefined)
+  const { check, tests, hostname, about, forMs } = body
+  const patterns = [tests, hostname, about].filter((one) => one !== undefined)
+  if (!checkNames.some((one) => one === check))
+    throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))
   const isRight =
     TOKEN_NAME.test(name) &&
-    checkNames.some((one) => one === check) &&
     patterns.every((one) => typeof one === 'string' && one.length <= LONGEST) &&
     (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
   if (!isRight) throw new Declined(refusals.of('bad-suppression'))
   return {
     ...{ name, created, by, check },
+    ...(tests === undefined ? {} : { tests }),
     ...(hostname === undefined ? {} : { hostname }),
     ...(about === undefined ? {} : { about }),
     ...(forMs === undefined ? {} : { until: created + forMs }),
@@ -65,19 +67,21 @@ const endOf = ({ until }: Suppression) => (until === undefined ? 'what fails has
 
 function suppressionsJson(all: readonly Suppression[]) {
   return {
-    suppressions: all.map(({ created, until, hostname = null, about = null, name, check, by }) => ({
-      ...{ name, check, hostname, about, by, created: created / 1000 },
-      until: until === undefined ? null : until / 1000,
-    })),
+    suppressions: all.map(
+      ({ created, until, tests = null, hostname = null, about = null, name, check, by }) => ({
+        ...{ name, check, tests, hostname, about, by, created: created / 1000 },
+        until: until === undefined ? null : until / 1000,
+      }),
+    ),
   }
 }
 
 function suppressionsText(all: readonly Suppression[], now: number): string {
   if (all.length === 0) return 'No failure is suppressed: the checks count all.\n'
   const rows = all.map((one) => [
-    ...[one.name, one.check, one.hostname ?? '*', one.about ?? '*'],
+    ...[one.name, one.check, one.tests ?? '*', one.hostname ?? '*', one.about ?? '*'],
     one.until !== undefined && one.until <= now ? 'over' : endOf(one),
     ...[`${ago(now - one.created)} ago`, one.by],
   ])
-  return textTable(['Name', 'Check', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
+  return textTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
 }

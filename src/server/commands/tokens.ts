@@ -1,12 +1,9 @@
-import type { Socket } from 'node:net'
+import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { type ApiToken, TOKEN_NAME, type TokenEdit, type TokenOutcome } from '../../model/api-token.ts'
 import { done, doneText } from '../../model/done.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { type JsonRequest, NOTE_HEADER } from '../../model/requests.ts'
-import { userNamed } from '../../platform/groups.ts'
-import type { Peer } from '../../platform/native.ts'
-import type { Paths } from '../../platform/paths.ts'
 import { digestOf, editTokens, newToken, tokensIn } from '../../store/api-tokens.ts'
 import { ago } from '../../text/duration.ts'
 import { byNature } from '../../text/natural.ts'
@@ -14,9 +11,8 @@ import { textTable } from '../../text/table.ts'
 import { atTheMaster, copyHere, howManyServers, type KeptParts, type StoreParts, showCopy } from './kept.ts'
 
 export interface TokenParts extends KeptParts {
-  readonly paths: Paths
-  /** Who is at the other end of a connection (platform/native.ts). */
-  peerOf(socket: Socket): Peer | undefined
+  /** The name of the account that asks. */
+  userOf(call: IncomingMessage): string
 }
 
 /** A call about a token, or about what else has a name. */
@@ -51,7 +47,8 @@ export function deletesByName(
   [step, unknown, deleted]:
     | readonly ['del', 'no-token', 'api-token-deleted']
     | readonly ['del-moment', 'no-moment', 'moment-deleted']
-    | readonly ['del-suppression', 'no-suppression', 'suppression-deleted'],
+    | readonly ['del-suppression', 'no-suppression', 'suppression-deleted']
+    | readonly ['del-validation', 'no-validation', 'validation-deleted'],
 ): void {
   server.post<Named>(path, async (call, reply) => {
     const name = nameIn(call.body)
@@ -85,11 +82,8 @@ export async function editHere(parts: StoreParts, edit: TokenEdit): Promise<Toke
   return editTokens(await parts.local.patientRedis(), await howManyServers(parts), edit)
 }
 
-/** `alice on 10.0.0.5`: who is at the other end of this connection. */
-export function whoAsks({ peerOf, paths, self }: TokenParts, socket: Socket): string {
-  const peer = peerOf(socket)
-  return `${peer ? userNamed(peer.uid, paths) : 'somebody'} on ${self}`
-}
+/** `alice on 10.0.0.5`: who asks, and where. */
+export const whoAsks = ({ userOf, self }: TokenParts, call: IncomingMessage) => `${userOf(call)} on ${self}`
 
 /** Has the master carry it out, whichever server that is. */
 export const keep = (parts: KeptParts, edit: TokenEdit) =>
@@ -103,7 +97,7 @@ export const keep = (parts: KeptParts, edit: TokenEdit) =>
 export function tokenAsked(parts: TokenParts, { body, raw }: FastifyRequest<Named>): ApiToken {
   const name = nameIn(body)
   if (!TOKEN_NAME.test(name)) throw new Declined(refusals.of('bad-token-name'))
-  return { name, created: Date.now(), by: whoAsks(parts, raw.socket) }
+  return { name, created: Date.now(), by: whoAsks(parts, raw) }
 }
 
 export function nameIn(body: { name?: unknown } | undefined): string {

@@ -5,7 +5,7 @@ import { masterOf } from '../control/picture.ts'
 import { absentFrom } from './agreement.ts'
 import { look } from './look.ts'
 import { followed } from './outcome.ts'
-import type { ServerParts } from './parts.ts'
+import type { ServerParts, Stays } from './parts.ts'
 import { propose } from './propose.ts'
 import { Telling } from './telling.ts'
 
@@ -16,7 +16,7 @@ const FOLLOW_MS = 60_000
  * `del server`: HA off. The master goes on as a single server with all data; the others become empty single
  * servers.
  */
-export async function turnOff(parts: ServerParts, really: boolean, tell: Say): Promise<number> {
+export async function turnOff(parts: ServerParts, really: boolean, tell: Say, stays: Stays): Promise<number> {
   const { controller, state } = parts
   const telling = new Telling(tell)
   const { say } = telling
@@ -42,7 +42,7 @@ export async function turnOff(parts: ServerParts, really: boolean, tell: Say): P
     for (const step of plan) say(step)
     return NEEDS_YES
   }
-  const proposed = await propose(parts, { order: [master], base: desired.generation })
+  const proposed = await propose(parts, { order: [master], base: desired.generation }, stays)
   if ('obstacle' in proposed) {
     say(steps.of('refused', { why: proposed.obstacle }))
     return EXIT.no

@@ -26,8 +26,8 @@ const LEADERLESS_MS = 60
 /** The master marks its copy this often, in milliseconds; store/lua/cluster.lua reckons with it. */
 const MARK_MS = 1000
 
-/** What strangers do to the store here. */
-type Crowding = Pick<ServerReport, 'refuses' | 'policed'>
+/** What the loop does not see itself: what strangers do to the store here, and how other services do. */
+type Besides = Pick<ServerReport, 'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'>
 
 /** Who is told how the loop goes; it is told, and never asked. */
 export interface LoopWatch {
@@ -52,7 +52,7 @@ export class Controller {
   private readonly actor: Actor
   private readonly log: Log
   private readonly watch: LoopWatch
-  private readonly crowding: () => Crowding
+  private readonly besides: () => Besides
   private timer: NodeJS.Timeout | undefined
   private stopped = false
   private hurried = false
@@ -86,7 +86,7 @@ export class Controller {
     actor: Actor
     log: Log
     watch: LoopWatch
-    crowding: () => Crowding
+    besides: () => Besides
   }) {
     this.self = parts.self
     this.version = parts.version
@@ -100,7 +100,7 @@ export class Controller {
     this.actor = parts.actor
     this.log = parts.log
     this.watch = parts.watch
-    this.crowding = parts.crowding
+    this.besides = parts.besides
   }
 
   start(): void {
@@ -150,7 +150,7 @@ export class Controller {
       ...(this.stepsDown && this.stepsDown.until > performance.now() ? { stepsDown: this.stepsDown } : {}),
       greets: this.greets,
       voted: this.state.vote.epoch,
-      ...this.crowding(),
+      ...this.besides(),
       doing: this.doing,
       ...observed,
       ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...filled } } : {}),

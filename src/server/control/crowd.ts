@@ -34,19 +34,14 @@ const ALL = Object.keys(PROGRAMS) as Program[]
  */
 export class CrowdWatch {
   private readonly local: LocalConnections
-  private readonly members: () => readonly string[]
   private readonly log: Log
   private readonly watched: Record<Program, Watched>
   private readonly most: number
 
-  /**
-   * @param members the servers' own addresses, of which nothing is ended
-   * @param most the connections that each of the two takes
-   */
-  constructor(local: LocalConnections, members: () => readonly string[], log: Log, most = MOST_CONNECTIONS) {
+  /** @param most the connections that each of the two takes */
+  constructor(local: LocalConnections, log: Log, most = MOST_CONNECTIONS) {
     this.most = most
     this.local = local
-    this.members = members
     this.log = log
     this.watched = { redis: new Watched(), sentinel: new Watched() }
   }
@@ -94,7 +89,7 @@ export class CrowdWatch {
     const watched = this.watched[program]
     if (performance.now() - watched.madeRoomAt < MAKE_ROOM_AGAIN_MS) return
     watched.madeRoomAt = performance.now()
-    const ended = await endMost(program, this.local.address, this.members(), SHARE * this.most)
+    const ended = await endMost(program, this.local.address, SHARE * this.most)
     if (!ended) return
     this.log.warning(
       `${ended.ip} held all connections of ${PROGRAMS[program]} here: the kernel has ended its ${ended.holds}`,
@@ -113,7 +108,7 @@ export class CrowdWatch {
     const many = connections > SHARE * connectionsMax
     const large = bytesMax > 0 && bytes > SHARE * bytesMax
     if (!many && !large) return this.calm(program)
-    const strangers = strangersIn((await connection.call('CLIENT', 'LIST')) as string, this.members())
+    const strangers = strangersIn((await connection.call('CLIENT', 'LIST')) as string)
     // Who belongs here has its place, whatever strangers hold.
     const own = connections - strangers.length
     const excess = many

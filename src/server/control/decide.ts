@@ -143,7 +143,7 @@ function member(view: View, order: readonly string[]): Decision {
   const masters = mastersAmong(members)
     .filter((ip) => ip === named || members.get(ip)!.redis!.epoch >= (agreed?.epoch ?? 0))
     .sort((a, b) => (newerCopy(members.get(a)!, members.get(b)!, order) ? -1 : 1))
-  const master = currentMaster(members, named, masters)
+  const master = currentMaster(members, order, named, masters)
   const redis = mine.redis
 
   const newer = newerConfiguration(view, members)

@@ -92,10 +92,14 @@ export function namedBySentinels(reports: Reports): { ip: string; epoch: number 
 
 /**
  * Who is the master now. A majority of Sentinels decides, if what it names is a master, or cannot be asked;
- * without a majority, the only master that is seen, or of several the one with the newest epoch.
+ * without a majority, the only master that is seen, or of several the one with the newest epoch; and where
+ * none is seen, the one that cannot be asked and that a replica has a link to. Its cts-auth was killed while
+ * a server was replaced, so that only one Sentinel was left that named it: the others elected a second
+ * master beside it, which went on working (1 of some 30 whole test runs).
  */
 export function currentMaster(
   reports: Reports,
+  order: readonly string[],
   named: string | undefined,
   masters: readonly string[],
 ): string | undefined {
@@ -105,8 +109,13 @@ export function currentMaster(
     if (!report) return named
   }
   const epochOf = (ip: string) => reports.get(ip)!.redis!.epoch
-  return [...masters].sort((a, b) => epochOf(b) - epochOf(a))[0]
+  const [newest] = [...masters].sort((a, b) => epochOf(b) - epochOf(a))
+  return newest ?? order.find((ip) => !reports.has(ip) && hasReplica(reports, ip))
 }
+
+/** Redis calls a link up for 20 s in which nothing came over it: `lost` is known within a second. */
+const hasReplica = (reports: Reports, master: string) =>
+  [...reports.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === master)
 
 /**
  * Whether this Sentinel has no majority, and not just for a moment. One that starts a second before the

@@ -1,56 +1,20 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { MOST_HELD, type Policed, type Program } from '../../model/connections.ts'
+import { servicesAccount, userNamed } from '../../platform/groups.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
 import { count } from '../../text/count.ts'
-import { portsOf } from '../engine/sockets.ts'
+import { LATE_S, MOST, portsOfAll, rules } from './policing-rules.ts'
 
-/** What one address may send to the store, in MiB a second: 10,000 changes of 200 bytes. */
-const MEBIBYTES = 2
-/**
- * What it may while that answers late, in KiB a second, if it has sent more than its share in the last
- * minute: 2 MiB of the shortest commands (`x`) are half a second of Redis' time.
- */
-const KIBIBYTES_WHEN_LATE = 64
-/** For so long that is so after each late answer, in seconds. */
-const LATE_S = 5
-/** Connections that it may open there in a second, and how many more at once. */
-const CONNECTIONS = 100
-const AT_ONCE = 400
-/** For so long an address is told of after it last sent more, in seconds. */
-const TOLD_S = 60
 /** Between two looks at how soon Redis and the Sentinel answer, and at whom the rules hold back; in ms. */
 const LOOK_MS = 250
 const LIST_MS = 2000
 /** Where the kernel does not do it, it is asked again after so long, in milliseconds. */
 const TRY_AGAIN_MS = 600_000
 const ANSWER_MS = 5000
+const LOOPBACK = '127.0.0.1'
 /** Who else is held back is logged after so long, in milliseconds: an attacker may have many addresses. */
 const TELL_AGAIN_MS = 10_000
-
-const portsOfAll = (...programs: readonly Program[]) => programs.flatMap(portsOf).join(', ')
-
-/**
- * The rules, as one line for nft, in a table that ends with the process that has written it: nothing is left
- * behind, whatever ends cts-auth, and a restart of the machine's own firewall does not remove it.
- * @param address undefined: all of this machine's
- */
-function rules(table: string, address: string | undefined): string {
-  const perAddress = 'type ipv4_addr; flags dynamic, timeout'
-  const held = 'update @held { ip saddr } drop'
-  const to = address === undefined ? '' : `ip daddr ${address} `
-  const parts = [
-    'flags owner',
-    'set exempt { type ipv4_addr; }',
-    `set opened { ${perAddress}; timeout 10s; }`,
-    `set sent { ${perAddress}; timeout 10s; }`,
-    `set sent_when_late { ${perAddress}; timeout 10s; }`,
-    `set held { ${perAddress}; timeout ${TOLD_S}s; }`,
-    `set late { type inet_service; timeout ${LATE_S}s; }`,
-    `chain input { type filter hook input priority -5; policy accept; ${to}tcp dport { ${portsOfAll('redis', 'sentinel')} } ip saddr != @exempt jump police; }`,
-    `chain police { tcp flags & (syn | ack) == syn update @opened { ip saddr limit rate over ${CONNECTIONS}/second burst ${AT_ONCE} packets } ${held}; update @sent { ip saddr limit rate over ${MEBIBYTES} mbytes/second } ${held}; tcp dport @late ip saddr @held update @sent_when_late { ip saddr limit rate over ${KIBIBYTES_WHEN_LATE} kbytes/second } ${held}; }`,
-  ]
-  return `table ip ${table} { ${parts.join('; ')}; }`
-}
 
 /**
  * Has the kernel police what each address sends to Redis and the Sentinel here, as a switch polices its
@@ -59,6 +23,7 @@ function rules(table: string, address: string | undefined): string {
  */
 export class StorePolicing {
   private readonly late: () => readonly Program[]
+  private readonly paths: Paths
   private readonly address: string | undefined
   private readonly exempt: () => readonly string[]
   private readonly log: Log
@@ -67,6 +32,7 @@ export class StorePolicing {
   private nft: Nft | undefined
   private exempted = ''
   private state: Policed = { held: [] }
+  private held: readonly Held[] = []
   private toldAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
   private strictAt = Number.NEGATIVE_INFINITY
@@ -76,16 +42,18 @@ export class StorePolicing {
    * @param late which of the two answer late now (crowd.ts)
    */
   constructor(
+    paths: Paths,
     address: string | undefined,
     members: () => readonly string[],
     late: () => readonly Program[],
     log: Log,
     program = 'nft',
   ) {
+    this.paths = paths
     this.late = late
     this.address = address
     this.program = program
-    this.exempt = () => ['127.0.0.1', ...members()]
+    this.exempt = () => [LOOPBACK, ...members()]
     this.log = log
     this.table = address === undefined ? 'netq' : `netq_${address}`
   }
@@ -105,8 +73,9 @@ export class StorePolicing {
       if (performance.now() - this.listedAt < LIST_MS) return LOOK_MS
       this.listedAt = performance.now()
       const held = await this.heldBack()
-      this.tell(held.filter((ip) => !this.state.held.includes(ip)))
-      this.state = { held: held.slice(0, MOST_HELD) }
+      this.tell(held.filter(({ name }) => this.held.every((before) => before.name !== name)))
+      this.held = held
+      this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MOST_HELD) }
       return LOOK_MS
     } catch (error) {
       this.stop()
@@ -132,34 +101,56 @@ export class StorePolicing {
     this.nft?.say(`add element ip ${this.table} late { ${portsOfAll(...late)} }`)
   }
 
-  /** @param more addresses that were not held back before */
-  private tell([first, ...more]: readonly string[]): void {
+  /** @param more those that were not held back before */
+  private tell([first, ...more]: readonly Held[]): void {
     if (first === undefined || performance.now() - this.toldAt < TELL_AGAIN_MS) return
     this.toldAt = performance.now()
-    const who = more.length === 0 ? `${first} sends` : `${first} and ${count(more.length, 'other')} send`
-    this.log.warning(
-      `${who} Redis or the Sentinel here more than ${MEBIBYTES} MiB or ${CONNECTIONS} new connections a second: slowed down to that`,
-    )
+    const { name, most } = first
+    const who = more.length === 0 ? `${name} sends` : `${name} and ${count(more.length, 'other')} send`
+    this.log.warning(`${who} Redis or a Sentinel more than ${most} a second: slowed down to that`)
   }
 
-  private async heldBack(): Promise<readonly string[]> {
+  private async heldBack(): Promise<readonly Held[]> {
     if (!this.nft?.running) {
       this.nft = new Nft(this.program)
-      this.nft.say(rules(this.table, this.address))
+      const services = servicesAccount(this.paths)?.uid
+      this.nft.say(rules(this.table, this.address, services === undefined ? '0' : `0, ${services}`))
       this.exempted = ''
     }
     const exempt = [...new Set(this.exempt())].join(', ')
     if (exempt !== this.exempted)
       this.nft.say(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
     this.exempted = exempt
-    const { nftables } = JSON.parse(await this.nft.ask(`list set ip ${this.table} held`)) as Listed
-    return nftables.flatMap(({ set }) => set?.elem ?? []).map(({ elem }) => elem.val)
+    const [addresses, users] = [await this.listed(this.nft, 'held'), await this.listed(this.nft, 'user_held')]
+    return [
+      ...addresses.map((ip) => ({ ip: String(ip), name: String(ip), most: MOST.ofAddress })),
+      ...users.map((uid) => ({
+        ip: this.address ?? LOOPBACK,
+        name: `${userNamed(Number(uid), this.paths)}, a user of this server,`,
+        most: MOST.ofUser,
+      })),
+    ]
   }
+
+  private async listed(nft: Nft, set: string): Promise<readonly (string | number)[]> {
+    const { nftables } = JSON.parse(await nft.ask(`list set ip ${this.table} ${set}`)) as Listed
+    return nftables.flatMap((one) => one.set?.elem ?? []).map(({ elem }) => elem.val)
+  }
+}
+
+/** Who is held back: an address, or a user of this server, who has its address. */
+interface Held {
+  readonly ip: string
+  readonly name: string
+  /** What that may send, in words. */
+  readonly most: string
 }
 
 /** What `nft -j list set` prints. */
 interface Listed {
-  readonly nftables: readonly { readonly set?: { readonly elem?: { readonly elem: { val: string } }[] } }[]
+  readonly nftables: readonly {
+    readonly set?: { readonly elem?: { readonly elem: { readonly val: string | number } }[] }
+  }[]
 }
 
 /** One nft that takes commands until it is ended, or with whoever has started it. */

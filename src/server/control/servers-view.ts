@@ -1,15 +1,16 @@
-import { X509Certificate } from 'node:crypto'
 import type { RedisReport, Seen, ServerReport } from '../../model/cluster.ts'
 import { PROGRAMS } from '../../model/connections.ts'
 import { reportOnWire } from '../../model/report-wire.ts'
-import { type Status, statuses } from '../../model/status.ts'
+import { type Status, statuses, statusSent } from '../../model/status.ts'
 import { type Unreachable, unreachable } from '../../model/unreachable.ts'
 import { heardReplicas, MARK_STALE_MS, MAX_LAG_S } from '../../store/heard.ts'
+import type { StoredRole } from '../../store/role.ts'
 import { binaryAmount } from '../../text/amount.ts'
 import { count } from '../../text/count.ts'
 import { ago } from '../../text/duration.ts'
 import { inSeconds } from '../../text/in-seconds.ts'
 import { textTable } from '../../text/table.ts'
+import { datesOf } from '../members/certificate-dates.ts'
 import { clockOfMarks, lacksQuorum, namedBySentinels } from './picture.ts'
 
 /** One line of `netq config ts show server`. */
@@ -30,7 +31,7 @@ export interface ServerLine {
  * By address, what the store says: the role of a server, and when the master or the list changed last, ms
  * since the epoch.
  */
-export type StoredRoles = ReadonlyMap<string, { readonly role: string; readonly since: number }>
+export type StoredRoles = ReadonlyMap<string, StoredRole>
 
 /**
  * What the lines are made from: this server's report, its peers', and the roles with their times from the
@@ -114,12 +115,12 @@ export function serversText(lines: readonly ServerLine[], now: number): string {
   )
 }
 
-/** The JSON of the same: times are seconds since the epoch. */
+/** The JSON of the same: times are seconds since the epoch, and `state` is the value of the status. */
 export function serversJson(lines: readonly ServerLine[]): object {
   return {
     servers: lines.map(({ since, status, ...rest }) => ({
       ...rest,
-      status: statuses.words(status),
+      ...statusSent(status),
       lastChanged: since === undefined ? null : since / 1000,
     })),
   }
@@ -223,16 +224,14 @@ export function serverDetail(
   return rows
 }
 
-/** Until when a certificate is valid, or why it is not. A server may send any text for one. */
+/** Until when a certificate is valid, or why it is not. */
 function validity(pem: string, now: number): string {
-  const day = (date: string) => new Date(date).toISOString().slice(0, 10)
-  try {
-    const { validFrom, validTo } = new X509Certificate(pem)
-    if (Date.parse(validFrom) > now) return `not valid before ${day(validFrom)}: is a clock wrong?`
-    return Date.parse(validTo) < now ? `has expired on ${day(validTo)}` : `valid until ${day(validTo)}`
-  } catch {
-    return 'cannot be read'
-  }
+  const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
+  const dates = datesOf(pem)
+  if (!dates) return 'cannot be read'
+  const { from, until } = dates
+  if (from > now) return `not valid before ${day(from)}: is a clock wrong?`
+  return until < now ? `has expired on ${day(until)}` : `valid until ${day(until)}`
 }
 
 /**

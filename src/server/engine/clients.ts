@@ -8,18 +8,18 @@ export interface Client {
 }
 
 /**
- * Those of CLIENT LIST that came without a log-in, from another machine than these. Who has logged in belongs
- * here, and so does who comes over the unix socket; a member's replica and Sentinel log in a moment after
- * they have connected.
+ * Those of CLIENT LIST that came without a log-in. Who has logged in belongs here, and so does who comes over
+ * the unix socket. A server's address makes nobody belong: any user of that server has it. (The replica and
+ * the Sentinel of a member log in a moment after they have connected, and who came last is ended last.)
  */
-export function strangersIn(list: string, members: readonly string[]): Client[] {
+export function strangersIn(list: string): Client[] {
   const all: Client[] = []
   for (const line of list.split('\n')) {
     const of = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1] ?? ''
     if (of('user') !== 'default' || /[SMU]/.test(of('flags'))) continue
     const address = of('addr')
     const ip = address.slice(0, address.lastIndexOf(':'))
-    if (ip === '' || members.includes(ip)) continue
+    if (ip === '') continue
     const [, id = ''] = /^id=(\d+) /.exec(line) ?? []
     all.push({ id, ip, idleSeconds: Number(of('idle')), bytes: Number(of('tot-mem')) })
   }

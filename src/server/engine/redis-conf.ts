@@ -4,6 +4,7 @@ import { type Paths, pathsUnder } from '../../platform/paths.ts'
 import { MAX_LAG_S } from '../../store/heard.ts'
 import { REDIS_PORT, REPLICA } from '../../store/names.ts'
 import { markOf } from './settings-mark.ts'
+import { boundAt } from './sockets.ts'
 import { portSettings } from './tls-conf.ts'
 import { redisUsers } from './users.ts'
 
@@ -65,8 +66,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, role: RedisRole
   const { address, follow } = role
   const lines = [
     ...portSettings(REDIS_PORT, role.onlyTls, paths),
-    // The programs of this server use the loopback: they need not know its address.
-    address ? `bind ${address}${address.startsWith('127.') ? '' : ' 127.0.0.1'}` : 'bind * -::*',
+    address ? `bind ${boundAt(address).join(' ')}` : 'bind * -::*',
     ...(address ? [`bind-source-addr ${address}`, `replica-announce-ip ${address}`] : []),
     `replica-announce-port ${REDIS_PORT}`,
     // The network's user is limited by its rights, not by where it comes from.

@@ -18,9 +18,13 @@ export function checkOf(situation: Situation): Checked {
   const look = lookOfNow(situation)
   if (!look) return unknownCheck(findings.json(verdictOn('health', situation).why))
   const writes = writesOf(look, situation.now)
-  const { servers, formed, doing, ageMs } = look
+  const { servers, reports, formed, doing, ageMs } = look
+  const silent = reports.get(writes.master ?? '')?.notifierSilentSeconds
   const seen = [
     writes.why,
+    ...(writes.master !== undefined && silent !== undefined
+      ? [findings.of('nobody-told', { server: writes.master, seconds: silent })]
+      : []),
     ...(servers.length > 1 && !formed ? [findings.of('not-formed', { doing })] : []),
     ...servers.flatMap(({ server, status }) =>
       status.code === 'ok' ? [] : [findings.of('not-ok', { server, status })],
@@ -28,7 +32,7 @@ export function checkOf(situation: Situation): Checked {
   ]
   const exit = !writes.ok ? 2 : seen.length > 1 ? 1 : 0
   return {
-    state: CHECK_STATES[exit],
+    state: writes.known ? CHECK_STATES[exit] : 'not known',
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,

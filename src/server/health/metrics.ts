@@ -1,4 +1,5 @@
 import type { Filled } from '../../model/cluster.ts'
+import type { PastFigures } from '../../model/past-figures.ts'
 import type { Family, Sample } from './exposition.ts'
 import type { Figures, Situation } from './types.ts'
 import { CHECKS, lagOf, lookOfNow, markAge, verdictOn } from './verdict.ts'
@@ -10,8 +11,14 @@ const ROLES = ['master', 'replica', 'unknown']
  * All metrics of this server. What is not known just now is left out rather than guessed, so that an alert on
  * its absence is possible; the loop's own figures and the verdicts are always there.
  * @param figures undefined if the store could not be read
+ * @param past undefined if netq-history does not answer
  */
-export function metricsOf(situation: Situation, figures: Figures | undefined, version: string): Family[] {
+export function metricsOf(
+  situation: Situation,
+  figures: Figures | undefined,
+  version: string,
+  past?: PastFigures,
+): Family[] {
   const { now, rounds, roundAgeMs, gapMs } = situation
   const look = lookOfNow(situation)
   const { redis, sentinel } = look?.mine ?? {}
@@ -116,9 +123,25 @@ export function metricsOf(situation: Situation, figures: Figures | undefined, ve
     counter('hellos_refused_total', 'Hellos of new hosts that had to come later.', figures?.hellosRefused),
     gauge('store_bytes', 'What fills the room for the data; on the master only.', filledOf(master?.filled)),
     one('store_room_bytes', 'What the data may take; on the master only.', master?.filled?.most),
+    ...pastOf(past, now),
     ...connectionsOf(situation),
     counter('control_rounds_total', 'Rounds of the control loop since it started.', rounds),
     one('control_round_age_seconds', 'Time since the last round of the control loop.', seconds(roundAgeMs)),
+  ]
+}
+
+function pastOf(past: PastFigures | undefined, now: number): Family[] {
+  return [
+    one('past_up', 'Whether netq-history runs here and keeps the past.', past !== undefined),
+    one(
+      'past_behind_seconds',
+      'How far what it has kept is behind now; it grows while it does not follow this copy.',
+      past && seconds(Math.max(0, now - past.until)),
+    ),
+    one('past_kept_seconds', 'How far back this server can be asked.', past && seconds(now - past.begin)),
+    one('past_unknown_seconds', 'How long of that it does not know.', past && seconds(past.unknownMs)),
+    one('past_bytes', 'What the past takes of the disk.', past?.bytes),
+    one('past_max_bytes', 'What it may take; then it forgets the oldest.', past?.most),
   ]
 }
 

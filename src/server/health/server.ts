@@ -1,6 +1,7 @@
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import { LOOK_FOR_SLOW_MS, sharePlaces } from '../../http/places.ts'
 import { withoutSchemas } from '../../http/without-schemas.ts'
+import type { PastFigures } from '../../model/past-figures.ts'
 import { MARK_STALE_MS } from '../../store/heard.ts'
 import { jsonText } from '../../text/json-text.ts'
 import { parseSpan, SPANS } from '../../text/time.ts'
@@ -9,11 +10,8 @@ import { metricsOf } from './metrics.ts'
 import type { Figures, Situation } from './types.ts'
 import { type Check, healthOf, lookOfNow, verdictOn } from './verdict.ts'
 
-/** Where load balancers, probes and Prometheus ask, on every telemetry server. */
-export const HEALTH_PORT = 9003
-
 /** Everyone on the network may ask, and cts-auth has more to do than to answer. */
-const PLACES = { all: 256, each: 32, eachPerSecond: 100, strangersPerSecond: 400 }
+const PLACES = { all: 256, each: 32, eachPerSecond: 100, strangersPerSecond: 400, questionsPerSecond: 200 }
 const REQUEST_MS = 5000
 
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
@@ -34,6 +32,8 @@ export interface HealthParts {
     figures(): Promise<Figures>
     since(ip: string, role: string, epoch: number): Promise<number | undefined>
   }
+  /** What netq-history says of itself; rejects while it does not answer, or keeps nothing yet. */
+  past(): Promise<PastFigures>
 }
 
 /**
@@ -72,8 +72,11 @@ export function healthServer(parts: HealthParts): FastifyInstance {
     handler: async (call, reply) => {
       if (call.method === 'OPTIONS') return withoutBody(reply)
       const situation = parts.situation()
-      const figures = redisAnswers(situation) ? await parts.store.figures().catch(() => undefined) : undefined
-      return reply.type(EXPOSITION_TYPE).send(exposition(metricsOf(situation, figures, parts.version)))
+      const [figures, past] = await Promise.all([
+        redisAnswers(situation) ? parts.store.figures().catch(() => undefined) : undefined,
+        parts.past().catch(() => undefined),
+      ])
+      return reply.type(EXPOSITION_TYPE).send(exposition(metricsOf(situation, figures, parts.version, past)))
     },
   })
   return server

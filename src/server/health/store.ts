@@ -3,6 +3,7 @@ import { HOST_LIMITATIONS, REACHED_MS } from '../../model/limitation.ts'
 import type { AgentRecord, StoreHealth } from '../../model/rows.ts'
 import { type Opened, type OwnRedis, redisForReader, type Service } from '../../store/own-redis.ts'
 import { LocalReader } from '../../store/reader.ts'
+import { roleIn } from '../../store/role.ts'
 import { shownAs, tables } from '../../tables/index.ts'
 import type { Figures } from './types.ts'
 
@@ -63,12 +64,11 @@ export class HealthStore {
     const key = `${this.secrets().prefix} ${ip} ${role} ${epoch}`
     if (this.took?.key === key) return this.took.since
     try {
-      // "<role> <since>"
       const text = await this.inTime(this.own.get().then(({ redis, keys }) => redis.hget(keys.roles, ip)))
-      const [known, since] = text?.split(' ') ?? []
-      if (known !== role) return undefined
-      this.took = { key, since: Number(since) }
-      return this.took.since
+      const known = roleIn(text ?? '')
+      if (known.role !== role) return undefined
+      this.took = { key, since: known.since }
+      return known.since
     } catch {
       return undefined
     }
@@ -98,13 +98,23 @@ export class HealthStore {
 async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures> {
   const { redis, keys } = opened
   const reader = new LocalReader({ get: async () => opened })
-  const [memory, logEntries] = await Promise.all([redis.info('memory'), redis.xlen(keys.log)])
+  const [memory, logEntries, roles] = await Promise.all([
+    redis.info('memory'),
+    redis.xlen(keys.log),
+    redis.hvals(keys.roles),
+  ])
   const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(memory)?.[1] ?? 0)
   const health = await reader.health()
   const [known, asking] = await Promise.all([reader.agents(), reader.asking()])
   const now = Date.now()
   const agents = { fresh: 0, waiting: 0, rotten: 0 }
-  for (const agent of known) agents[countedAs(statusOf(agent, health, now).status)] += 1
+  const masterSince = roles.map(roleIn).find(({ role }) => role === 'master')?.since ?? 0
+  let reporting = 0
+  for (const agent of known) {
+    const status = countedAs(statusOf(agent, health, now).status)
+    agents[status] += 1
+    if (status === 'fresh' && agent.seen >= masterSince) reporting += 1
+  }
   // Anybody on the network can say this of an agent: a number that is none must not spoil the sum.
   const spooled = known.map(({ info }) => info.spooledBatches).map((n) => (n >= 0 && n < 1e12 ? n : 0))
   return {
@@ -112,6 +122,7 @@ async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures>
     memoryMaxBytes: field('maxmemory'),
     logEntries,
     agents,
+    reporting,
     unreadable: unreadableIn(known),
     asking: asking.filter(({ asked }) => now - asked < ASKS_NOW_MS).length,
     limited: limitedIn(known, now),

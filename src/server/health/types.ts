@@ -46,6 +46,7 @@ interface SentinelSeen {
  * What a server's processes said. Absent: the process runs not, or answers not (`redisProblem` says which).
  */
 export interface ServerSeen {
+  readonly notifierSilentSeconds?: number
   readonly redis?: RedisSeen
   readonly redisProblem?: string
   readonly sentinel?: SentinelSeen
@@ -100,6 +101,8 @@ export interface Figures {
   readonly memoryMaxBytes: number
   readonly logEntries: number
   readonly agents: Readonly<Record<'fresh' | 'waiting' | 'rotten', number>>
+  /** Fresh agents that the master has heard since it is the master. */
+  readonly reporting: number
   /** Agents that cannot read a table, by its name; those of tables that are not known here are `other`. */
   readonly unreadable: Readonly<Record<string, number>>
   /** Agents that ask for host names which they may not have. */

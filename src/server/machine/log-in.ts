@@ -1,7 +1,15 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import type { LogInAnswer, LogInRequest, SessionAnswer, SessionRequest } from '../../model/requests.ts'
+import type {
+  AccountAnswer,
+  AccountRequest,
+  LogInAnswer,
+  LogInRequest,
+  SessionAnswer,
+  SessionRequest,
+  WhoseAnswer,
+} from '../../model/log-in.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { programs } from '../../platform/services.ts'
 import type { Sessions } from './sessions.ts'
@@ -24,23 +32,37 @@ export function logInApi(server: FastifyInstance, paths: Paths, sessions: Sessio
     if (busy >= AT_ONCE) return { ok: false, why: 'too many log in at once: try again in a few seconds' }
     busy += 1
     try {
-      const answer = await askHelper({ user, password }, paths)
-      return answer.ok ? { ...answer, session: sessions.make(user, Date.now()) } : answer
+      const answer = await askHelper<LogInAnswer>({ user, password } satisfies LogInRequest, paths)
+      if (!answer.ok) return answer
+      const session = sessions.make(user, Date.now())
+      if (answer.administers) sessions.letChange(session)
+      return { ...answer, session }
     } finally {
       busy -= 1
     }
   })
-  server.post<{ Body: SessionRequest }>('/v1/log-in/session', async (call): Promise<{ user?: string }> => {
-    const user = sessions.userOf(String(call.body?.session), Date.now())
-    return user === undefined ? {} : { user }
+  server.post<{ Body: SessionRequest }>('/v1/log-in/session', async (call): Promise<WhoseAnswer> => {
+    const session = String(call.body?.session)
+    const user = sessions.userOf(session, Date.now())
+    return user === undefined ? {} : { user, administers: sessions.mayChange(session) }
   })
+  server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (call) => {
+    sessions.end(String(call.body?.session), Date.now())
+    return {}
+  })
+}
+
+/** Whether this account may administer this server now, as root and the group `netq` may. */
+export async function administersHere(account: string, paths: Paths): Promise<boolean> {
+  const question: AccountRequest = { account }
+  return (await askHelper<AccountAnswer>(question, paths)).administers
 }
 
 /**
  * One question to the program netq-pam, on its standard input. Rejects with a sentence that has no password
  * in it.
  */
-function askHelper(question: LogInRequest, paths: Paths): Promise<LogInAnswer> {
+function askHelper<Answer>(question: object, paths: Paths): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [join(programs, 'netq-pam.js')], {
       env: { ...process.env, NETQ_ROOT: paths.root },
@@ -57,8 +79,8 @@ function askHelper(question: LogInRequest, paths: Paths): Promise<LogInAnswer> {
     child.on('error', () => {})
     child.on('close', (code) => {
       clearTimeout(timer)
-      if (code === 0) resolve(JSON.parse(text) as LogInAnswer)
-      else reject(new Error('the log-in could not be checked: the log of cts-auth says why'))
+      if (code === 0) resolve(JSON.parse(text) as Answer)
+      else reject(new Error('the account could not be checked: the log of cts-auth says why'))
     })
   })
 }

@@ -6,6 +6,9 @@ import {
   NOTIFIER_BYTES,
   type NotifierAnswer,
   type NotifierQuestion,
+  PAST_BYTES,
+  type PastAnswer,
+  type PastQuestion,
   type RemovedHosts,
   SAMPLES_BYTES,
   type StageQuestion,
@@ -39,6 +42,9 @@ const HOSTS_MS = 15_000
 
 /** How long counting or sending samples may take, in milliseconds. */
 const STATS_MS = 25_000
+
+/** The same for a portion of the past. */
+const PAST_MS = 12_000
 
 /**
  * How long the master may take for what the notifier reads and writes there, in milliseconds: longer than its
@@ -227,6 +233,12 @@ export class PeerClient {
   async stats(ip: string, question: object): Promise<object> {
     const [path, bytes, what] = ['/v1/stats', SAMPLES_BYTES, 'answer about samples']
     return this.wire.ask(ip, { path, body: question, ms: STATS_MS, bytes, answer: answers.stats, what })
+  }
+
+  /** Asks `ip` of its past. Rejects with a sentence. */
+  async past(ip: string, question: PastQuestion): Promise<PastAnswer> {
+    const [path, bytes, what] = ['/v1/past', PAST_BYTES, 'answer about the past']
+    return this.wire.ask(ip, { path, body: question, ms: PAST_MS, bytes, answer: answers.past, what })
   }
 
   close(): void {

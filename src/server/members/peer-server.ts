@@ -8,9 +8,11 @@ import type { TokenEdit, TokenOutcome } from '../../model/api-token.ts'
 import type { ServerReport } from '../../model/cluster.ts'
 import {
   LISTS,
+  MOST_TEXT,
   NOTIFIER_BYTES,
   type NotifierAnswer,
   type NotifierQuestion,
+  type PastQuestion,
   questions,
   type RemovedHosts,
   STAGE_BYTES,
@@ -34,7 +36,7 @@ const HANDSHAKE_MS = 5000
 const REQUEST_MS = 10_000
 const IDLE_MS = 60_000
 /** The others have 4 connections each; strangers are servers that an operator asks of in a dry run. */
-const PLACES = { all: 200, each: 16, eachPerSecond: 30, strangersPerSecond: 20 }
+const PLACES = { all: 200, each: 16, eachPerSecond: 30, strangersPerSecond: 20, questionsPerSecond: 1000 }
 const NO_QUESTION = 'that is no question for this server'
 
 /** What a peer may ask of this server. Handlers throw a sentence to refuse. */
@@ -69,6 +71,8 @@ export interface PeerHandlers {
   clearText(refused: boolean): Promise<void>
   /** What this server's InfluxDB has of the interface statistics; rejects with a sentence. */
   stats(question: z.infer<typeof questions.stats>): Promise<object>
+  /** What this server's netq-history has; rejects with a sentence. */
+  past(question: PastQuestion): Promise<object>
   candidates: Candidates
 }
 
@@ -157,7 +161,7 @@ export function peerServer(
   server.post('/v1/decommission', async (call) =>
     handlers.decommission(wellFormed(questions.decommission, call.body, NO_QUESTION).hosts),
   )
-  server.post('/v1/token', async (call) => ({
+  server.post('/v1/token', { bodyLimit: 2 * MOST_TEXT }, async (call) => ({
     outcome: await handlers.token(wellFormed(questions.token, call.body, NO_QUESTION)),
   }))
   server.post('/v1/clear-text', async (call) => {
@@ -174,6 +178,7 @@ export function peerServer(
   server.post('/v1/stats', async (call) =>
     handlers.stats(wellFormed(questions.stats, call.body, NO_QUESTION)),
   )
+  server.post('/v1/past', async (call) => handlers.past(wellFormed(questions.past, call.body, NO_QUESTION)))
   server.post('/v1/hurry', async () => {
     handlers.hurry()
     return {}

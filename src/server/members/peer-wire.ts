@@ -106,8 +106,8 @@ export class PeerWire {
       this.watch(socket)
       return value
     } catch (error) {
-      const refused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
-      throw refused ? new NoReport(unreachable.of('not-running', { server: ip })) : error
+      const code = SAID[(error as NodeJS.ErrnoException).code ?? '']
+      throw code ? new NoReport(unreachable.of(code, { server: ip })) : error
     } finally {
       clearTimeout(timer)
     }
@@ -116,6 +116,15 @@ export class PeerWire {
   close(): void {
     this.https.close()
   }
+}
+
+/** What the codes of the operating system say of a peer. */
+const SAID: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | undefined>> = {
+  ECONNREFUSED: 'not-running',
+  ECONNRESET: 'hung-up',
+  EPIPE: 'hung-up',
+  EHOSTUNREACH: 'no-route',
+  ENETUNREACH: 'no-route',
 }
 
 /** What a peer says of why it does not answer; it is shown on terminals. */

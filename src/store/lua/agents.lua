@@ -19,9 +19,10 @@ local function shift_for(known, skew)
   return abs(skew) > SKEW_LIMIT_MS and skew or 0
 end
 
--- What an agent is told of the cluster, whether it is fenced, and the limits.
+-- What an agent is told of the cluster, whether it is fenced, the limits, and how many marks the master made.
 local function cluster_now()
-  return call('HMGET', CONTROL .. 'cluster', 'servers', 'id', 'fence', 'certificates', 'limits', 'former')
+  return call('HMGET', CONTROL .. 'cluster', 'servers', 'id', 'fence', 'certificates', 'limits', 'former',
+    'marker-n')
 end
 
 -- While what is stored is put aside for a backup to take its place, nothing of an agent is taken: it would be
@@ -72,7 +73,7 @@ local function hello(_, args)
   if not known[1] then count_host(cluster, now) end
   call('SADD', DATA .. 'hosts', host)
   call('HSET', key, 'id', id, 'session', session, 'seen', int(now), 'skew', int(now - atime),
-    'shift', int(shift_for(known[4], now - atime)), 'connected', int(now))
+    'shift', int(shift_for(known[4], now - atime)), 'connected', int(now), 'heard', cluster[7] or '')
   return answer_vouched(tonumber(known[2] or 0), cluster)
 end
 
@@ -120,16 +121,17 @@ local function beat(_, args)
   local key = agent_key(host)
   local known = call('HMGET', key, 'session', 'mark', 'shift')
   if known[1] ~= session then return foreign(host) end
-  local now = now_ms()
-  call('HSET', key, 'seen', int(now), 'skew', int(now - atime),
+  local now, cluster = now_ms(), cluster_now()
+  call('HSET', key, 'seen', int(now), 'heard', cluster[7] or '', 'skew', int(now - atime),
     'shift', int(shift_for(known[3], now - atime)), 'info', args[4], 'heartbeat', int(heartbeat_of(info)))
-  return answer_vouched(tonumber(known[2] or 0), cluster_now())
+  return answer_vouched(tonumber(known[2] or 0), cluster)
 end
 
--- netq_vouched                    The same as netq_beat answers, with the mark 0, also of a replica: agents
--- ask the servers that they know, while another shows a certificate that they do not know.
+-- netq_vouched                    The same as netq_beat answers, also of a replica: agents ask the servers
+-- that they know, while another shows a certificate that they do not know. In the place of a batch's mark is
+-- that of the master: of two copies the one with the higher is newer.
 local function tell_vouched()
-  return answer_vouched(0, cluster_now())
+  return answer_vouched(tonumber(call('HGET', CONTROL .. 'cluster', 'marker-n') or 0), cluster_now())
 end
 
 register('netq_vouched', tell_vouched, 'no-writes')

@@ -6,96 +6,6 @@
 local MAX_PAYLOAD = 1024 * 1024
 local MAX_WORK = 2000
 
--- A row as the agent wrote it, from what is stored; '' if nothing is.
-local function row_of(stored)
-  if not stored then return '' end
-  local first = find(stored, ' ', 1, true)
-  return sub(stored, find(stored, ' ', first + 1, true) + 1)
-end
-
--- Calls a command on a key with any number of arguments: unpack takes 8000 at most. Returns the sum of what
--- it answers.
-local function call_with_all(command, key, all)
-  local sum = 0
-  for from = 1, #all, 4000 do
-    sum = sum + call(command, key, unpack(all, from, min(from + 3999, #all)))
-  end
-  return sum
-end
-
--- A table that a batch is about, while the batch is carried out. Puts and deletions are gathered, each kind
--- by itself, so that a run of them is one call: `set` or `gone` waits to be written, never both. `rows` is
--- what is stored under the keys that the batch names (false: nothing), nil where nobody needs it: only full
--- readings compare, and only the notifier is told rows before. `seen` are the keys of the full reading to
--- note.
-local function open_table(host, tbl, changes)
-  local t = {
-    state = DATA .. 's:' .. tbl .. ':' .. host,
-    sync = DATA .. 'sync:' .. tbl .. ':' .. host,
-    told = TOLD[tbl],
-    set = {},
-    gone = {},
-    seen = {},
-    added = 0,
-  }
-  t.reading = changes.readings[tbl]
-  if not t.told and not changes.compared then return t end
-  t.rows = {}
-  local keys = {}
-  for i = 1, #changes, 4 do
-    local key = changes[i + 2]
-    if changes[i + 1] == tbl and key and t.rows[key] == nil then
-      t.rows[key] = false
-      keys[#keys + 1] = key
-    end
-  end
-  if #keys > 0 then
-    for i, stored in ipairs(call('HMGET', t.state, unpack(keys))) do t.rows[keys[i]] = stored end
-  end
-  return t
-end
-
-local function write_puts(t)
-  if #t.set == 0 then return end
-  t.added = t.added + call_with_all('HSET', t.state, t.set)
-  t.set = {}
-end
-
-local function write_table(t)
-  write_puts(t)
-  t.added = t.added - call_with_all('HDEL', t.state, t.gone)
-  -- What is gone is not kept among what was seen: rows that come and go during a reading would make a set of
-  -- any size.
-  if t.reading then call_with_all('SREM', t.sync, t.gone) end
-  call_with_all('SADD', t.sync, t.seen)
-  t.gone, t.seen = {}, {}
-end
-
-local function put(t, key, stored)
-  if #t.gone > 0 then write_table(t) end
-  local n = #t.set
-  t.set[n + 1], t.set[n + 2] = key, stored
-  if t.rows then t.rows[key] = stored end
-end
-
-local function delete(t, key)
-  if t.reading and #t.seen > 0 then write_table(t) else write_puts(t) end
-  t.gone[#t.gone + 1] = key
-  if t.rows then t.rows[key] = false end
-end
-
--- The keys that are stored and were not in the full reading, which is whole; and how many keys were looked
--- at.
-local function missing_in_reading(t)
-  local present, missing = {}, {}
-  for _, key in ipairs(call('SMEMBERS', t.sync)) do present[key] = true end
-  local stored = call('HKEYS', t.state)
-  for _, key in ipairs(stored) do
-    if not present[key] then missing[#missing + 1] = key end
-  end
-  return missing, #stored
-end
-
 -- Carries the changes out on the state; returns the text that the log keeps, for each line of it the row
 -- before ('' for none, and for a table of which nobody is told), the samples, which are no part of the state,
 -- how many rows the end of a reading has looked at, and how many there are more.
@@ -112,6 +22,22 @@ local function carry_out(host, payload, changes, stamp)
     -- A line of ten bytes deletes a row of a megabyte: a batch of them would be an entry of a gigabyte.
     before[n] = olds <= MAX_PAYLOAD and was or ''
     if not changes.verbatim then kept[n] = concat({ op, tbl, key, row }, '\t') end
+  end
+  -- The same of all rows that a full reading lacks. They may be as many as a host has, and the master does
+  -- nothing else meanwhile: one by one each cost 6 us.
+  local function keep_missing(tbl, missing)
+    local n, head = #before, 'D\t' .. tbl .. '\t'
+    -- A row may have a megabyte.
+    local step = t.told and 100 or AT_ONCE
+    for from = 1, #missing, step do
+      local to = min(from + step - 1, #missing)
+      local stored = t.told and olds <= MAX_PAYLOAD and call('HMGET', t.state, unpack(missing, from, to))
+      for i = from, to do
+        local was = stored and row_of(stored[i - from + 1]) or ''
+        olds = olds + #was
+        before[n + i], kept[n + i] = olds <= MAX_PAYLOAD and was or '', head .. missing[i]
+      end
+    end
   end
   for i = 1, #changes, 4 do
     local op, tbl, key, row = changes[i], changes[i + 1], changes[i + 2], changes[i + 3]
@@ -161,10 +87,9 @@ local function carry_out(host, payload, changes, stamp)
         write_table(t)
         local missing, stored = missing_in_reading(t)
         looked = looked + stored
-        for _, gone in ipairs(missing) do
-          keep(t.told and (t.rows[gone] or call('HGET', t.state, gone)), 'D', tbl, gone)
-          delete(t, gone)
-        end
+        keep_missing(tbl, missing)
+        t.gone = missing
+        if t.rows then for _, gone in ipairs(missing) do t.rows[gone] = false end end
         call('DEL', t.sync)
         t.reading, changes.readings[tbl] = false, nil
       end
@@ -202,8 +127,9 @@ local function writer(name, session)
   -- The tables of which a full reading is under way.
   local readings = {}
   for _, tbl in ipairs(call('SMEMBERS', DATA .. 'reading:' .. host)) do readings[tbl] = true end
-  return { host = host, mark = mark, shift = shift, cluster = cluster, now = now_ms(), work = 0, applied = 0,
-    held = held_of(host), readings = readings }
+  local now = now_ms()
+  return { host = host, mark = mark, shift = shift, cluster = cluster, now = now, work = 0, applied = 0,
+    held = held_of(host, now), readings = readings }
 end
 
 -- Takes a batch if it follows the writer's mark, and moves that; all of it or nothing. Returns OK, KNOWN (it
@@ -229,6 +155,7 @@ local function take(w, prev_text, seq_text, time_text, payload, resent)
   local changed = int(max(0, min(time, now)))
   local stamp = int(now) .. ' ' .. changed .. ' '
   local text, before, samples, looked, added = carry_out(w.host, payload, changes, stamp)
+  count_reading(w.now, looked, added)
   local logged = log_changes(w.host, prev_text, seq_text, time_text, text, before, resent, changed)
   local sampled = append_samples(w.host, samples, time, now)
   local work = lines + looked + #payload / 1024
@@ -240,7 +167,7 @@ end
 -- Writes down how far it has come.
 local function move_mark(w)
   if w.applied == 0 then return end
-  call('HSET', agent_key(w.host), 'mark', int(w.mark), 'seen', int(w.now))
+  call('HSET', agent_key(w.host), 'mark', int(w.mark), 'seen', int(w.now), 'heard', w.cluster[7] or '')
   -- Not INCRBY: the network has no right to it, and a Redis that was started by 0.1.0 gives none.
   for _ = 1, w.applied do call('INCR', DATA .. 'applied') end
 end

@@ -104,7 +104,7 @@ local function clear_text(_, args)
   return 'OK'
 end
 
-register('netq_clear_text', clear_text, 'allow-oom')
-register('netq_vouch', vouch, 'allow-oom')
-register('netq_marker', marker, 'allow-oom')
-register('netq_cluster', cluster, 'allow-oom')
+register_for_servers('netq_clear_text', clear_text, 'allow-oom')
+register_for_servers('netq_vouch', vouch, 'allow-oom')
+register_for_servers('netq_marker', marker, 'allow-oom')
+register_for_servers('netq_cluster', cluster, 'allow-oom')

@@ -26,4 +26,4 @@ local function decommission(_, args)
   return 'OK'
 end
 
-register('netq_decommission', decommission, 'allow-oom')
+register_for_servers('netq_decommission', decommission, 'allow-oom')

@@ -11,8 +11,6 @@ local function accept(_, args)
   local known = call('HMGET', key, 'id', 'seen')
   local is_it = entry and sub(entry.digest, 1, #wanted) == wanted
   if not is_it and wanted == '-' then return 'CHANGED' end
-  -- Before all others a write that the network may not make: it may make those that follow.
-  call('HSET', CONTROL .. 'enrolment', 'accepted', int(now_ms()))
   if is_it then
     call('HSET', key, 'id', entry.id, 'seen', int(max(tonumber(known[2] or 0), entry.asked)))
     call('SADD', DATA .. 'hosts', host)
@@ -31,5 +29,5 @@ local function enrolment(_, args)
   return 'OK'
 end
 
-register('netq_accept', accept)
-register('netq_enrolment', enrolment)
+register_for_servers('netq_accept', accept)
+register_for_servers('netq_enrolment', enrolment)

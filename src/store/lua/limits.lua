@@ -22,6 +22,14 @@ local LIMITED_MS = 60000
 local MEASURED_AT_ONCE, BY_CHANCE, SAMPLES = 40, 10, 100
 -- A server that did not tend for so long was not the master meanwhile: what it remembers is of before.
 local NOT_MASTER_MS = 5000
+-- A clock that goes back by less holds nobody up for longer than that.
+local SET_BACK_MS = 1000
+-- The end of a full reading goes over all rows of a table, and may delete them: a second for the most that a
+-- host may have, in which the master does nothing else. Where several hosts end theirs together, it would be
+-- taken for lost. So of hosts with so many rows others wait once they took more of its time than this, until
+-- it was there for the rest for twice as long. By the clock, and by what it takes on a machine that is idle:
+-- us a row.
+local MANY_ROWS, MOST_READING_MS, LONGEST_REST_MS, LOOKED_US, DELETED_US = 1000, 1000, 10000, 0.5, 4
 local TABLES = { @TABLES@ }
 local TOTALS = DATA .. 'totals'
 
@@ -29,8 +37,9 @@ local TOTALS = DATA .. 'totals'
 local since = { logged = 0, sampled = 0, refused = 0 }
 -- By host: rows, size, tables ("link route "), and when its buckets will be full again (spent, paced).
 local held = {}
--- Hosts to be measured, as keys; when the bucket of new hosts will be full again; when this was tended last.
-local to_measure, arrived, tended = {}, 0, 0
+-- Hosts to be measured, as keys; when the bucket of new hosts will be full again; when this was tended last;
+-- until when the master makes up for ends of readings; the time when any of this was last looked at.
+local to_measure, arrived, tended, reading_until, looked_at = {}, 0, 0, 0, 0
 
 local limits_text, limits
 local function limits_of(cluster)
@@ -47,8 +56,21 @@ local function spend(full_at, now, amount, rate)
   return max(full_at, now) + amount * 1000 / rate
 end
 
+-- Nothing is remembered any more: of a host that is gone, or of all.
+local function forget_held(host)
+  if host then held[host] = nil else held, arrived, reading_until = {}, 0, 0 end
+end
+
+-- By what is remembered, everybody would wait until the clock of this server is again where it was before it
+-- was set back: an hour for an hour.
+local function notice_clock(now)
+  if now < looked_at - SET_BACK_MS then forget_held() end
+  looked_at = now
+end
+
 -- What is remembered of a host; of one that comes to this master for the first time, what was measured last.
-local function held_of(host)
+local function held_of(host, now)
+  notice_clock(now)
   local h = held[host]
   if h then return h end
   local known = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
@@ -93,6 +115,9 @@ local function excess(w, changes, bytes)
   local l, h, now = limits_of(w.cluster), w.held, w.now
   if l.changes and h.spent - now > BURST_MS then return 'changes', l.changes, h.spent - now - BURST_MS end
   if l.pace and h.paced - now > BURST_MS then return 'pace', l.pace, h.paced - now - BURST_MS end
+  if l.rows and changes.ends and h.rows > MANY_ROWS and reading_until - now > MOST_READING_MS then
+    return 'readings', MANY_ROWS, reading_until - now - MOST_READING_MS
+  end
   if changes.puts == 0 and not changes.begins then return end
   local new, n = new_tables(h.tables, changes.tables)
   if n > 0 then
@@ -123,18 +148,30 @@ local function count_in(w, changes, bytes, work, added, logged, sampled)
   since.logged, since.sampled = since.logged + logged, since.sampled + sampled
 end
 
+-- Counts the time that the end of a reading took.
+local function count_reading(begun, looked, added)
+  if looked <= MANY_ROWS then return end
+  local now = now_ms()
+  local took = max(now - begun, (looked * LOOKED_US - min(0, added) * DELETED_US) / 1000)
+  reading_until = min(max(reading_until, now) + 2 * took, now + LONGEST_REST_MS)
+end
+
 -- Refuses a batch for a limit, and writes down that, for who looks. Its agent keeps it and tries again.
 local function limited(w, code, limit, wait)
-  local key = agent_key(w.host)
-  local was, first, last = match(call('HGET', key, 'limited') or '', '^(%l+) %d+ (%d+) (%d+)$')
-  if was ~= code or w.now - last > LIMITED_MS then first = int(w.now) end
-  call('HSET', key, 'limited', code .. ' ' .. int(limit) .. ' ' .. first .. ' ' .. int(w.now))
+  -- Whose turn comes in a second has reached nothing that anybody has to look at.
+  if code ~= 'readings' then
+    local key = agent_key(w.host)
+    local was, first, last = match(call('HGET', key, 'limited') or '', '^(%l+) %d+ (%d+) (%d+)$')
+    if was ~= code or w.now - last > LIMITED_MS then first = int(w.now) end
+    call('HSET', key, 'limited', code .. ' ' .. int(limit) .. ' ' .. first .. ' ' .. int(w.now))
+  end
   return redis.error_reply(format('LIMITED %s %d %d this host has reached its limit', code, limit, max(1, wait)))
 end
 
 -- Whether a host that is not known has to come later; then what it is told. Who makes up hosts must not fill
 -- the lists of those who look.
 local function has_to_come_later(cluster, now)
+  notice_clock(now)
   local l = limits_of(cluster)
   local hosts = tonumber(call('HGET', TOTALS, 'hosts') or 0)
   local code = l.hosts and hosts >= l.hosts and 'hosts'
@@ -149,11 +186,6 @@ local function count_host(cluster, now)
   local l = limits_of(cluster)
   if l.arrivals then arrived = spend(arrived, now, 60, l.arrivals) end
   call('HSET', TOTALS, 'hosts', int((call('HGET', TOTALS, 'hosts') or 0) + 1))
-end
-
--- Nothing is remembered any more: of a host that is gone, or of all.
-local function forget_held(host)
-  if host then held[host] = nil else held, arrived = {}, 0 end
 end
 
 -- How many rows a host has, and what they take.
@@ -220,5 +252,5 @@ local function limit(_, args)
   return 'OK'
 end
 
-register('netq_tend', tend, 'allow-oom')
-register('netq_limit', limit, 'allow-oom')
+register_for_servers('netq_tend', tend, 'allow-oom')
+register_for_servers('netq_limit', limit, 'allow-oom')

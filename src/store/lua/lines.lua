@@ -70,7 +70,7 @@ local function parse(payload)
         op, named, key, row = parse_other(payload, at, stop)
         if not op then return nil, 'line ' .. n + 1 .. ' ' .. named end
         -- The end of a reading looks at every row of its table: once a batch.
-        if op == 'E' then ends = ends + 1 end
+        if op == 'E' then ends, changes.ends = ends + 1, true end
         if op == 'B' then changes.tables[named], changes.begins = true, true end
         if ends > 1 then return nil, 'it ends more than one full reading' end
         if op ~= 'D' and op ~= 'G' then changes.verbatim = false end

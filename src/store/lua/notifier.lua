@@ -83,7 +83,7 @@ local function settings(_, args)
   return tonumber(known) + 1
 end
 
-register('netq_observe', observe, 'allow-oom')
-register('netq_notified', notified, 'allow-oom')
-register('netq_record', record, 'allow-oom')
-register('netq_settings', settings, 'allow-oom')
+register_for_servers('netq_observe', observe, 'allow-oom')
+register_for_servers('netq_notified', notified, 'allow-oom')
+register_for_servers('netq_record', record, 'allow-oom')
+register_for_servers('netq_settings', settings, 'allow-oom')

@@ -6,13 +6,13 @@
 -- Every key begins with a secret of the cluster. Redis checks a script's commands against the *caller's*
 -- rights (measured on 7.0.15), so the network's user must hold the rights to HSET, XADD ...; it holds them
 -- for DATA* only, cannot list keys or read this source, and so can use them through these functions alone.
--- CONTROL* it may only read: the functions for cts-auth fail at their first write when the network calls
--- them.
+-- CONTROL* it may only read, and by that the functions for the servers know it (register_for_servers).
 --
 -- KEYS: none (the store is not a Redis Cluster; keys follow from the arguments). Times are milliseconds.
 -- Keys:  DATA hosts             SET     host names that ever said hello
 --        DATA agent:<host>      HASH    id session mark seen skew shift connected initialized info heartbeat; rows size
 --                                       tables limited ("<which> <limit> <since> <last>"; limits.lua)
+--                                       heard (how many marks the master had made when it was seen)
 --        DATA owners            HASH    host -> SHA-1 of the secret of its agent, or the beginning of it that an operator named
 --        DATA asking            HASH    host -> "<since> <asked> <id> <SHA-1 or -> <address or ->": the agent that asks for it
 --        DATA asking-n          HASH    n: how many ask; swept: when it was last looked who does not any more
@@ -40,6 +40,8 @@
 --        CONTROL tokens         HASH    <SHA-256 of a token> -> whose it is, as JSON (model/api-token.ts)
 --        CONTROL moments        HASH    <name> -> a time that an operator has named, as JSON (model/moment.ts)
 --        CONTROL suppressions   HASH    <name> -> failures that checks do not count, as JSON (model/suppression.ts)
+--        CONTROL validations    HASH    <name> -> a check that is made again and again, as JSON (model/validation.ts)
+--        CONTROL checks         HASH    what checks judge by, as JSON: blueprint, own <ip> (store/checks.ts)
 --        CONTROL enrolment      HASH    choice: how hosts that are not known are let in (open, token, approve; open if absent)
 --        CONTROL enrolment-tokens  HASH  <SHA-1 of a token> -> whose it is, as JSON
 local DATA = '@PREFIX@d:'
@@ -141,4 +143,16 @@ local function register(name, run, flag)
     end,
     flags = { flag },
   }
+end
+
+-- The same for what only the servers call. Everybody on the network may call every function: one that writes
+-- what is not theirs would fail at that, and what it reads before costs as much as there is (5,000 hosts: 20
+-- ms, for a call of 35 bytes).
+local function register_for_servers(name, run, flag)
+  register(name, function(keys, args)
+    if not redis.acl_check_cmd('HSET', CONTROL .. 'cursors', '', '') then
+      return redis.error_reply('NOPERM only the servers may call ' .. name)
+    end
+    return run(keys, args)
+  end, flag)
 end

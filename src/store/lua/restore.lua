@@ -86,4 +86,4 @@ local function restore(_, args)
   return 'OK'
 end
 
-register('netq_restore', restore, 'allow-oom')
+register_for_servers('netq_restore', restore, 'allow-oom')

@@ -1,15 +1,19 @@
--- For cts-auth: who may ask over the REST API, who may enrol a new host, which moments have a name, and what
--- checks do not count.
+-- For cts-auth: who may ask over the REST API, who may enrol a new host, which moments have a name, what
+-- checks do not count, and which are made again and again.
 
 -- More than these, and nobody knows any more what each is for.
 local MAX_TOKENS = 100
 
--- netq_token tokens|enrolment-tokens|moments|suppressions add name digest record | del name
+-- netq_token tokens|enrolment-tokens|moments|suppressions|validations add name digest record | del name
 -- (cts-auth of the master) Keeps the digest of a token, or the name of what has one, with what is known of
 -- it as JSON, or deletes the one of this name. Returns OK; TAKEN: there is one of this name; FULL; UNKNOWN:
--- there is none.
+-- there is none. netq_token checks set name text keeps what checks judge by, in the place of what was there.
 local function token(_, args)
   local tokens, step, name = CONTROL .. args[1], args[2], args[3]
+  if step == 'set' then
+    if args[4] == '' then call('HDEL', tokens, name) else call('HSET', tokens, name, args[4]) end
+    return 'OK'
+  end
   local known = call('HGETALL', tokens)
   local digest
   for i = 1, #known, 2 do
@@ -26,4 +30,4 @@ local function token(_, args)
   return 'OK'
 end
 
-register('netq_token', token, 'allow-oom')
+register_for_servers('netq_token', token, 'allow-oom')

@@ -65,7 +65,10 @@ const reader = Object.assign(
     ],
     rows,
   ),
-  { notifications: async () => [sent] },
+  {
+    notifications: async () => [sent],
+    scheduled: [{ name: 'peering', check: 'bgp', every: HOUR }],
+  },
 )
 
 /** Interfaces are new, and go down; addresses are new. */
@@ -77,6 +80,10 @@ past.add(NOW - HOUR / 2, 'leaf01', {
   address: { address: '10.0.0.1/24', interface: 'swp1', vrf: 'default' },
 })
 past.add(NOW - HOUR / 3, 'leaf01', { link: shownRows(link).map((row) => ({ ...row, state: 'down' })) })
+past.see(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
+  ...{ check: 'bgp', every: HOUR, verdict: 'failed', at: NOW - HOUR / 3, since: NOW - HOUR / 3 },
+  ...{ judged: 8, failed: 1, unknown: 0, what: 'leaf01 swp51: not established' },
+})
 
 /** What the next questions are answered with in the place of the real answer. */
 let instead: ((request: ShowRequest) => Promise<Reply>) | undefined
@@ -122,7 +129,11 @@ describe('every question is answered over REST as by its command with `json`', (
     expect(status).toBe(200)
     expect(headers['content-type']).toBe('application/json')
     expect(headers['cache-control']).toBe('no-store')
-    expect(body).toBe((await show({ question, args: { ...args, json: true } }, reader, NOW, past.kept)).body)
+    const typed = await show({ question, args: { ...args, json: true } }, reader, NOW, past.kept)
+    expect(JSON.parse(body)).toEqual(JSON.parse(typed.body))
+    // People read what they have typed; of what programs read half would be indentation.
+    expect(typed.body).toMatch(/^\{\n {4}"/)
+    expect(body).toMatch(/^\{".*\}\n$/)
   })
 
   it('with its parameters', async () => {
@@ -132,6 +143,7 @@ describe('every question is answered over REST as by its command with `json`', (
         question: 'ip-routes',
         hostname: 'leaf*',
         args: { 'ip/prefixlen': '10.0.0.0/24', vrf: 'red', origin: true, count: true, json: true },
+        inOneLine: true,
       },
     ])
   })
@@ -144,7 +156,9 @@ describe('the OpenAPI document', () => {
     const document = JSON.parse(body)
     expect(await new Validator().validate(structuredClone(document))).toMatchObject({ valid: true })
     const commands = [...questions.values()].filter(({ command }) => command)
-    expect(Object.keys(document.paths).sort()).toEqual(commands.map(({ name }) => `/api/v1/${name}`).sort())
+    expect(Object.keys(document.paths).sort()).toEqual(
+      [...commands.map(({ name }) => name), 'stream'].map((name) => `/api/v1/${name}`).sort(),
+    )
     const [hostname] = document.paths['/api/v1/macs'].get.parameters
     expect(hostname).toMatchObject({ name: 'hostname', in: 'query', required: false })
     expect(document.paths['/api/v1/macs'].get.parameters).toContainEqual({
@@ -183,6 +197,8 @@ describe('the OpenAPI document', () => {
         String(fields[field]!.description).startsWith('only with'),
       )
       const sometimes = ['current', 'problem', ...inViews]
+      // What a query has is said by the query.
+      if (question === 'query') continue
       for (const record of records)
         expect([...new Set([...Object.keys(record), ...sometimes])].sort()).toEqual(
           [...new Set([...Object.keys(fields), ...sometimes])].sort(),

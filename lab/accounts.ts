@@ -1,6 +1,6 @@
 import { chmodSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Paths } from '../../src/platform/paths.ts'
+import type { Paths } from '../src/platform/paths.ts'
 
 export const PASSWORD = 'geheim "ß" $x'
 

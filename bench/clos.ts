@@ -1,0 +1,335 @@
+import { tables } from '../src/tables/index.ts'
+import type { Row } from '../src/tables/table.ts'
+
+/**
+ * A 5-stage Clos network with EVPN, as its agents would tell it: pods of leaves and spines, joined by
+ * superspines in as many planes as a pod has spines. Every VLAN of a pod is on all of its leaves; each leaf
+ * has a network of its own besides, which all others reach by an L3 VNI.
+ */
+const SIZE = { pods: 24, leaves: 36, spines: 4, supers: 10 } as const
+const VLANS = 20
+const L3VNI = 4001
+const ACCESS = 16
+/** MAC addresses and neighbours that a leaf has learned in each VLAN of its pod. */
+const LEARNED = 10
+
+export type Told = readonly (readonly [table: string, rows: readonly Row[]])[]
+
+interface Node {
+  readonly name: string
+  /** Tells it from every other node. */
+  readonly id: number
+  readonly asn: number
+  /** The other ends of its cables, by its own ports. */
+  readonly cables: Map<string, { readonly node: Node; readonly port: string }>
+}
+
+const loopback = ({ id }: Node) => `10.0.${id >> 8}.${id & 255}`
+const macOf = (kind: number, id: number, n = 0) =>
+  `02:0${kind}:${[id >> 8, id & 255, n >> 8, n & 255].map((byte) => byte.toString(16).padStart(2, '0')).join(':')}`
+const linkLocal = ({ id }: Node, port: string) => `fe80::${id.toString(16)}:${port.slice(3)}`
+/** The network that one leaf alone has, without its last number. */
+const ownNetwork = ({ id }: Node) => `172.${16 + (id >> 8)}.${id & 255}`
+
+/** 1,000 nodes, each with what its agent would have told, one after the other. */
+export class Clos {
+  readonly leaves: readonly Node[]
+  private readonly nodes: Node[] = []
+
+  constructor() {
+    const { pods, leaves, spines, supers } = SIZE
+    const top = Array.from({ length: spines * supers }, (_, i) => this.node(`super${i + 1}`, 65000))
+    this.leaves = Array.from({ length: pods }, (_, pod) => {
+      const above = Array.from({ length: spines }, (_, i) =>
+        this.node(`spine${pod + 1}-${i + 1}`, 65100 + pod),
+      )
+      for (const [plane, spine] of above.entries())
+        for (let i = 0; i < supers; i++)
+          join(spine, `swp${51 + i}`, top[plane * supers + i]!, `swp${pod + 1}`)
+      return Array.from({ length: leaves }, (_, i) => {
+        const leaf = this.node(`leaf${pod + 1}-${i + 1}`, 4_200_000_000 + this.nodes.length)
+        for (const [plane, spine] of above.entries()) join(leaf, `swp${51 + plane}`, spine, `swp${i + 1}`)
+        return leaf
+      })
+    }).flat()
+  }
+
+  /** A host address on a leaf, in the VRF `red`, that every other leaf has a way to. */
+  hostOn(leaf: number): string {
+    return `${ownNetwork(this.leaves[leaf]!)}.1`
+  }
+
+  *told(): Generator<readonly [hostname: string, told: Told]> {
+    for (const node of this.nodes) {
+      const isLeaf = node.name.startsWith('leaf')
+      const own = this.common(node)
+      const all = isLeaf ? Map.groupBy([...own, ...this.leaf(node)], ([table]) => table) : undefined
+      const told = all
+        ? [...all].map(([name, some]) => [name, some.flatMap(([, rows]) => rows)] as const)
+        : own
+      yield [node.name, told.map(([name, rows]) => [name, rows.map((row) => whole(name, row))])]
+    }
+  }
+
+  private node(name: string, asn: number): Node {
+    const node = { name, asn, id: this.nodes.length + 1, cables: new Map() }
+    this.nodes.push(node)
+    return node
+  }
+
+  private common(node: Node): Told {
+    const cables = [...node.cables]
+    const vrf = 'default'
+    const peers = cables.map(([port, { node: peer }]) => ({
+      vrf,
+      peerName: port,
+      peerHostname: peer.name,
+      peer,
+    }))
+    const families = ['ipv4Unicast', 'l2VpnEvpn']
+    const up = cables.filter(([, { node: peer }]) => peer.id < node.id)
+    return [
+      [
+        'link',
+        [
+          portRow('lo', { type: 'loopback', mtu: 65536, macAddress: null }),
+          ...cables.map(([port]) => portRow(port, { macAddress: portMac(node, port) })),
+        ],
+      ],
+      ['port', cables.map(([port]) => ({ interface: port, state: 'up', speed: '100G', autoneg: 'off' }))],
+      ['address', [{ address: `${loopback(node)}/32`, interface: 'lo', vrf }]],
+      [
+        'lldp',
+        cables.map(([port, end]) => ({
+          interface: port,
+          peerHostname: end.node.name,
+          peerInterface: end.port,
+        })),
+      ],
+      [
+        'neighbor',
+        cables.map(([port, end]) =>
+          neighborRow(port, linkLocal(end.node, end.port), portMac(end.node, end.port)),
+        ),
+      ],
+      [
+        'bgp',
+        peers.map(({ peer, ...row }) => ({ ...row, asn: node.asn, peerAsn: peer.asn, state: 'established' })),
+      ],
+      [
+        'bgp-details',
+        peers.map(({ peer, peerHostname: _, ...row }) => ({
+          ...row,
+          ...{ routerId: loopback(node), peerRouterId: loopback(peer), holdTime: 9, configuredHoldTime: 9 },
+          ...{ keepalive: 3, configuredKeepalive: 3, sentFamilies: families, receivedFamilies: families },
+        })),
+      ],
+      [
+        'route',
+        this.nodes.map((other) =>
+          routeRow(
+            vrf,
+            `${loopback(other)}/32`,
+            other === node
+              ? ['lo']
+              : waysTo(
+                  node,
+                  other,
+                  up.map(([port]) => port),
+                ),
+            other === node ? 'local' : 'unicast',
+          ),
+        ),
+      ],
+      ['ntp', [{ ntpApp: 'chrony', ntpSync: 'yes', currentServer: '10.0.0.1', stratum: 3 }]],
+      [
+        'sensors',
+        ['psu1', 'psu2', 'fan1', 'fan2', 'temp1'].map((name) => ({
+          type: name.replace(/\d/, ''),
+          name,
+          state: 'ok',
+        })),
+      ],
+      ['os', [{ name: 'Cumulus Linux', version: '4.4.5' }]],
+      [
+        'inventory',
+        [
+          {
+            switch: 'SN2700',
+            os: 'Cumulus Linux',
+            cpu: 'x86_64',
+            asic: 'Mellanox',
+            ports: '32 x 100G-QSFP28',
+          },
+        ],
+      ],
+    ]
+  }
+
+  /** What a leaf has besides: a bridge with its VLANs and VNIs, the L3 VNI, and what was learned. */
+  private leaf(node: Node): Told {
+    const pod = Math.floor(this.leaves.indexOf(node) / SIZE.leaves)
+    const inPod = this.leaves.slice(pod * SIZE.leaves, (pod + 1) * SIZE.leaves)
+    const vlans = Array.from({ length: VLANS }, (_, i) => 100 + i)
+    const all = [...vlans, 500].map(String)
+    const [vrf, vtep] = ['red', loopback(node)]
+    const others = inPod.filter((one) => one !== node).map(loopback)
+    const vniOf = (vlan: number) => 10_000 * (pod + 1) + vlan
+    const svi = (vlan: number, macAddress: string) =>
+      portRow(`vlan${vlan}`, { type: 'vlan', parent: 'bridge', vlans: [String(vlan)], vrf, macAddress })
+    const vni = (name: string, vlan: number, id: number) =>
+      portRow(name, {
+        type: 'vxlan',
+        master: 'bridge',
+        vlans: [String(vlan)],
+        pvid: vlan,
+        vni: id,
+        vtep,
+        macAddress: macOf(5, node.id, vlan),
+      })
+    const learned = vlans.flatMap((vlan) =>
+      Array.from({ length: LEARNED }, (_, i) => ({ vlan, i, at: inPod[i * 3]! })),
+    )
+    const routers = this.leaves.filter((one) => one !== node)
+    return [
+      [
+        'link',
+        [
+          portRow('bridge', { type: 'bridge', vlans: ['1'], pvid: 1, macAddress: macOf(1, node.id) }),
+          portRow('red', { type: 'vrf', mtu: 65536, macAddress: macOf(2, node.id) }),
+          ...Array.from({ length: ACCESS }, (_, i) =>
+            portRow(`swp${i + 1}`, {
+              master: 'bridge',
+              vlans: all,
+              pvid: 100 + i,
+              macAddress: macOf(3, node.id, i),
+            }),
+          ),
+          ...vlans.flatMap((vlan) => [
+            svi(vlan, macOf(4, 0, vlan)),
+            vni(`vni${vniOf(vlan)}`, vlan, vniOf(vlan)),
+          ]),
+          ...[svi(500, macOf(6, node.id)), svi(L3VNI, macOf(7, node.id)), vni(`vni${L3VNI}`, L3VNI, L3VNI)],
+        ],
+      ],
+      [
+        'address',
+        [
+          ...vlans.map((vlan) => ({
+            address: `10.${100 + pod}.${vlan}.1/24`,
+            interface: `vlan${vlan}`,
+            vrf,
+          })),
+          { address: `${ownNetwork(node)}.1/24`, interface: 'vlan500', vrf },
+        ],
+      ],
+      [
+        'vxlan',
+        [
+          ...vlans.map((vlan) => ({
+            vni: vniOf(vlan),
+            interface: `vni${vniOf(vlan)}`,
+            vlan,
+            replicationList: others,
+          })),
+          { vni: L3VNI, interface: `vni${L3VNI}`, vlan: L3VNI, replicationList: [] },
+        ].map((row) => ({ ...row, protocol: 'EVPN', vtepIp: vtep })),
+      ],
+      [
+        'evpn',
+        [
+          ...vlans.map((vlan) => ({ vni: vniOf(vlan), type: 'L2', remoteVteps: others })),
+          { vni: L3VNI, type: 'L3', remoteVteps: [] },
+        ].map((row) => ({
+          ...row,
+          daemon: 'zebra',
+          vrf,
+          vtepIp: vtep,
+          inKernel: true,
+          advertiseAll: true,
+          duplicates: [],
+        })),
+      ],
+      [
+        'route',
+        [
+          ...vlans.map((vlan) => routeRow(vrf, `10.${100 + pod}.${vlan}.0/24`, [`vlan${vlan}`])),
+          routeRow(vrf, `${ownNetwork(node)}.0/24`, ['vlan500']),
+          routeRow(vrf, `${ownNetwork(node)}.1/32`, ['vlan500'], 'local'),
+          ...routers.map((one) =>
+            routeRow(vrf, `${ownNetwork(one)}.0/24`, [`${loopback(one)}: vlan${L3VNI}`]),
+          ),
+        ],
+      ],
+      [
+        'neighbor',
+        [
+          ...routers.map((one) => neighborRow(`vlan${L3VNI}`, loopback(one), macOf(7, one.id), true)),
+          ...learned.map(({ vlan, i, at }) =>
+            neighborRow(
+              `vlan${vlan}`,
+              `10.${100 + pod}.${vlan}.${10 + i}`,
+              macOf(8, pod, vlan * 100 + i),
+              at !== node,
+            ),
+          ),
+        ],
+      ],
+      [
+        'mac',
+        [
+          ...routers.map((one) => macRow(macOf(7, one.id), L3VNI, `vni${L3VNI}`, loopback(one))),
+          ...learned.map(({ vlan, i, at }) =>
+            at === node
+              ? macRow(macOf(8, pod, vlan * 100 + i), vlan, 'swp1', null)
+              : macRow(macOf(8, pod, vlan * 100 + i), vlan, `vni${vniOf(vlan)}`, loopback(at)),
+          ),
+        ],
+      ],
+    ]
+  }
+}
+
+function join(one: Node, port: string, other: Node, otherPort: string): void {
+  one.cables.set(port, { node: other, port: otherPort })
+  other.cables.set(otherPort, { node: one, port })
+}
+
+/** By the cable that leads there, by the node above which it is, or else up by all. */
+function waysTo(node: Node, to: Node, up: readonly string[]): string[] {
+  const leads = ([, { node: next }]: readonly [string, { node: Node }]) =>
+    next === to || (next.id > node.id && [...next.cables.values()].some((end) => end.node === to))
+  const direct = [...node.cables].filter(leads).map(([port]) => port)
+  return (direct.length > 0 ? direct : up.length > 0 ? up : [...node.cables.keys()].slice(0, 1)).map(
+    (port) => {
+      const end = node.cables.get(port)!
+      return `${linkLocal(end.node, end.port)}: ${port}`
+    },
+  )
+}
+
+const portMac = ({ id }: Node, port: string) => macOf(9, id, Number(port.slice(3)))
+
+const portRow = (name: string, changed: Row): Row => ({
+  ...{ interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 9216 },
+  ...{ members: [], vlans: [], active: [] },
+  ...changed,
+})
+
+const neighborRow = (name: string, ipAddress: string, macAddress: string, remote = false): Row => ({
+  ...{ ipAddress, interface: name, macAddress, remote, vrf: name.startsWith('vlan') ? 'red' : 'default' },
+})
+
+const macRow = (macAddress: string, vlan: number, egressPort: string, vtep: string | null): Row => ({
+  ...{ macAddress, vlan, egressPort, vtep, bridge: 'bridge', origin: false, remote: vtep !== null },
+})
+
+const routeRow = (vrf: string, prefix: string, nexthops: string[], type = 'unicast'): Row => ({
+  ...{ vrf, prefix, type, nexthops, metric: 20, origin: type === 'local', protocol: 'bgp' },
+})
+
+const fieldsOf = new Map(tables.map(({ name, fields }) => [name, fields]))
+
+/** As an agent sends it: with all fields of its table, in their order. */
+const whole = (table: string, row: Row): Row =>
+  Object.fromEntries(fieldsOf.get(table)!.map((field) => [field, row[field] ?? null]))

@@ -1,0 +1,177 @@
+import { join } from 'node:path'
+import type { Browser, Page } from 'playwright-core'
+import { everyoneHas, PASSWORD } from '../lab/accounts.ts'
+import { logIn, openBrowser, visit } from '../lab/browser.ts'
+import type { LabCluster } from '../lab/cluster.ts'
+import type { LabServer } from '../lab/server.ts'
+import { until } from '../lab/until.ts'
+import { CONSOLE_PORT } from '../src/model/console.ts'
+import { mac } from '../src/tables/mac.ts'
+import type { Row } from '../src/tables/table.ts'
+import type { Told } from './clos.ts'
+import { masterOf, settled, withCluster } from './clusters.ts'
+import type { Bench, Findings } from './frame.ts'
+import { pushed } from './stored.ts'
+import { pidOf, usageOf } from './usage.ts'
+
+const [HOSTS, MACS] = [50, 1000]
+const [VIEW, FRAME] = ['50,000 rows, until they are seen', '50,000 rows, a frame of scrolling']
+const RIGHT = 'master killed, until a console is right'
+/** Frames of a scroll, and how far each goes, in pixels: faster than anybody reads. */
+const [FRAMES, STEP] = [200, 300]
+
+export const consoles: Bench = {
+  usage: `  console [rows] [killed] [trials]
+                        in Chromium: a table of 50,000 rows, and the consoles while the master is killed`,
+  async run({ parts, trials = 10 }, findings) {
+    await withCluster(async (cluster) => {
+      for (const server of cluster.servers) {
+        everyoneHas(PASSWORD, server.paths)
+        server.extras = ['netq-gui']
+      }
+      const browser = await openBrowser(join(cluster.folder, 'browser'))
+      try {
+        const [server] = cluster.servers
+        // One server is enough to be asked.
+        if (parts.length === 0 || parts.includes('rows')) {
+          await server!.start()
+          await rows(server!, browser, trials, findings)
+          await server!.stop()
+        }
+        if (parts.length === 0 || parts.includes('killed')) {
+          await cluster.start()
+          await cluster.toldOfEachOther()
+          await settled(cluster)
+          await killed(cluster, browser, trials, findings)
+        }
+      } finally {
+        await browser.close()
+      }
+    })
+  },
+}
+
+async function visitor(browser: Browser, { address }: LabServer): Promise<Page> {
+  const { page } = await visit(browser, `https://${address}:${CONSOLE_PORT}`)
+  await logIn(page, 'root', PASSWORD)
+  await page.getByRole('button', { name: 'Log out' }).waitFor()
+  return page
+}
+
+async function rows(server: LabServer, browser: Browser, trials: number, findings: Findings): Promise<void> {
+  findings.fact(`${await pushed(server, macs())} MAC addresses of ${HOSTS} hosts`)
+  const page = await visitor(browser, server)
+  const devTools = await page.context().newCDPSession(page)
+  await devTools.send('Performance.enable')
+  /** Seconds of a core: of the page, which draws in one thread, and of the two that answer it. */
+  const used = async () => {
+    const { metrics } = await devTools.send('Performance.getMetrics')
+    const inPage = metrics.find(({ name }) => name === 'ThreadTime')?.value ?? 0
+    return [
+      inPage,
+      ...(['netqd', 'netq-gui'] as const).map((name) => usageOf(pidOf(server, name)).cpuSeconds),
+    ]
+  }
+  await page.addInitScript(SEEN)
+  for (let n = 0; n < trials; n++) {
+    const before = await used()
+    await page.goto(`https://${server.address}:${CONSOLE_PORT}/network/macs`)
+    findings.add(VIEW, 'ms', (await page.evaluate('window.seen')) as number)
+    const after = await used()
+    // A page may get a process of its own, which begins with nothing.
+    for (const [i, who] of ['the page', 'netqd', 'netq-gui'].entries())
+      findings.add(
+        `${VIEW}, processor of ${who}`,
+        'ms',
+        1000 * (after[i]! - (before[i]! > after[i]! ? 0 : before[i]!)),
+      )
+    const frames = (await page.evaluate(SCROLL)) as number[]
+    const [scrolled] = await used()
+    frames.sort((a, b) => a - b)
+    findings.add(FRAME, 'ms', frames[frames.length / 2]!)
+    findings.add(`${FRAME}, p95`, 'ms', frames[Math.floor(0.95 * frames.length)]!)
+    findings.add(`${FRAME}, processor of the page`, 'ms', (1000 * (scrolled! - after[0]!)) / frames.length)
+  }
+  findings.aim(`${VIEW}, median`, findings.at(VIEW, 0.5), 1500, 'ms')
+  findings.aim(`${FRAME}, median`, findings.at(FRAME, 0.5), 20, 'ms')
+}
+
+function* macs(): Generator<readonly [hostname: string, told: Told]> {
+  for (let host = 1; host <= HOSTS; host++) {
+    const all = Array.from({ length: MACS }, (_, i): Row => {
+      const macAddress = [2, 0, 0, host, i >> 8, i & 255].map((byte) => byte.toString(16).padStart(2, '0'))
+      const row: Row = {
+        ...{ macAddress: macAddress.join(':'), vlan: 10 + (i % 20), bridge: 'bridge' },
+        ...{ egressPort: `swp${1 + (i % 48)}`, origin: false, remote: false },
+      }
+      return Object.fromEntries(mac.fields.map((field) => [field, row[field] ?? null]))
+    })
+    yield [`leaf${String(host).padStart(2, '0')}`, [[mac.name, all]]]
+  }
+}
+
+/** In the page: how long it took until its first rows had been drawn. */
+const SEEN = `window.seen = new Promise((resolve) => {
+  const look = () => {
+    if (!document.querySelector('td')) return requestAnimationFrame(look)
+    requestAnimationFrame(() => setTimeout(() => resolve(performance.now())))
+  }
+  look()
+})`
+
+/** In the page: how long each frame took while somebody scrolled. */
+const SCROLL = `new Promise((resolve) => {
+  const table = document.querySelector('.table')
+  const took = []
+  let last
+  const frame = (now) => {
+    if (last !== undefined) took.push(now - last)
+    last = now
+    table.scrollTop += ${STEP}
+    if (took.length < ${FRAMES}) requestAnimationFrame(frame)
+    else resolve(took)
+  }
+  requestAnimationFrame(frame)
+})`
+
+/** All three are looked at; that of the killed server must not tell its role as if it were so now. */
+async function killed(
+  cluster: LabCluster,
+  browser: Browser,
+  trials: number,
+  findings: Findings,
+): Promise<void> {
+  const pages = await Promise.all(cluster.servers.map((server) => visitor(browser, server)))
+  for (let n = 0; n < trials; n++) {
+    const master = await masterOf(cluster)
+    await until('all consoles show it', async () => {
+      const shown = await Promise.all(pages.map((page) => page.evaluate(MASTER)))
+      return shown.every((address) => address === master.address)
+    })
+    const begun = performance.now()
+    const right = pages.map(async (page) => {
+      // What is of before is no master: it says so.
+      const isOwn = page === pages[cluster.servers.indexOf(master)]
+      const others = isOwn ? [undefined] : cluster.addresses.filter((address) => address !== master.address)
+      await page.evaluate(masterIs(others))
+      return performance.now() - begun
+    })
+    await master.kill()
+    for (const ms of await Promise.all(right)) findings.add(RIGHT, 'ms', ms)
+    await master.startAgain()
+    await settled(cluster)
+  }
+  findings.aim(`${RIGHT}, max`, findings.at(RIGHT, 1), 5000, 'ms')
+}
+
+/** In the page: the address of the server that it shows as the master of now. */
+const MASTER = `document.querySelector('.server.master:not(.old) h2')?.textContent.trim().split(' ')[0]`
+
+/** In the page: is there once that is one of these. */
+function masterIs(expected: readonly (string | undefined)[]): string {
+  const all = expected.map((one) => (one === undefined ? 'undefined' : `'${one}'`)).join()
+  return `new Promise((resolve) => {
+    const look = () => ([${all}].includes(${MASTER}) ? resolve() : setTimeout(look, 20))
+    look()
+  })`
+}

@@ -1,0 +1,61 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { until } from '../lab/until.ts'
+import type { ShowRequest } from '../src/model/requests.ts'
+import { ask } from '../src/platform/ask.ts'
+import { adminOf, withFormedInNamespaces } from './clusters.ts'
+import type { Bench } from './frame.ts'
+import { HOST, withNodeAgent, withPort } from './node-agent.ts'
+import { usageOf } from './usage.ts'
+
+const ROUTES = 1_000_000
+const AT_ONCE = 50_000
+/** How long a neighbour may take to be told of before the bench gives up, in milliseconds. */
+const LIMIT_MS = 300_000
+
+export const fullTable: Bench = {
+  usage: '  full-table            a real agent that starts on a host with 1,000,000 routes: its first report',
+  async run(_asked, findings) {
+    await withFormedInNamespaces(async (cluster, _network, inside) => {
+      const ip = await withPort(inside, '10.200.0.1/16')
+      // `ip` keeps 4 kB of memory for each line until it ends.
+      for (let from = 0; from < ROUTES; from += AT_ONCE)
+        await ip(
+          Array.from(
+            { length: AT_ONCE },
+            (_, i) => `route add ${networkOf(from + i)} via 10.200.0.2 dev swp1`,
+          ),
+        )
+      const server = cluster.servers[1]!
+      const { redis, keys } = await adminOf(server)
+      /** Once the rows are told that there is room for, the agent says how many more there are. */
+      const isComplete = async () => {
+        const request: ShowRequest = { question: 'agents', hostname: HOST, args: { json: true } }
+        const { notes = [] } = await ask<{ notes?: { code: string }[] }>(
+          server.paths.netqdSocket,
+          '/v1/show',
+          request,
+        )
+        return notes.some(({ code }) => code === 'left-out')
+      }
+      const begun = performance.now()
+      await withNodeAgent(inside, cluster.folder, cluster.addresses, async (pid) => {
+        for (let i = 3; !(await isComplete()); i++) {
+          const [address, added] = [`10.200.${i >> 8}.${i & 255}`, performance.now()]
+          await ip([`neigh add ${address} lladdr 02:00:00:00:00:02 dev swp1`])
+          const isTold = async () =>
+            (await redis.hvals(keys.state('neighbor', HOST))).some((row) => row.includes(`"${address}"`))
+          await until('a new neighbour is told of', isTold, LIMIT_MS)
+          findings.add('a new neighbour is told of meanwhile', 'ms', performance.now() - added)
+          await delay(1000)
+        }
+        const { cpuSeconds, mostResidentBytes } = usageOf(pid)
+        findings.add('processor', 's', cpuSeconds)
+        findings.aim('first report complete', (performance.now() - begun) / 1000, 60, 's')
+        findings.aim('resident, most', mostResidentBytes / 1e6, 250, 'MB')
+      }).finally(() => redis.disconnect())
+    })
+  },
+}
+
+/** 11.0.0.0/24 and so on. */
+const networkOf = (i: number) => `${11 + (i >> 16)}.${(i >> 8) & 255}.${i & 255}.0/24`

@@ -1,0 +1,118 @@
+import { mkdirSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
+import type { PastAgent } from '../src/history/agents.ts'
+import { HistoryFile } from '../src/history/file.ts'
+import { seal, TABLES } from '../src/history/keeper.ts'
+import { changeIn, lineOf } from '../src/model/batch.ts'
+import { tableNamed } from '../src/tables/index.ts'
+import { keyOf } from '../src/tables/table.ts'
+import { OBJECTS, type Objects, objectRow } from './made-up.ts'
+
+const DAY_MS = 86_400_000
+export const DAYS = 30
+/** Changes of an entry of the log: most come by themselves, some with others. */
+const TOGETHER = 5
+/** What of a fabric changes: mostly routes. */
+const NEWS: readonly Objects[] = ['route', 'route', 'route', 'neighbor', 'mac', 'link']
+
+/** So many hosts have a past of their own; those of the others are like theirs. */
+const MADE = 100
+
+const agent = (begin: number): PastAgent => ({
+  skew: 0,
+  initialized: begin,
+  info: {
+    version: '0.1.0',
+    systemStart: begin,
+    agentStart: begin,
+    spooledBatches: 0,
+    spooledBytes: 0,
+    heartbeatMs: 30_000,
+  },
+})
+
+/**
+ * A month of the past, host by host, a day at a time, as netq-history packs it. @returns how many
+ * bytes a host takes
+ * @param changes of each host
+ */
+export function writeMonth(path: string, hosts: number, changes: number, now: number): number {
+  mkdirSync(dirname(path), { recursive: true })
+  const file = new HistoryFile(path)
+  const begin = now - DAYS * DAY_MS
+  file.setBegin(begin)
+  let bytes = 0
+  for (let n = 1; n <= hosts; n++) {
+    const host = `leaf${n}`
+    file.addAgent(host, begin, JSON.stringify(agent(begin)))
+    if (n <= MADE) {
+      writeHost(file, host, changes, begin)
+      // Copies leave less room between them than what grows day by day.
+      bytes = file.bytes() / n
+    } else
+      file.run(
+        'insert into piece (host, tbl, ms, bytes) select ?, tbl, ms, bytes from piece where host = ?',
+        ...[host, `leaf${((n - 1) % MADE) + 1}`],
+      )
+  }
+  file.setMarks({ cursor: `${now}-0`, replid: '', restored: '', tables: TABLES, until: now })
+  file.close()
+  return bytes
+}
+
+function writeHost(file: HistoryFile, host: string, changes: number, begin: number): void {
+  const n = Number(host.slice('leaf'.length))
+  let seq = 0
+  const append = (time: number, lines: readonly string[]) => {
+    const ms = Math.round(time)
+    file.append({ id: `${ms}-${n}`, host, seq: ++seq, changed: ms, text: lines.join('\n') })
+  }
+  append(
+    begin,
+    (Object.keys(OBJECTS) as Objects[]).flatMap((name) =>
+      Array.from({ length: OBJECTS[name] }, (_, i) => put(name, i, 9216)),
+    ),
+  )
+  for (let day = 0; day < DAYS; day++) {
+    const entries = changes / DAYS / TOGETHER
+    file.atomically(() => {
+      for (let i = 1; i <= entries; i++)
+        append(
+          begin + (day + i / (entries + 1)) * DAY_MS,
+          Array.from({ length: TOGETHER }, () => somethingNew()),
+        )
+    })
+    seal(file, host, begin + (day + 1) * DAY_MS)
+  }
+}
+
+/** Writes such changes into a plain table, by which one can look up a row of then. @returns bytes a change */
+export function plainBytes(changes: number): number {
+  const plain = new DatabaseSync(':memory:')
+  plain.exec(
+    `create table change (host text, tbl text, key text, ms integer, row text);
+     create index change_of on change (host, tbl, key, ms); begin`,
+  )
+  const insert = plain.prepare('insert into change values (?, ?, ?, ?, ?)')
+  for (let i = 0; i < changes; i++) {
+    const change = changeIn(somethingNew())
+    if (change?.op === 'P') insert.run(`leaf${i % MADE}`, change.table, change.key, i * 1000, change.row)
+  }
+  plain.exec('commit')
+  const of = (what: string) => Number(Object.values(plain.prepare(`pragma ${what}`).get()!)[0])
+  const bytes = of('page_count') * of('page_size')
+  plain.close()
+  return bytes / changes
+}
+
+/** Some objects change often, most hardly ever. */
+function somethingNew(): string {
+  const name = NEWS[Math.floor(Math.random() * NEWS.length)]!
+  return put(name, Math.floor(OBJECTS[name] * Math.random() ** 3), Math.floor(Math.random() * 8))
+}
+
+function put(name: Objects, i: number, round: number): string {
+  const row = objectRow(name, i, round)
+  return lineOf.put(name, keyOf(tableNamed(name)!, row), JSON.stringify(row))
+}

@@ -1,0 +1,54 @@
+import type { LabServer } from '../lab/server.ts'
+import { until } from '../lab/until.ts'
+import { ask } from '../src/platform/ask.ts'
+import { tableNamed } from '../src/tables/index.ts'
+import { keyOf } from '../src/tables/table.ts'
+import type { Told } from './clos.ts'
+import { adminOf } from './clusters.ts'
+
+/** Longer than a bench takes: these agents say nothing again. */
+const HEARTBEAT_MS = 3_600_000
+/** The network has been so for a while: of what changed lately a check looks into the past. */
+const SINCE_MS = 2 * 3_600_000
+
+/**
+ * Writes the rows of all nodes into the store of a server, as if their agents had pushed them; returns how
+ * many those are.
+ */
+export async function pushed(
+  server: LabServer,
+  nodes: Iterable<readonly [hostname: string, told: Told]>,
+): Promise<number> {
+  await until('the store answers', async () => {
+    await ask(server.paths.netqdSocket, '/v1/show', { question: 'agents', args: { json: true } })
+    return true
+  })
+  const { redis, keys } = await adminOf(server)
+  try {
+    // A server by itself begins as a replica of nobody.
+    await until('the store takes data', async () => /role:master/.test(await redis.info('replication')))
+    let rows = 0
+    const now = Date.now()
+    const info = JSON.stringify({ version: '0.1.0', systemStart: now, agentStart: now })
+    for (const [host, told] of nodes) {
+      const pipeline = redis.pipeline()
+      pipeline.sadd(keys.hosts, host)
+      pipeline.hset(keys.agent(host), {
+        ...{ mark: 1, seen: now, skew: 0, initialized: now, heartbeat: HEARTBEAT_MS, info },
+      })
+      for (const [name, all] of told) {
+        const table = tableNamed(name)!
+        const fields = all.flatMap((row) => [
+          keyOf(table, row),
+          `${now} ${now - SINCE_MS} ${JSON.stringify(row)}`,
+        ])
+        pipeline.hset(keys.state(name, host), ...fields)
+        rows += all.length
+      }
+      for (const [error] of (await pipeline.exec()) ?? []) if (error) throw error
+    }
+    return rows
+  } finally {
+    redis.disconnect()
+  }
+}

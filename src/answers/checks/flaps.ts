@@ -1,0 +1,98 @@
+import { eachHost, eachTransition } from '../../history/changes.ts'
+import { stateAt } from '../../history/past.ts'
+import { storedRow } from '../../store/stored-row.ts'
+import { link } from '../../tables/link.ts'
+import { linkHappening } from '../../tables/link-happening.ts'
+import type { StoredRow } from '../../tables/table.ts'
+import { ago } from '../../text/duration.ts'
+import { changedIn } from '../changes/between.ts'
+import type { KnownSpan, PastKept } from '../question.ts'
+import type { Finding, Test } from './check.ts'
+import type { Evidence, LostLinks } from './evidence.ts'
+
+/** A link that is lost so often within this time is flapping: whoever moves a cable does it less often. */
+const TIMES = 5
+const WITHIN_MS = 3_600_000
+/** Where many links changed, the past is looked through for so long, in milliseconds. */
+const LOOK_MS = 4000
+/** A past begins a moment after the network that it is of, and is as much behind; milliseconds. */
+const SLACK_MS = 60_000
+
+const isPort = ({ row }: StoredRow) => ['bond', 'eth', 'swp'].includes(String(row.type))
+
+/** Links that come and go, of which a check that looks at them while they are up would know nothing. */
+export const flaps: Test = {
+  name: 'Flaps',
+  needs: [link],
+  isOfPast: true,
+  judge: (evidence) => (hostname) => {
+    const ports = (evidence.rows(link, hostname) ?? []).filter(isPort)
+    const { lost, why } = evidence.flaps?.get(hostname) ?? {}
+    const findings = ports.flatMap(({ row }): Finding[] => {
+      const times = lost?.get(String(row.interface)) ?? []
+      if (times.length < TIMES) return []
+      const reason = `its link was lost ${times.length} times within an hour`
+      return [
+        { verdict: 'failed', about: { interface: String(row.interface) }, reason, since: times.at(-1)! },
+      ]
+    })
+    if (why !== undefined)
+      findings.push({ verdict: 'unknown', about: {}, reason: `how often it lost links: ${why}` })
+    return { of: ports.length, findings }
+  },
+}
+
+/**
+ * How often links were lost in the last hour, by their hosts. A port that did not change in that while has
+ * lost none: only where some did is the past asked.
+ */
+export async function lostLinks(evidence: Evidence, past: PastKept): Promise<ReadonlyMap<string, LostLinks>> {
+  const [from, to] = [evidence.at - WITHIN_MS, evidence.at]
+  const changed = evidence.hostnames.filter((hostname) =>
+    evidence.rows(link, hostname)?.some((stored) => isPort(stored) && stored.agentTime > from),
+  )
+  const found = new Map<string, LostLinks>()
+  let why = 'too many changed'
+  try {
+    if (changed.length === 0) return found
+    const known = past.between({ from, to }, to)
+    await eachHost(changed, performance.now() + LOOK_MS, (hostname) =>
+      found.set(hostname, lostOn(hostname, from, known)),
+    )
+  } catch {
+    // It is kept by another service. What else is judged has no need of it.
+    why = 'the past cannot be read'
+  }
+  for (const hostname of changed) if (!found.has(hostname)) found.set(hostname, { lost: new Map(), why })
+  return found
+}
+
+function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
+  const losses: { readonly name: string; readonly at: number }[] = []
+  eachTransition(known.file, hostname, [link.name], known, (transition) => {
+    const { before, after, changed } = changedIn(transition) ?? {}
+    if (!before || !after || !isPort(after)) return
+    // As the notifier tells it: what an administrator shuts down is not lost.
+    const happening = linkHappening({ hostname, before: before.row, after: after.row })
+    if (happening?.severity === 'ERROR') losses.push({ name: String(after.row.interface), at: changed! })
+  })
+  const byName = [...Map.groupBy(losses, ({ name }) => name)]
+  const lost = new Map(byName.map(([name, all]) => [name, all.map(({ at }) => at)]))
+  const why = whyMore(hostname, from, known)
+  return { lost, ...(why === undefined ? {} : { why }) }
+}
+
+/** Why links may have been lost more often than is known; undefined: they were not. */
+function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
+  const end = file.marks()?.until ?? 0
+  if (end < to - SLACK_MS) return `the past ends ${ago(to - end)} ago`
+  const begins = [known.from, file.keptSince(hostname)(link.name), ...file.gaps().map(({ until }) => until)]
+  const begin = Math.max(...begins.filter((ms) => ms <= to))
+  if (begin <= from) return undefined
+  // A port that was the same since before the hour, or is new since then, has lost no link unseen.
+  const isOpen = [...stateAt(file, hostname, link.name, begin).values()].some(({ changed, row }) => {
+    const stored = storedRow(hostname, { taken: begin, changed, row })
+    return stored && isPort(stored) && changed > from && changed < begin - SLACK_MS
+  })
+  return isOpen ? `the past begins ${ago(to - begin)} ago` : undefined
+}

@@ -1,0 +1,95 @@
+import { checkLines } from '../../model/checks.ts'
+import { notes } from '../../model/note.ts'
+import type { OwnCheck } from '../../model/own-check.ts'
+import { tableNamed } from '../../tables/index.ts'
+import { keyOf, type Row, type StoredRow, type Table } from '../../tables/table.ts'
+import { conditionOf, wordOf } from '../../text/condition.ts'
+import { hostMatcher } from '../../text/host-name.ts'
+import type { Check, Finding, Test } from './check.ts'
+
+/** The checks that operators have written: each is a test of this one. */
+export const own: Check = {
+  line: checkLines.own,
+  reads: [],
+  columns: [['What', 'what']],
+  summary: [
+    ['Total Nodes', 'checkedNodeCount', 'nodes'],
+    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
+    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
+  ],
+  apart: true,
+  tests: [],
+  async prepared({ ownChecks }) {
+    // One of another version may judge a table that is not known here.
+    const known = (await ownChecks()).flatMap((one) => {
+      const table = tableNamed(one.table)
+      return table ? [{ one, table }] : []
+    })
+    return {
+      ...own,
+      reads: known.map(({ table }) => table),
+      tests: known.map(({ one, table }) => testOf(one, table)),
+      ...(known.length > 0 ? {} : { lacks: notes.of('no-own-checks') }),
+    }
+  },
+}
+
+function testOf({ name, hosts, where, must, atLeast, message }: OwnCheck, table: Table): Test {
+  const isHost = hostMatcher(hosts)
+  const [fits, holds] = [fitting(where), fitting(must)]
+  return {
+    name,
+    // Of hosts that it does not concern nothing has to be known.
+    needs: [],
+    judge: (evidence) => (hostname) => {
+      if (!isHost(hostname)) return { of: 0, findings: [] }
+      const all = evidence.rows(table, hostname)
+      if (!all) {
+        const reason = evidence.whyUnknown(table, hostname)
+        return { of: 0, findings: [{ verdict: 'unknown', about: {}, reason }] }
+      }
+      const rows = all.filter(({ row }) => fits(row).verdict === true)
+      const findings = rows.flatMap((stored) => wrongWith(stored, table, holds(stored.row), message) ?? [])
+      if (rows.length >= atLeast) return { of: rows.length, findings }
+      const reason = `${message} (${rows.length} of ${atLeast})`
+      return { of: rows.length + 1, findings: [...findings, { verdict: 'failed', about: {}, reason }] }
+    },
+  }
+}
+
+function wrongWith(
+  { row, agentTime }: StoredRow,
+  table: Table,
+  { verdict, field = '' }: Judged,
+  message: string,
+): Finding | undefined {
+  if (verdict === true) return undefined
+  const about = { what: table.called?.(row) ?? keyOf(table, row) }
+  if (verdict === undefined) return { verdict: 'unknown', about, reason: `its ${field} is not known` }
+  return {
+    verdict: 'failed',
+    about,
+    reason: `${message} (${field}: ${wordOf(row[field])})`,
+    since: agentTime,
+  }
+}
+
+/** Whether all conditions hold; undefined: that of this field cannot be judged. */
+interface Judged {
+  readonly verdict: boolean | undefined
+  /** The first that does not hold. */
+  readonly field?: string
+}
+
+/** One column is right where one of its conditions holds. */
+function fitting(conditions: OwnCheck['where']): (row: Row) => Judged {
+  const columns = Object.entries(conditions).map(([field, all]) => ({ field, all: all.map(conditionOf) }))
+  return (row) => {
+    const judged = columns.map(({ field, all }): Judged => {
+      const said = all.map((one) => one(row[field]))
+      return { field, verdict: said.includes(true) ? true : said.includes(undefined) ? undefined : false }
+    })
+    const wrong = judged.find(({ verdict }) => verdict === false)
+    return wrong ?? judged.find(({ verdict }) => verdict === undefined) ?? { verdict: true }
+  }
+}

@@ -1,0 +1,159 @@
+import { constants, DatabaseSync, type StatementSync } from 'node:sqlite'
+import { jsonText } from '../../text/json-text.ts'
+
+/** What the program netq-query is told first: the query, and what it may name with its fields. */
+export interface Query {
+  readonly sql: string
+  readonly views: Readonly<Record<string, readonly string[]>>
+}
+
+/** What it says: one of these a line, in this order, or a problem in the place of the next. */
+export interface Said {
+  /**
+   * The fields that the query reads. Rows of these are sent to it then: a Loaded a line, and an empty line.
+   */
+  readonly reads?: Readonly<Record<string, readonly string[]>>
+  readonly columns?: readonly string[]
+  readonly rows?: readonly (readonly Value[])[]
+  /** The end. Whether there are more rows. */
+  readonly isCut?: boolean
+  readonly problem?: string
+  /** Of a problem: there is no memory for it, or no right to do it. */
+  readonly lacks?: 'memory' | 'rights'
+}
+
+/** Rows of a view, with the fields that were asked for in their order. */
+export type Loaded = readonly [view: string, rows: readonly (readonly unknown[])[]]
+export type Value = string | number | null
+
+/** Letters of an answer, at most. */
+const LETTERS = 32 * 2 ** 20
+/** Letters of a line, about. */
+const LINE = 2 ** 16
+/** No text becomes longer, in bytes; a row that a host sends may have a million. */
+const LONGEST = 64 * 2 ** 20
+
+/** SQLite's numbers of what is not allowed, and of memory that is not there. */
+const [DENIED, NO_MEMORY] = [23, 7]
+
+/** To read, and to compute: nothing that writes, or that knows of files. */
+const ALLOWED: ReadonlySet<number> = new Set([
+  constants.SQLITE_SELECT,
+  constants.SQLITE_READ,
+  constants.SQLITE_FUNCTION,
+  constants.SQLITE_RECURSIVE,
+])
+
+/**
+ * Answers one query from the rows that it is sent. Nothing in here waits for anything but `next`.
+ * @param next the next line that is sent; undefined: there is none any more
+ */
+export function answerQuery(next: () => string | undefined, tell: (line: string) => void): void {
+  const say = (said: Said) => tell(`${jsonText(said)}\n`)
+  const first = next()
+  if (first === undefined) return
+  try {
+    const { sql, views } = JSON.parse(first) as Query
+    const engine = new Engine(views)
+    const statement = engine.prepared(sql)
+    say({ reads: engine.reads })
+    for (let line = next(); line !== ''; line = next()) {
+      // Nobody waits for the answer any more.
+      if (line === undefined) return
+      engine.load(line)
+    }
+    tellRows(statement, say)
+  } catch (error) {
+    say(problemOf(error))
+  }
+}
+
+function problemOf(error: unknown): Said {
+  const { message, errcode } = error as Error & { errcode?: number }
+  const lacks = errcode === DENIED ? 'rights' : errcode === NO_MEMORY ? 'memory' : undefined
+  return { problem: message, ...(lacks ? { lacks } : {}) }
+}
+
+class Engine {
+  readonly reads: Record<string, string[]> = {}
+  private readonly database: DatabaseSync
+  private readonly inserts = new Map<string, StatementSync>()
+  private isOwn = true
+
+  constructor(views: Query['views']) {
+    this.database = new DatabaseSync(':memory:', {
+      limits: { length: LONGEST, exprDepth: 250, compoundSelect: 50 },
+    })
+    this.database.exec('pragma temp_store = memory')
+    for (const [name, fields] of Object.entries(views))
+      this.database.exec(`create table "${name}" (${fields.map((field) => `"${field}"`).join(', ')})`)
+    this.database.setAuthorizer((action, of, field) => {
+      if (this.isOwn) return constants.SQLITE_OK
+      if (action === constants.SQLITE_READ && of !== null && Object.hasOwn(views, of)) this.read(of, field)
+      return ALLOWED.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY
+    })
+  }
+
+  /** Throws what is wrong with it. */
+  prepared(sql: string): StatementSync {
+    this.isOwn = false
+    const statement = this.database.prepare(sql)
+    if (sql.slice(statement.sourceSQL.length).trim() !== '')
+      throw new Error('there is more than one statement, or a text after the first')
+    statement.setReturnArrays(true)
+    statement.setReadBigInts(true)
+    return statement
+  }
+
+  /** @param line a Loaded; SQLite reads it, as it is the fastest at that */
+  load(line: string): void {
+    const name = line.slice(2, line.indexOf('"', 2))
+    let insert = this.inserts.get(name)
+    if (!insert) {
+      const fields = this.reads[name]!
+      const values = fields.map((_, i) => `value ->> ${i}`)
+      this.isOwn = true
+      insert = this.database.prepare(
+        `insert into "${name}" (${fields.map((field) => `"${field}"`).join(', ')})
+           select ${values.join(', ')} from json_each(?, '$[1]')`,
+      )
+      this.isOwn = false
+      this.inserts.set(name, insert)
+    }
+    insert.run(line)
+  }
+
+  /** @param field '' where only the number of rows matters: they need one all the same */
+  private read(name: string, field: string | null): void {
+    const fields = this.reads[name] ?? ['hostname']
+    this.reads[name] = fields
+    if (field && !fields.includes(field)) fields.push(field)
+  }
+}
+
+function tellRows(statement: StatementSync, say: (said: Said) => void): void {
+  say({ columns: statement.columns().map(({ name }) => name) })
+  let [letters, waiting] = [0, 0]
+  let rows: Value[][] = []
+  for (const found of statement.iterate() as Iterable<unknown>) {
+    const row = (found as unknown[]).map(plainIn)
+    const length = row.reduce<number>((sum, value) => sum + String(value).length + 1, 0)
+    letters += length
+    if (letters > LETTERS) break
+    waiting += length
+    rows.push(row)
+    if (waiting < LINE) continue
+    say({ rows })
+    rows = []
+    waiting = 0
+  }
+  say({ rows })
+  say({ isCut: letters > LETTERS })
+}
+
+/** As JSON has it: a number that it cannot have is a text. */
+function plainIn(value: unknown): Value {
+  if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value)
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')
+  return value as Value
+}

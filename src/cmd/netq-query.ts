@@ -1,0 +1,15 @@
+import { readSync, writeFileSync } from 'node:fs'
+import { answerQuery } from '../answers/query/engine.ts'
+import { confine } from '../platform/confine.ts'
+import { linesFrom } from '../text/lines.ts'
+
+/**
+ * Started by netqd for one query, which comes on its standard input with all that it may read: after its
+ * start it opens nothing, and reaches no other process. `netq-query <seconds> <MiB>`: what it may take of a
+ * processor and of memory.
+ */
+const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
+const end = await confine(seconds, mebibytes * 2 ** 20)
+const next = linesFrom((buffer) => readSync(0, buffer))
+answerQuery(next, (line) => writeFileSync(1, line))
+end()

@@ -1,0 +1,226 @@
+import type { Gap } from '../model/rows.ts'
+import { type Log, sentenceOf } from '../platform/log.ts'
+import { isoSecond } from '../text/time.ts'
+import { type Excerpt, type PartsAsked, type Span, since } from './excerpt.ts'
+import type { HistoryFile, PackedPiece } from './file.ts'
+import { KNOWN } from './keeper.ts'
+import { type Piece, packed, unpacked } from './piece.ts'
+import { forgetBefore } from './room.ts'
+
+const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
+/** How long to wait while nothing is missing, or nobody has it; milliseconds. */
+const IDLE_MS = 10_000
+/** The least between two portions, in milliseconds; one that took longer is followed by a rest as long. */
+const REST_MS = 20
+/** A server that failed so often is not asked for a while, in milliseconds: another may have the same. */
+const TRIES = 5
+const AVOIDED_MS = 600_000
+
+/** The other servers of the cluster. All reject with a sentence if one cannot be asked. */
+export interface Others {
+  servers(): Promise<readonly string[]>
+  span(server: string): Promise<Span>
+  excerpt(server: string, asked: PartsAsked): Promise<Excerpt>
+}
+
+type Range = Pick<Gap, 'from' | 'until'>
+
+/** What is being had of another server, and how far that is. */
+interface Fetching extends Range {
+  readonly server: string
+  /** In which gap it is. */
+  readonly gap: Gap
+  readonly after?: PartsAsked['after']
+}
+
+/**
+ * Fills the gaps in the past of this server from those of the others: after it was away for longer than the
+ * log reaches back, after it lost its disk, and where it takes the place of another one. Only what is settled
+ * is given out, so the last quarter of an hour before a server came is there a quarter of an hour after that.
+ * A gap stays one until all of it is here, whatever dies meanwhile.
+ */
+export class Backfill {
+  private readonly others: Others
+  private readonly log: Log
+  private failures = 0
+  /** Until when each is not asked, as performance.now() has it. */
+  private readonly avoided = new Map<string, number>()
+
+  constructor(others: Others, log: Log) {
+    this.others = others
+    this.log = log
+  }
+
+  /**
+   * Takes the next portion. @returns the milliseconds until the next step; rejects with a sentence if a
+   * server stopped giving
+   * @param oldest of before this moment nothing is kept; ms since the epoch
+   */
+  async step(file: HistoryFile, oldest: number): Promise<number> {
+    const fetching = fetchingIn(file) ?? (await this.choose(file, oldest))
+    if (!fetching) return IDLE_MS
+    const { server, from, until, after } = fetching
+    const begun = performance.now()
+    try {
+      const asked = { what: 'parts', from, until, ...(after ? { after } : {}) } as const
+      const { parts, next } = await this.others.excerpt(server, asked)
+      file.atomically(() => {
+        for (const part of parts) take(file, part, { from, until: fetching.gap.until })
+        file.setFetching(next && JSON.stringify({ ...fetching, after: next }))
+        if (next) return
+        clearRest(file, { from, until: fetching.gap.until })
+        known(file, fetching)
+      })
+      this.failures = 0
+      if (!next) this.log.info(`${server} gave the past from ${isoSecond(from)} to ${isoSecond(until)}`)
+    } catch (error) {
+      if (++this.failures >= TRIES) {
+        this.avoided.set(server, performance.now() + AVOIDED_MS)
+        file.setFetching(undefined)
+        this.failures = 0
+      }
+      throw new Error(`${server} does not give what it has: ${sentenceOf(error)}`)
+    }
+    return Math.max(REST_MS, performance.now() - begun)
+  }
+
+  /** The longest while that another server knows and this one does not. */
+  private async choose(file: HistoryFile, oldest: number): Promise<Fetching | undefined> {
+    const gaps = missing(file, oldest)
+    if (gaps.length === 0) return undefined
+    const offers: (Fetching & { readonly span: Span })[] = []
+    for (const server of await this.others.servers()) {
+      if ((this.avoided.get(server) ?? 0) > performance.now()) continue
+      try {
+        const span = await this.others.span(server)
+        for (const gap of gaps) {
+          const range = offered(gap, span, oldest)
+          if (range) offers.push({ server, gap, span, ...range })
+        }
+      } catch (error) {
+        // Who is away is said elsewhere, and can be asked later.
+        this.log.debug(`${server} cannot be asked for its past: ${sentenceOf(error)}`)
+      }
+    }
+    const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))
+    if (!best) return undefined
+    const { span, ...fetching } = best
+    file.atomically(() => {
+      file.setFetching(JSON.stringify(fetching))
+      for (const { host, since } of span.shortened)
+        if (since > fetching.from) file.setShortened(host, Math.min(since, fetching.gap.until))
+      const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
+      for (const { table, since } of span.tables)
+        if (since > Math.max(fetching.from, known.get(table) ?? 0))
+          file.setTableSince(table, Math.min(since, fetching.gap.until))
+    })
+    return fetching
+  }
+}
+
+function fetchingIn(file: HistoryFile): Fetching | undefined {
+  const text = file.fetching()
+  if (text === undefined) return undefined
+  const fetching = JSON.parse(text) as Fetching
+  // It may be forgotten meanwhile, as too old.
+  return missing(file, 0).some(({ until }) => until === fetching.gap.until) ? fetching : undefined
+}
+
+/** Of which time this server knows nothing. The time before its past begins is a gap from 0 on. */
+function missing(file: HistoryFile, oldest: number): Gap[] {
+  const begin = file.begin()
+  if (begin === undefined) return []
+  return [{ from: 0, until: begin, why: 'this server was not there yet' }, ...file.gaps()].filter(
+    ({ until }) => until > oldest,
+  )
+}
+
+/**
+ * The longest part of a gap that another server knows, if it is worth its rows: each while brings all of
+ * them, as they were at its beginning.
+ */
+export function offered(gap: Gap, { begin, settled, gaps }: Span, oldest: number): Range | undefined {
+  const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
+  const unknown = gaps.filter((one) => one.until > from && one.from < until)
+  const ends = [...unknown.map((one) => one.from), until]
+  const ranges = [from, ...unknown.map((one) => one.until)].map((start, i) => ({
+    from: start,
+    until: ends[i]!,
+  }))
+  const [longest] = ranges.sort((a, b) => b.until - b.from - (a.until - a.from))
+  const length = longest!.until - longest!.from
+  const isWhole = longest!.from === gap.from && longest!.until === gap.until
+  // What is not settled yet comes soon, and with it the rest.
+  const least = settled < gap.until ? HOUR_MS : MINUTE_MS
+  return length > 0 && (isWhole || length >= least) ? longest : undefined
+}
+
+/** All of it is here now. What is left of the gap stays one. */
+function known(file: HistoryFile, { gap, from, until }: Fetching): void {
+  if (gap.from === 0) file.setBegin(from)
+  else {
+    file.dropGap(gap)
+    if (gap.from < from) file.addGap({ ...gap, until: from })
+  }
+  if (until < gap.until) file.addGap({ ...gap, from: until })
+}
+
+/** @param within from where on the part is of use, and the end of the gap: from there on this server knows */
+function take(file: HistoryFile, part: PackedPiece, within: Range): void {
+  const { host, table, ms, bytes } = part
+  if (bytes.length === 0) forgetBefore(file, host, within.until)
+  else {
+    // Also to see that it is whole: what is damaged here costs all of the past.
+    const piece = unpacked(bytes)
+    if (table === '') takeRecords(file, part, piece, within)
+    if (!KNOWN.has(table) || ms < within.from || ms >= within.until) return
+    if (ms === within.from) clear(file, part, within)
+    file.addPiece(part)
+  }
+}
+
+/**
+ * Forgets what is here of a table in a gap: a lost master may have given it out. How it was at the end of the
+ * gap stays as this server has it.
+ */
+function clear(
+  file: HistoryFile,
+  { host, table }: Pick<PackedPiece, 'host' | 'table'>,
+  { from, until }: Range,
+): void {
+  const after = file.pieceAt(host, table, until)
+  if ([...file.packedBetween(host, table, until - 1, until)].length === 0) {
+    const piece = after ? since(after, until) : { base: new Map(), turns: [] }
+    file.addPiece({ host, table, ms: until, bytes: packed(piece) })
+  }
+  file.dropPieces(host, table, { from, until })
+  const before = file.pieceAt(host, table, from)
+  if (!before?.turns.some(({ at }) => at > from)) return
+  const turns = before.turns.filter(({ at }) => at <= from)
+  file.replacePiece({ host, table, ms: from, bytes: packed({ base: before.base, turns }) })
+}
+
+/** Does the same where the other server knows nothing of a table or an agent: a lost master alone did. */
+function clearRest(file: HistoryFile, within: Range): void {
+  const { from } = within
+  for (const of of file.known())
+    if ([...file.packedBetween(of.host, of.table, from - 1, from)].length === 0) clear(file, of, within)
+  for (const host of file.agentsFirstSeen(within))
+    takeRecords(file, { host, ms: from }, { base: new Map(), turns: [] }, within)
+}
+
+/** The same for what was known of an agent itself. */
+function takeRecords(
+  file: HistoryFile,
+  { host, ms }: Pick<PackedPiece, 'host' | 'ms'>,
+  { base, turns }: Piece,
+  { from, until }: Range,
+): void {
+  if (ms === from) {
+    const [after] = file.agentBetween(host, until, until, 1)
+    file.dropAgent(host, { from, until })
+    file.addAgent(host, from, base.get('')?.row ?? '')
+    file.addAgent(host, until, after?.record ?? '')
+  }
+  for (const { at, row } of turns) if (at > from && at < until) file.addAgent(host, at, row ?? '')
+}

@@ -1,0 +1,50 @@
+import { createServer, type Server } from 'node:http'
+import { type PastAnswer, questions } from '../model/cluster-wire.ts'
+import { FIGURES, type PastFigures } from '../model/past-figures.ts'
+import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
+import { parsed } from '../model/wire.ts'
+import { textWithin } from '../platform/body.ts'
+import { sentenceOf } from '../platform/log.ts'
+import { excerptOf, spanOf } from './excerpt.ts'
+import type { HistoryFile } from './file.ts'
+import { roomFor, usedBytes } from './room.ts'
+
+/** The most that a question may have, in bytes. */
+const QUESTION_BYTES = 4096
+
+/**
+ * Answers what the other servers ask of this one's past. Their questions come by way of cts-auth, which alone
+ * knows who they are.
+ * @param path of the file
+ */
+export function pastDoor(file: () => HistoryFile, path: string): Server {
+  return createServer(async (call, response) => {
+    try {
+      const text = (await textWithin(call, QUESTION_BYTES)) ?? ''
+      const answer = call.url === FIGURES ? figuresOf(file(), path) : answerTo(file(), text)
+      response.setHeader('content-type', 'application/json')
+      response.end(JSON.stringify(answer))
+    } catch (error) {
+      response.statusCode = 503
+      response.setHeader('content-type', PROBLEM_TYPE)
+      response.end(JSON.stringify(problemOf(503, 'unavailable', sentenceOf(error))))
+    }
+  })
+}
+
+function figuresOf(file: HistoryFile, path: string): PastFigures {
+  const [begin, marks] = [file.begin(), file.marks()]
+  if (begin === undefined || !marks) throw new Error('there is no past yet')
+  const unknownMs = file.gaps().reduce((ms, { from, until }) => ms + until - Math.max(from, begin), 0)
+  return { begin, until: marks.until, unknownMs, bytes: usedBytes(file), most: roomFor(file, path) }
+}
+
+function answerTo(file: HistoryFile, text: string): PastAnswer {
+  const question = parsed(questions.past, text, 'that is no question about the past')
+  if (question.what === 'span') return { ...spanOf(file) }
+  const { parts, ...next } = excerptOf(file, question)
+  return {
+    parts: parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes).toString('base64') })),
+    ...next,
+  }
+}

@@ -1,0 +1,130 @@
+import type { Limits } from '../model/limits.ts'
+import type { Gap } from '../model/rows.ts'
+import { Database } from './database.ts'
+
+/** How far the past is known, and of which line of the log. */
+export interface Marks {
+  /** The id of the newest entry that was taken. */
+  readonly cursor: string
+  readonly replid: string
+  /** What the store says of the last restore, '' if there was none. */
+  readonly restored: string
+  /** The tables of which rows are kept. */
+  readonly tables: string
+  /** Everything up to this moment is here; ms since the epoch. */
+  readonly until: number
+  /** Of which store it is; undefined: nobody has said it yet. */
+  readonly store?: string
+}
+
+/** What the file of the past says of itself: of which time it knows what. Times in ms since the epoch. */
+export class Ledger extends Database {
+  marks(): Marks | undefined {
+    const cursor = this.mark('cursor')
+    if (cursor === undefined) return undefined
+    const store = this.mark('store')
+    return {
+      cursor,
+      replid: this.mark('replid') ?? '',
+      restored: this.mark('restored') ?? '',
+      tables: this.mark('tables') ?? '',
+      until: Number(this.mark('until') ?? 0),
+      ...(store === undefined ? {} : { store }),
+    }
+  }
+
+  setMarks(marks: Marks): void {
+    for (const [name, value] of Object.entries(marks)) this.setMark(name, String(value))
+  }
+
+  /** Since when there is a past at all. */
+  begin(): number | undefined {
+    return this.numberOf('begin')
+  }
+
+  setBegin(ms: number): void {
+    this.setMark('begin', String(ms))
+  }
+
+  /** How much of it is to be kept, as of the last look. */
+  limits(): Limits {
+    return JSON.parse(this.mark('limits') ?? '{}') as Limits
+  }
+
+  setLimits(limits: Limits): void {
+    this.setMark('limits', JSON.stringify(limits))
+  }
+
+  /** The tables of which less is kept than of others, and since when that is there. */
+  tablesSince(): { readonly table: string; readonly since: number }[] {
+    const rows = this.all("select substr(name, 7) as tbl, value from mark where name glob 'table:*'")
+    return rows.map(({ tbl, value }) => ({ table: String(tbl), since: Number(value) }))
+  }
+
+  setTableSince(table: string, ms: number): void {
+    this.setMark(`table:${table}`, String(ms))
+  }
+
+  /** Since when the rows of a host are kept, by table: what was before is forgotten, and not unchanged. */
+  keptSince(host: string): (table: string) => number {
+    const ofHost = this.numberOf(`since:${host}`) ?? 0
+    const tables = new Map(this.tablesSince().map(({ table, since }) => [table, since]))
+    return (table) => Math.max(ofHost, tables.get(table) ?? 0)
+  }
+
+  /** Of before this moment there may be entries in pieces, which are not taken back. */
+  sealed(): number {
+    return this.numberOf('sealed') ?? 0
+  }
+
+  protected setSealed(ms: number): void {
+    this.setMark('sealed', String(ms))
+  }
+
+  /** What is being fetched from another server, as `Backfill` left it; undefined: nothing. */
+  fetching(): string | undefined {
+    return this.mark('fetching')
+  }
+
+  setFetching(text: string | undefined): void {
+    if (text === undefined) this.run("delete from mark where name = 'fetching'")
+    else this.setMark('fetching', text)
+  }
+
+  gaps(): Gap[] {
+    const rows = this.all('select ms, until, why from gap order by ms')
+    return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))
+  }
+
+  addGap({ from, until, why }: Gap): void {
+    this.run('insert or replace into gap values (?, ?, ?)', from, until, why)
+  }
+
+  dropGap({ from }: Pick<Gap, 'from'>): void {
+    this.run('delete from gap where ms = ?', from)
+  }
+
+  /** The hosts whose past was made shorter than that of the others, and since when it is there. */
+  shortened(): { readonly host: string; readonly since: number }[] {
+    const rows = this.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
+    return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
+  }
+
+  setShortened(host: string, since: number): void {
+    this.setMark(`since:${host}`, String(since))
+  }
+
+  private mark(name: string): string | undefined {
+    const [found] = this.all('select value from mark where name = ?', name)
+    return found && String(found.value)
+  }
+
+  private numberOf(name: string): number | undefined {
+    const value = this.mark(name)
+    return value === undefined ? undefined : Number(value)
+  }
+
+  private setMark(name: string, value: string): void {
+    this.run('insert or replace into mark values (?, ?)', name, value)
+  }
+}

@@ -1,0 +1,17 @@
+import { z } from 'zod'
+
+/** Where netq-history is asked for its figures. */
+export const FIGURES = '/v1/past/figures'
+
+/** What netq-history says of the past that it keeps. Times in ms since the epoch. */
+export const pastFigures = z.object({
+  begin: z.number(),
+  /** Up to this moment it has all that this server's copy has. */
+  until: z.number(),
+  /** For so long, between these two, nobody here knows what happened; milliseconds. */
+  unknownMs: z.number(),
+  bytes: z.number(),
+  /** How many bytes it may take. */
+  most: z.number(),
+})
+export type PastFigures = z.infer<typeof pastFigures>

@@ -1,0 +1,25 @@
+import { EXIT } from '../../model/exit.ts'
+import { type Say, steps } from '../../model/step.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { backupsOf } from '../backup/files.ts'
+import { backUpNow } from '../backup/now.ts'
+import { Telling } from './telling.ts'
+
+/** How often it is looked whether it has to be said that it goes on, in milliseconds. */
+const LOOK_MS = 1000
+
+/** One more backup of the store of this server. @returns the exit status of the command */
+export async function backUp({ paths }: { readonly paths: Paths }, say: Say): Promise<number> {
+  const before = backupsOf(paths)[0]?.name
+  const telling = new Telling(say)
+  telling.waits((so) => steps.of('backing-up', so))
+  const looking = setInterval(() => telling.still((so) => steps.of('backing-up', so)), LOOK_MS)
+  const isWell = await backUpNow(paths).finally(() => clearInterval(looking))
+  const [made] = backupsOf(paths)
+  if (!isWell || !made || made.name === before) {
+    say(steps.of('no-backup', { log: paths.backupLog }))
+    return EXIT.no
+  }
+  say(steps.of('backed-up', { path: made.path, bytes: made.bytes }))
+  return EXIT.done
+}

@@ -1,0 +1,86 @@
+import { join } from 'node:path'
+import type { Browser, Locator, Page } from 'playwright-core'
+import { onTestFinished } from 'vitest'
+import { everyoneHas, PASSWORD } from '../../lab/accounts.ts'
+import { logIn, openBrowser, visit } from '../../lab/browser.ts'
+import type { LabServer } from '../../lab/server.ts'
+import { agentOver } from '../../lab/synthetic.ts'
+import { CONSOLE_PORT } from '../../src/model/console.ts'
+import type { Row, Table } from '../../src/tables/table.ts'
+import { hasBrowser } from './browser.ts'
+import { TestCluster } from './cluster.ts'
+
+/** Three servers with their consoles, where every account has PASSWORD, and a browser. */
+export class Consoles {
+  private made: TestCluster | undefined
+  private browser: Browser | undefined
+
+  get cluster(): TestCluster {
+    this.made ??= new TestCluster()
+    return this.made
+  }
+
+  /** Does nothing where there is no browser. */
+  async start(): Promise<void> {
+    if (!hasBrowser) return
+    for (const server of this.cluster.servers) {
+      everyoneHas(PASSWORD, server.paths)
+      server.netqdWhenAsked = false
+      server.extras = ['netq-gui']
+    }
+    await this.cluster.form()
+    this.browser = await openBrowser(join(this.cluster.folder, 'browser'))
+  }
+
+  async end(): Promise<void> {
+    await this.browser?.close()
+    await this.made?.end()
+  }
+
+  /** An agent that has found these rows, and nothing else, until the test ends. */
+  agent(host: string, table: Table, rows: readonly Row[]): void {
+    const { cluster } = this
+    const whole = rows.map((row) =>
+      Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null])),
+    )
+    const agent = agentOver({
+      host,
+      root: join(cluster.folder, 'agents', host),
+      servers: cluster.addresses,
+      heartbeatMs: 1000,
+      readings: (onRows) => {
+        const readAll = () => onRows(table, whole)
+        return { start: readAll, readAll, stop: async () => {} }
+      },
+      watch: cluster.history.watch(host),
+    })
+    agent.start()
+    onTestFinished(() => agent.stop())
+  }
+
+  /** A page of this server until the test ends, and what goes wrong in it. */
+  async visit(server: LabServer): Promise<{ page: Page; wrong: string[] }> {
+    const visited = await visit(this.browser!, consoleOf(server))
+    // Each asks once a second.
+    onTestFinished(() => visited.page.context().close())
+    return visited
+  }
+
+  /** The same for somebody who is logged in. */
+  async visitor(server: LabServer, user = 'root'): Promise<{ page: Page; wrong: string[] }> {
+    const visited = await this.visit(server)
+    await logIn(visited.page, user, PASSWORD)
+    await visited.page.getByRole('button', { name: 'Log out' }).waitFor()
+    return visited
+  }
+}
+
+export const consoleOf = ({ address }: LabServer) => `https://${address}:${CONSOLE_PORT}`
+
+/** What the page says of each server: its address, its role and how it is. */
+export async function serversOn(page: Page): Promise<string[]> {
+  const cards = await page.getByRole('list', { name: 'Servers' }).getByRole('listitem').all()
+  const said = (card: Locator) =>
+    Promise.all(['h2', '.role', '.state'].map((part) => card.locator(part).first().textContent()))
+  return Promise.all(cards.map(async (card) => (await said(card)).map((text) => text?.trim()).join(' ')))
+}

@@ -1,0 +1,53 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Answer, typedHere } from '../../lab/command.ts'
+import { each, removeFolder } from '../../lab/ending.ts'
+import { FabricNetwork } from '../../lab/fabric/network.ts'
+import type { Scenario } from '../../lab/fabric/scenario.ts'
+import type { Sizes } from '../../lab/fabric/topology.ts'
+import { LabNetwork } from '../../lab/netns.ts'
+import { LabServer } from '../../lab/server.ts'
+
+const SERVER = { name: 'ts01', address: '10.99.1.5' }
+export const checkout = join(import.meta.dirname, '../..')
+
+/** A fabric with a telemetry server, to which the agents of its nodes report. Nothing of it runs yet. */
+export class WatchedFabric {
+  readonly folder = mkdtempSync(join(tmpdir(), 'f-'))
+  readonly fabric: FabricNetwork
+  readonly server: LabServer
+  private readonly network: LabNetwork
+
+  constructor(scenario: Scenario, sizes: Sizes) {
+    const { name, address } = SERVER
+    const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${scenario.name[0]}${process.pid}-`
+    this.network = new LabNetwork(prefix, [SERVER])
+    this.server = new LabServer(name, address, join(this.folder, name), this.network.inside(address))
+    this.fabric = new FabricNetwork(scenario, sizes, join(this.folder, 'nodes'), {
+      network: this.network,
+      servers: [address],
+      checkout,
+    })
+  }
+
+  /** `netq` on the telemetry server. */
+  readonly netq = (...words: string[]): Promise<Answer> =>
+    typedHere(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
+
+  /** Returns once the network is as its scenario expects it. */
+  async start(): Promise<void> {
+    this.network.create()
+    await Promise.all([this.server.start(), this.fabric.create()])
+    await this.fabric.settled()
+  }
+
+  async remove(): Promise<void> {
+    await each(
+      () => this.fabric.remove(),
+      () => this.server.stop(),
+      () => this.network.remove(),
+      () => removeFolder(this.folder),
+    )
+  }
+}

@@ -1,0 +1,15 @@
+import type { RefObject } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+
+/** How wide an element is now, in pixels; 0 before it is there. */
+export function useWidth(element: RefObject<HTMLElement | null>): number {
+  const [width, setWidth] = useState(0)
+  useEffect(() => {
+    const look = () => setWidth(element.current!.clientWidth)
+    const observer = new ResizeObserver(look)
+    observer.observe(element.current!)
+    look()
+    return () => observer.disconnect()
+  }, [])
+  return width
+}

@@ -1,0 +1,76 @@
+import { isoSecond } from '../src/text/time.ts'
+import { addressOf } from './address.ts'
+import { ask, type Live, type Refusal, useLive } from './ask.ts'
+import { type Answer, notesOf, rowsIn } from './records.ts'
+import { type Wiring, wiringOf } from './wiring.ts'
+
+/** How often the network is looked at, and how long an answer may take, in milliseconds. */
+const EVERY_MS = 10_000
+const ANSWER_MS = 30_000
+/** What was does not change. */
+const NEVER_MS = 2 ** 31 - 1
+/** For a day a cable that broke is drawn: LLDP forgets who was at its other end. */
+const DAY_MS = 86_400_000
+
+export interface Wired {
+  readonly wiring: Wiring
+  readonly notes: readonly string[]
+  /** Who was heard by LLDP and is not any more, by the rows for which that was asked. */
+  readonly lost: { readonly of: string; readonly changes: Answer }
+}
+
+/** Who is wired to whom, now or at the moment of the page. It is made of questions that everybody can ask. */
+export function useWiring(around: string | undefined): Live<Wired> {
+  const everyMs = around === undefined ? EVERY_MS : NEVER_MS
+  return useLive(`wiring ${around ?? ''}`, everyMs, ANSWER_MS, (before) => wired(around, before))
+}
+
+async function wired(around: string | undefined, before: Wired | undefined): Promise<Wired> {
+  const answerTo = (question: string, words = {}) =>
+    ask<Answer>(addressOf(`/api/v1/${question}`, words, around ?? ''), {}, ANSWER_MS)
+  // Where there is no blueprint it judges nothing; where it cannot be made the rest is known all the same.
+  const blueprint = answerTo('check-topology').catch((): Answer => ({}))
+  const answers = await Promise.all([
+    answerTo('agents'),
+    answerTo('lldp'),
+    answerTo('interfaces', { state: 'down' }),
+    answerTo('bgp'),
+  ])
+  const [agents, lldp, down, bgp] = answers
+  const of = JSON.stringify(lldp.lldp)
+  const lost = before?.lost.of === of ? before.lost : { of, changes: await changesBefore(lldp) }
+  const notes = [...answers, lost.changes].flatMap((answer) => notesOf(answer, around))
+  return {
+    wiring: wiringOf({
+      agents: rowsIn(agents, 'agents'),
+      lldp: rowsIn(lldp, 'lldp'),
+      changes: rowsIn(lost.changes, 'lldp'),
+      down: rowsIn(down, 'link'),
+      bgp: rowsIn(bgp, 'bgp'),
+      misplaced: rowsIn(await blueprint, 'failedNodes'),
+    }),
+    notes: [...new Set(notes)],
+    lost,
+  }
+}
+
+/** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */
+async function changesBefore({ notes = [] }: Answer): Promise<Answer> {
+  const time = notes.find(({ code }) => code === 'as-of')?.facts?.time
+  const until = typeof time === 'string' ? Date.parse(time) : undefined
+  const span =
+    until === undefined
+      ? { between: '1d', and: 'now' }
+      : { between: isoSecond(until - DAY_MS), and: isoSecond(until) }
+  const asked = addressOf('/api/v1/lldp', { changes: 'true', ...span }, '')
+  return ask<Answer>(asked, {}, ANSWER_MS).then(
+    // That it tells of changes is no news to who looks at a picture.
+    ({ notes: said = [], ...answer }) => ({
+      ...answer,
+      notes: said.filter(({ code }) => code !== 'changes'),
+    }),
+    ({ message }: Refusal) => ({
+      notes: [{ code: 'no-changes', sentence: `Cables that broke earlier are not drawn. ${message}` }],
+    }),
+  )
+}
