@@ -1,12 +1,14 @@
 /**
  * `node tally.mjs (<vitest's results.json> <vitest's exit status>)...` prints `N passed, N failed, N skipped`
- * on a line.
+ * on a line. What failed is named before it: of a long log often only the end is kept.
  */
 import { readFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 /**
- * @typedef {{ status: string, assertionResults: readonly { status: string }[] }} FileResult
+ * @typedef {{ status: string, title?: string, failureMessages?: readonly string[] }} TestResult
+ * @typedef {{ status: string, name?: string, message?: string, assertionResults: readonly TestResult[] }}
+ * FileResult
  * @param {{ testResults: readonly FileResult[] } | undefined} results undefined: vitest did not come to write
  * them
  * @param {number} status vitest's exit status
@@ -50,6 +52,25 @@ export function together(tallies) {
   ]
 }
 
+/** How many failures are named, and how many characters of each are shown. */
+const NAMED = { failures: 10, characters: 500 }
+
+/**
+ * The first failure of each file, with where it was: those after it are mostly its consequences.
+ * @param {{ testResults: readonly FileResult[] } | undefined} results
+ * @returns {string[]}
+ */
+export function firstFailures(results) {
+  const failed = (results?.testResults ?? []).filter(({ status }) => status === 'failed')
+  return failed.slice(0, NAMED.failures).map(({ name = '', message = '', assertionResults }) => {
+    const test = assertionResults.find(({ status }) => status === 'failed')
+    const text = test?.failureMessages?.[0] ?? message
+    const [, line = ''] = /\.test\.ts(:\d+)/.exec(text) ?? []
+    const [why = ''] = text.split(/\n(?:---|\s+at) /)
+    return `Failed: ${name}${line} ${test?.title ?? '(outside of its tests)'}\n  ${why.slice(0, NAMED.characters)}`
+  })
+}
+
 /** @param {string} file */
 function resultsIn(file) {
   try {
@@ -63,5 +84,6 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) {
   const words = process.argv.slice(2)
   const runs = words.flatMap((file, index) => (index % 2 === 0 ? [[file, words[index + 1] ?? '']] : []))
   const tallies = runs.map(([file = '', status = '']) => tally(resultsIn(file), Number(status)))
-  for (const line of together(tallies)) console.log(line)
+  const failures = runs.flatMap(([file = '']) => firstFailures(resultsIn(file)))
+  for (const line of [...failures, ...together(tallies)]) console.log(line)
 }

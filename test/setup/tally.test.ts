@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { tally, together } from '../../scripts/tally.mjs'
+import { firstFailures, tally, together } from '../../scripts/tally.mjs'
 
 const file = (status: string, ...tests: string[]) => ({
   status,
@@ -36,4 +36,21 @@ describe('the closing line', () => {
     ])
     expect(tally(undefined, 124).at(-1)).toBe('0 passed, 1 failed, 0 skipped')
   })
+})
+
+it('names the first failure of each file, with its line and without its transcript', () => {
+  const failure = (title: string) => ({
+    status: 'failed',
+    title,
+    failureMessages: ['Error: not within 60000 ms\n--- what was typed\n    at a.test.ts:17:3'],
+  })
+  const testResults = [
+    file('passed', 'passed'),
+    { status: 'failed', name: 'a.test.ts', assertionResults: [failure('the cause'), failure('after it')] },
+    { ...file('failed'), name: 'b.test.ts', message: 'no cluster' },
+  ]
+  expect(firstFailures({ testResults })).toEqual([
+    'Failed: a.test.ts:17 the cause\n  Error: not within 60000 ms',
+    'Failed: b.test.ts (outside of its tests)\n  no cluster',
+  ])
 })
