@@ -1,9 +1,10 @@
+import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer as createTlsServer } from 'node:tls'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { syntheticAgent } from '../../lab/synthetic.ts'
 import type { AgentStatus } from '../../src/model/requests.ts'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
@@ -49,9 +50,12 @@ const expectTlsOnly = (name: string) =>
     return true
   })
 
-/** One agent of its own; resolves once it has said how it is. */
-async function agentNamed(host: string) {
-  const { agent, quiet } = syntheticAgent({
+/** One agent of its own, until the end of the test at most. */
+function started(host: string) {
+  const paths = pathsOf(host)
+  // What an earlier agent of this name said would pass for the word of this one.
+  rmSync(paths.agentStatus, { force: true })
+  const { agent } = syntheticAgent({
     host,
     root: join(cluster.folder, 'agents', host),
     servers: cluster.addresses,
@@ -59,20 +63,30 @@ async function agentNamed(host: string) {
     history: { watch: () => ({}) },
   })
   agent.start()
-  const paths = pathsOf(host)
   const status = async (what: string, ready: (status: AgentStatus) => boolean) => {
-    await until(what, () => ready(statusOf(paths)))
-    return statusOf(paths)
+    let seen: AgentStatus | undefined
+    await until(what, () => {
+      seen = statusOf(paths)
+      if (ready(seen)) return true
+      throw new Error(JSON.stringify(seen))
+    })
+    return seen!
   }
-  await status('it is connected', ({ state }) => state === 'connected').catch(async (error: unknown) => {
-    await agent.stop()
-    throw error
-  })
+  let stopped: Promise<void> | undefined
   const stop = () => {
-    quiet()
-    return agent.stop()
+    stopped ??= agent.stop()
+    return stopped
   }
+  onTestFinished(stop)
   return { paths, status, stop }
+}
+
+/** Resolves once it is connected, and knows the certificates of all servers. */
+async function agentNamed(host: string) {
+  const agent = started(host)
+  await agent.status('it is connected over TLS', ({ state, secure }) => state === 'connected' && !!secure)
+  await until('it knows all', () => knownTo(agent.paths) === known())
+  return agent
 }
 
 test('agents push over TLS, know all servers after the first, and go on over TLS through a failover', async () => {
@@ -81,15 +95,17 @@ test('agents push over TLS, know all servers after the first, and go on over TLS
   const first = cluster.servers.find(({ address }) => address === master)!
   await expectTlsOnly(first.name)
   await until('the cluster has vouched for all', () => knownTo(pathsOf('load1')) === known())
-  expect(statusOf(pathsOf('load1'))).toMatchObject({ state: 'connected', secure: true })
+  await expect.poll(() => statusOf(pathsOf('load1'))).toMatchObject({ state: 'connected', secure: true })
 
   await first.kill()
   const others = names.filter((name) => name !== first.name)
+  let successor: string | undefined
   await until('the agents have another master', () => {
     const { state, master: now } = statusOf(pathsOf('load1'))
+    successor = now
     return state === 'connected' && now !== master
   })
-  const next = cluster.servers.find(({ address }) => address === statusOf(pathsOf('load1')).master)!
+  const next = cluster.servers.find(({ address }) => address === successor)!
   expect(others).toContain(next.name)
   await expectTlsOnly(next.name)
   await first.startAgain()
@@ -98,13 +114,17 @@ test('agents push over TLS, know all servers after the first, and go on over TLS
 })
 
 test('a server that is not the known one is told nothing; screen and log say what to do', async () => {
-  const agent = await agentNamed('wary')
+  // Not left running: one that has found all well asks again after a minute only.
+  await (await agentNamed('wary')).stop()
   const folder = mkdtempSync(join(tmpdir(), 'rogue-'))
   const { master } = await cluster.agreed(names)
   const lost = cluster.servers.findLast(({ address }) => address !== master)!
-  await until('it knows all', () => knownTo(agent.paths) === known())
   let told = ''
-  const heard = (socket: Socket) => socket.on('error', () => {}).on('data', (data) => (told += data))
+  const callers: Socket[] = []
+  const heard = (socket: Socket) => {
+    callers.push(socket)
+    socket.on('error', () => {}).on('data', (data) => (told += data))
+  }
   const rogue = loadIdentity(pathsUnder(folder))
   ensureStoreCertificate(pathsUnder(folder), rogue)
   const { storeKey, storeCertificate } = pathsUnder(folder)
@@ -115,27 +135,23 @@ test('a server that is not the known one is told nothing; screen and log say wha
   ])
   try {
     await lost.kill()
-    await Promise.all(
-      servers.map(
-        ({ server, port }) =>
-          new Promise<void>((resolve) => server.listen(port, lost.address, () => resolve())),
-      ),
-    )
+    await Promise.all(servers.map(({ server, port }) => once(server.listen(port, lost.address), 'listening')))
+    const agent = started('wary')
     const why = new RegExp(
       `its certificate is not the one of the first time, ${fingerprintOf(lost.name)}, but ${rogue.fingerprint}: if it was reinstalled, remove its line from ${agent.paths.agentServers}$`,
     )
-    const { state } = await agent.status('it has asked there', ({ tried }) =>
-      why.test(tried[lost.address]?.why ?? ''),
+    await agent.status(
+      'it has asked there, and goes on with the master',
+      ({ state, tried }) => state === 'connected' && why.test(tried[lost.address]?.why ?? ''),
     )
-    expect(state).toBe('connected')
     // The Sentinels of the others, which have log-ins, come knocking in clear text: not this agent.
-    expect(told).not.toMatch(/FCALL|ROLE|GET-MASTER/i)
+    expect(told).not.toMatch(/^(FCALL|ROLE\r|GET-MASTER)/im)
   } finally {
     for (const { server } of servers) server.close()
-    await agent.stop()
+    for (const socket of callers) socket.destroy()
     rmSync(folder, { recursive: true, force: true })
+    await lost.startAgain()
   }
-  await lost.startAgain()
   await cluster.agreed(names)
 })
 
@@ -144,7 +160,6 @@ test.each([
   ['the master and a replica', 'as the one that is known vouches for them'],
 ])('%s installed afresh while the agent was away: it reports again, %s', async (which) => {
   const agent = await agentNamed('returning')
-  await until('it knows all', () => knownTo(agent.paths) === known())
   await agent.stop()
   const { master } = await cluster.agreed(names)
   const replica = cluster.servers.find(({ address }) => address !== master)!
@@ -154,14 +169,11 @@ test.each([
     readFileSync(agent.paths.agentServers, 'utf8'),
   )
   writeFileSync(agent.paths.agentServers, before)
-  const again = await agentNamed('returning')
-  await until('it knows all', () => knownTo(again.paths) === known())
-  await again.stop()
+  await agentNamed('returning')
 })
 
 test('without TLS an agent goes on as before; one that has seen TLS there does not', async () => {
-  const old = await agentNamed('knowing')
-  await until('it knows all', () => knownTo(old.paths) === known())
+  await (await agentNamed('knowing')).stop()
   const listen = (port: number) =>
     Promise.all(
       cluster.servers.map((server) => adminOf(server, 'redis', 'CONFIG', 'SET', 'tls-port', String(port))),
@@ -169,44 +181,17 @@ test('without TLS an agent goes on as before; one that has seen TLS there does n
   await listen(0)
   try {
     // As with a package of before: what the agent remembers is its list, and no certificate.
-    const fresh = await agentNamed('unknowing')
-    try {
-      expect(statusOf(fresh.paths).secure).toBe(false)
-    } finally {
-      await fresh.stop()
-    }
-    await old.stop()
-    const again = await agentSearching('knowing')
-    expect(again.sentence).toMatch(new RegExp(`:${tlsPortBeside(REDIS_PORT)} refused the connection`))
+    const [fresh, old] = [started('unknowing'), started('knowing')]
+    const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
+    expect(secure).toBe(false)
+    const refused = `:${tlsPortBeside(REDIS_PORT)} refused the connection`
+    await old.status(
+      'it searches',
+      ({ state, sentence }) => state === 'searching' && sentence.includes(refused),
+    )
+    await Promise.all([fresh.stop(), old.stop()])
   } finally {
-    await old.stop()
     await listen(tlsPortBeside(REDIS_PORT))
   }
-  const both = await Promise.all(['knowing', 'unknowing'].map(agentNamed))
-  for (const agent of both) {
-    await agent.status('it is connected over TLS', ({ secure }) => secure === true)
-    await agent.stop()
-  }
+  await Promise.all(['knowing', 'unknowing'].map(agentNamed))
 })
-
-/** An agent that does not get to a master: what it says of that. */
-async function agentSearching(host: string): Promise<AgentStatus> {
-  const { agent } = syntheticAgent({
-    host,
-    root: join(cluster.folder, 'agents', host),
-    servers: cluster.addresses,
-    changesPerSecond: 20,
-    history: { watch: () => ({}) },
-  })
-  const before = statusOf(pathsOf(host)).updated
-  agent.start()
-  try {
-    await until('it searches', () => {
-      const { state, updated, sentence } = statusOf(pathsOf(host))
-      return state === 'searching' && updated > before && /refused the connection/.test(sentence)
-    })
-    return statusOf(pathsOf(host))
-  } finally {
-    await agent.stop()
-  }
-}
