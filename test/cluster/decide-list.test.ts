@@ -82,6 +82,18 @@ describe('a new list', () => {
       /10.0.0.5 10.0.0.7 10.0.0.6/,
     ],
     [
+      'is not written down while the Sentinels name another master',
+      view(
+        [
+          member(B, { redis: asMaster({ replicas: online(C) }), sentinel: sentinel(A) }),
+          member(C, { redis: following(B), sentinel: sentinel(A), proposal: proposal(swapped) }),
+        ],
+        { away: [A] },
+      ),
+      marks(B),
+      /Sentinels are calm/,
+    ],
+    [
       'is not written down where no replica can confirm it',
       view(
         [

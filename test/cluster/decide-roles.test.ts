@@ -113,6 +113,15 @@ describe('a master', () => {
   const failing = member(B, { ...fresh, sentinel: sentinel(B, { epoch: 2, failover: true }) })
   const successor = member(B, { redis: asMaster({ replicas: online(A) }), sentinel: sentinel(A) })
   const former = member(A, { redis: following(B), sentinel: sentinel(A) })
+  /** The Sentinels name A, whose cts-auth cannot be asked. */
+  const untold = (parts: Parameters<typeof asMaster>[0] = {}) =>
+    view(
+      [
+        { ...successor, redis: asMaster({ replicas: online(A), priority: 1, ...parts }) },
+        member(C, { redis: following(A), sentinel: sentinel(A) }),
+      ],
+      { away: [A] },
+    )
   test.each<Row>([
     ['marks its copy', view(healthy(A)(A)), marks(A), /this server is the master/],
     [
@@ -193,6 +202,15 @@ describe('a master', () => {
       view([successor, { ...former, sentinel: sentinel(A, { failover: true }) }]),
       nothing,
       /told of the switchover/,
+    ],
+    ['also where cts-auth of the former one is dead', untold(), { do: 'finish-switchover' }, /handed over/],
+    ['not with an older epoch than theirs (trap 15)', untold({ epoch: 0 }), marks(B), /is the master/],
+    ['not where it was never prepared', untold({ priority: 100 }), marks(B), /is the master/],
+    [
+      'not by a replica that it no longer hears',
+      untold({ replicas: [{ ip: A, lag: 2, offset: 100 }] }),
+      marks(B),
+      /is the master/,
     ],
   ])('%s', check)
 })

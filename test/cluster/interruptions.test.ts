@@ -1,5 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { asAdmin } from '../../lab/admin.ts'
+import { handOver, takeOver } from '../../src/server/engine/hand-over.ts'
 import { MASTER_NAME } from '../../src/store/names.ts'
 import { adminOf } from '../support/admin.ts'
 import {
@@ -83,6 +85,34 @@ describe('a change of master', () => {
       ;({ master, order } = now)
     }
     expect(moments).toEqual([])
+    expect(await cluster.verdict(three)).toBe('')
+  })
+
+  test('is finished by the successor where cts-auth of the master dies after the hand-over, and stays away', async () => {
+    const { master, order } = await cluster.agreed(three)
+    const [next = '', third = ''] = order.split(' ').filter((ip) => ip !== master)
+    const log = () => readFileSync(at(next).paths.logs['cts-auth'], 'utf8')
+    const before = log().length
+    const change = () => cluster.addServers(at(third).name, [next, master, third])
+    // No kill hits that moment for certain: it comes before, and the last step is taken in its name.
+    await interrupted(at(next), /prioritize: this server is to be the next/, at(master), change, async () => {
+      await until(`${master} has handed over`, async () => {
+        const [from, to] = await Promise.all([asAdmin(at(master)), asAdmin(at(next))])
+        try {
+          if (((await from.role()) as string[])[0] === 'master') {
+            const known = await adminOf(at(next), 'sentinel', 'SENTINEL', 'REPLICAS', MASTER_NAME)
+            expect(String(known)).toContain('slave-priority,1,')
+            await handOver(from, next, (offset) => takeOver(to, next, master, offset))
+          }
+          return true
+        } finally {
+          for (const redis of [from, to]) redis.disconnect()
+        }
+      })
+      await until('the list is changed', async () => (await cluster.listOf(at(third).name)).startsWith(next))
+      expect(log().slice(before)).toMatch(/finish-switchover: .*commit: /s)
+    })
+    expect(await cluster.agreed(three)).toEqual({ master: next, order: [next, master, third].join(' ') })
     expect(await cluster.verdict(three)).toBe('')
   })
 

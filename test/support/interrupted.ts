@@ -40,10 +40,8 @@ export async function interrupted(
   try {
     const answer = change()
     const came = await struckBefore(answer, () => struck)
-    if (came) {
-      await meanwhile()
-      await startDead(victim)
-    } else process.stdout.write(`${on.name} passed over ${pattern}\n`)
+    if (came) await meanwhile().finally(() => startDead(victim))
+    else process.stdout.write(`${on.name} passed over ${pattern}\n`)
     return { out: (await answer).out, came }
   } finally {
     forget()

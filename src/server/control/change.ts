@@ -3,7 +3,7 @@ import { type Reason, reasons } from '../../model/reason.ts'
 import { unreachable } from '../../model/unreachable.ts'
 import { decidePutAside, decideRestore, dropStaged, refusing, type Wait } from './decide-restore.ts'
 import type { Decision, View } from './decision.ts'
-import type { Reports } from './picture.ts'
+import { namedBySentinels, type Reports } from './picture.ts'
 
 /**
  * How far a replica may be behind for a switchover to it, in seconds of replication lag; what is missing is
@@ -50,10 +50,31 @@ export function decideChange(
   if (first !== view.self) return switchOver(view, members, first)
   if (view.mine.redis!.replicas.every(({ lag }) => lag > LAG_S))
     return { wait: reasons.of('waiting-for-confirmation') }
+  // Until they name this server they may choose another, and with the list the proposal would be over.
+  if ((namedBySentinels(members)?.ip ?? first) !== first) return { wait: reasons.of('waiting-for-calm') }
   return {
     action: { do: 'commit', order: proposal.order, generation: generation + 1 },
     why: reasons.of('committing', { order: proposal.order }),
   }
+}
+
+/**
+ * Whether `named`, the master of the Sentinels, has handed over to this server. Where its cts-auth cannot say
+ * so, the Redis here can: untold, the Sentinels choose a master of their own after 4 s. A former master that
+ * was cut off has its successor among its replicas, too. But it was not prepared, its epoch is older, and it
+ * has not heard of that replica since.
+ * @param masters those whose copy is not older than the Sentinels' choice
+ */
+export function hasHandedOver(
+  named: string,
+  { mine, self }: View,
+  members: Reports,
+  masters: readonly string[],
+): boolean {
+  const theirs = members.get(named)
+  if (theirs) return theirs.redis?.follows === self
+  const { priority, replicas } = mine.redis!
+  return priority === 1 && masters.includes(self) && replicas.some(({ ip, lag }) => ip === named && lag <= 1)
 }
 
 /** The server that a change makes the master next; it prepares for that itself. */

@@ -1,6 +1,6 @@
 import { type Reason, reasons } from '../../model/reason.ts'
 import { unreachable } from '../../model/unreachable.ts'
-import { decideChange, wantedMaster } from './change.ts'
+import { decideChange, hasHandedOver, wantedMaster } from './change.ts'
 import { otherWay } from './clear-text.ts'
 import { decidePutAside, restoreAlone } from './decide-restore.ts'
 import type { Decision, View } from './decision.ts'
@@ -186,7 +186,7 @@ function member(view: View, order: readonly string[]): Decision {
         why: reasons.of('giving-way', { server: master }),
       }
     }
-    if (named !== undefined && named !== self && members.get(named)?.redis?.follows === self) {
+    if (named !== undefined && named !== self && hasHandedOver(named, view, members, masters)) {
       if (failingOver(members)) return nothing(reasons.of('sentinels-learning'))
       return {
         action: { do: 'finish-switchover' },
