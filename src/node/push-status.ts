@@ -69,7 +69,7 @@ export class StatusTeller {
   ): void {
     const { last, parts } = this
     const now = performance.now()
-    const same = last?.state === state && last.master === more.master
+    const same = last?.state === state && last.master === more.master && last.secure === more.secure
     if (same && last.sentence === sentence && now - this.told < TELL_AGAIN_MS) return
     this.told = now
     if (!same) this.began = new StartTime(() => performance.now() - now)

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { AgentInfo } from '../model/rows.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
-import { type Dial, dialAsAgent } from '../store/dial.ts'
+import { type Dial, dialAsAgent, offersTls } from '../store/dial.ts'
 import { type Found, MasterFinder, NoMaster, type Tries } from '../store/master-finder.ts'
 import {
   BatchRefused,
@@ -248,7 +248,7 @@ export class Pusher {
   }
 
   private async converse(session: Session, found: Found): Promise<void> {
-    const { spool, log } = this.parts
+    const { spool, log, certificates, port, vrf } = this.parts
     this.heldUntil = undefined
     this.begin(await session.hello(Date.now(), this.parts.credentials()), session, found)
     let nextBeat = 0
@@ -258,11 +258,12 @@ export class Pusher {
     let nextTrim = elapsed() + TRIM_EVERY_MS
     let sent = this.acknowledged.mark
     let over = false
+    let hasTlsNow = false
     void session.ended().then(() => {
       over = true
       this.wake()
     })
-    while (!this.stopped) {
+    while (!this.stopped && !hasTlsNow) {
       if (over) throw new Error('the connection was closed')
       const now = elapsed()
       // Before the batches: the store corrects them by what it was told last of the clock.
@@ -280,8 +281,10 @@ export class Pusher {
       if (now >= nextLook || asked !== this.parts.servers().join()) {
         nextLook = now + LOOK_MS
         asked = this.parts.servers().join()
-        void this.lookAround(session).then((isWell) => {
-          if (isWell) nextLook = now + LOOK_WHEN_WELL_MS
+        void this.lookAround(session).then(async (isWell) => {
+          // A connection lasts for months: what kept it from TLS at its beginning may be over.
+          if (!found.secure) hasTlsNow ||= await offersTls(certificates, { host: found.ip, port }, vrf)
+          else if (isWell) nextLook = now + LOOK_WHEN_WELL_MS
         })
       }
       if (now >= nextTrim) {

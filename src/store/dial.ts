@@ -28,6 +28,11 @@ export type Dial = (to: { readonly host: string; readonly port: number }) => Pro
 const LIMITS = { connectMs: 300, commandMs: 800 }
 /** How long TLS is not tried again where its port does not answer at all, in milliseconds. */
 const SILENT_MS = 60_000
+/**
+ * How often it must be late until that is believed. A server that a whole fabric comes to at once is
+ * late, too: an agent gave it its secret in clear text for one slow handshake.
+ */
+const LATE_TIMES = 3
 
 /** In clear text: for who is no agent. */
 export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, ...LIMITS }), secure: false })
@@ -44,6 +49,7 @@ export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, 
 export function dialAsAgent(known: KnownCertificates, redisPort: number, vrf: string | undefined): Dial {
   const way = { ...LIMITS, ...(vrf === undefined ? {} : { vrf }) }
   const silentUntil = new Map<string, number>()
+  const timesLate = new Map<string, number>()
   const secure = async (host: string, port: number): Promise<Dialled> => {
     const judge = (socket: TLSSocket) => known.check(host, voucherOf(socket))
     return { redis: await connect({ host, port, judge, ...way }), secure: true }
@@ -74,10 +80,25 @@ export function dialAsAgent(known: KnownCertificates, redisPort: number, vrf: st
     } catch (error) {
       if (known.knows(host)) throw error
       // Refused at once, it costs nothing to ask the next time, too.
-      if (performance.now() - begun >= LIMITS.connectMs) silentUntil.set(place, performance.now() + SILENT_MS)
+      if (performance.now() - begun >= LIMITS.connectMs) {
+        timesLate.set(place, (timesLate.get(place) ?? 0) + 1)
+        if (timesLate.get(place)! < LATE_TIMES) throw error
+        silentUntil.set(place, performance.now() + SILENT_MS)
+      }
     }
     return orAtOnce(() => clear(host, port), instead)
   }
+}
+
+/** Whether the Redis of a server speaks TLS now; it is known by its certificate then. Never rejects. */
+export async function offersTls(
+  known: KnownCertificates,
+  to: Parameters<Dial>[0],
+  vrf: string | undefined,
+): Promise<boolean> {
+  const dialled = await dialAsAgent(known, to.port, vrf)(to).catch(() => undefined)
+  dialled?.redis.disconnect()
+  return dialled?.secure === true
 }
 
 /**

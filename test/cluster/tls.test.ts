@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type Socket } from 'node:net'
+import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { createServer as createTlsServer } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { syntheticAgent } from '../../lab/synthetic.ts'
@@ -10,7 +11,9 @@ import type { AgentStatus } from '../../src/model/requests.ts'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
 import { ensureStoreCertificate } from '../../src/server/members/store-certificate.ts'
+import { dialAsAgent } from '../../src/store/dial.ts'
 import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../src/store/names.ts'
+import { freshAddresses } from '../support/addresses.ts'
 import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { until } from '../support/until.ts'
@@ -172,16 +175,16 @@ test.each([
   await agentNamed('returning')
 })
 
-test('without TLS an agent goes on as before; one that has seen TLS there does not', async () => {
+test('without TLS an agent goes on as before, until there is TLS; one that has seen TLS there waits', async () => {
   await (await agentNamed('knowing')).stop()
   const listen = (port: number) =>
     Promise.all(
       cluster.servers.map((server) => adminOf(server, 'redis', 'CONFIG', 'SET', 'tls-port', String(port))),
     )
   await listen(0)
+  // As with a package of before: what the first remembers is its list, and no certificate.
+  const [fresh, old] = [started('unknowing'), started('knowing')]
   try {
-    // As with a package of before: what the agent remembers is its list, and no certificate.
-    const [fresh, old] = [started('unknowing'), started('knowing')]
     const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
     expect(secure).toBe(false)
     const refused = `:${tlsPortBeside(REDIS_PORT)} refused the connection`
@@ -189,9 +192,27 @@ test('without TLS an agent goes on as before; one that has seen TLS there does n
       'it searches',
       ({ state, sentence }) => state === 'searching' && sentence.includes(refused),
     )
-    await Promise.all([fresh.stop(), old.stop()])
   } finally {
     await listen(tlsPortBeside(REDIS_PORT))
   }
-  await Promise.all(['knowing', 'unknowing'].map(agentNamed))
+  for (const agent of [fresh, old]) await agent.status('it speaks TLS', ({ secure }) => secure === true)
+})
+
+test('a handshake that is late once is no reason for clear text; a port that never answers is', async () => {
+  const [host] = freshAddresses()
+  const silent = createServer((socket) => socket.on('error', () => {}).resume())
+  const { address } = cluster.named('ts01')
+  // The page's port leads to a real Redis.
+  const clear = createServer((socket) => pipeline(socket, connect(REDIS_PORT, address), socket, () => {}))
+  onTestFinished(() => void [silent, clear].map((server) => server.close()))
+  await once(silent.listen(tlsPortBeside(REDIS_PORT), host), 'listening')
+  await once(clear.listen(REDIS_PORT, host), 'listening')
+  const dial = dialAsAgent({ knows: () => false, check: () => {} }, REDIS_PORT, undefined)
+  const isClear = async () => {
+    const { redis, secure } = await dial({ host, port: REDIS_PORT })
+    redis.disconnect()
+    return !secure
+  }
+  await expect(isClear()).rejects.toThrow(`:${tlsPortBeside(REDIS_PORT)} did not answer in time`)
+  await until('it goes on in clear text', isClear)
 })
