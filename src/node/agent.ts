@@ -9,6 +9,7 @@ import type { Standing } from '../store/standing.ts'
 import type { Row, Table } from '../tables/table.ts'
 import { ago } from '../text/duration.ts'
 import { VERSION } from '../version.ts'
+import { Backlog } from './backlog.ts'
 import { BatchTimes, ClockState, StartTime, sinceBoot } from './clock.ts'
 import { Differ } from './differ.ts'
 import type { Parts } from './follower.ts'
@@ -97,6 +98,9 @@ export class Agent {
   private readonly clock = new ClockState()
   private readonly times = new BatchTimes((by) => this.clockWasSet(by))
   private readonly differ = new Differ()
+  private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
+  /** What was said of tables when their rows began to wait in the backlog. */
+  private readonly unreadableBefore = new Map<string, Unreadable | undefined>()
   private readonly fullReadingOf = new Set<string>()
   private spool: Spool | undefined
   private pusher: Pusher | undefined
@@ -156,14 +160,17 @@ export class Agent {
         if (this.lossPending) this.fullReading()
         this.lossPending = false
       },
-      onAcknowledged: (seq, ip) => options.watch?.acknowledged?.(seq, ip),
+      onAcknowledged: (seq, ip) => {
+        options.watch?.acknowledged?.(seq, ip)
+        if (this.backlog.count > 0) this.backlog.taken(this.spool!.countAfter(seq))
+      },
     })
     this.readings = options.readings(
       (table, rows) => this.take(table, rows),
       () => this.pusher!.beatSoon(),
       {
         reading: (table) => this.takeParts(table),
-        change: (table, before, after) => this.send(this.differ.some(table, before, after)),
+        change: (table, before, after) => this.send(table, this.differ.some(table, before, after)),
       },
     )
     this.pusher.start()
@@ -178,6 +185,7 @@ export class Agent {
     clearInterval(this.sampling)
     await this.readings?.stop()
     await this.pusher?.stop()
+    this.backlog.flush()
     this.spool?.close()
   }
 
@@ -199,16 +207,24 @@ export class Agent {
       add: reading.add,
       end: () => {
         const payloads = this.fullReadingOf.delete(table.name) ? reading.full() : reading.changes()
-        this.send(payloads)
+        this.send(table, payloads)
       },
     }
   }
 
-  private send(payloads: readonly string[]): void {
-    for (const payload of payloads) {
-      const batch = this.spool!.append(this.times.next(), payload)
-      this.options.watch?.spooled?.(batch)
+  private send({ name, followed }: Table, payloads: readonly string[]): void {
+    if (!followed) {
+      for (const payload of payloads) this.append(payload)
+      return
     }
+    const waited = this.backlog.tables.includes(name)
+    this.backlog.add(name, payloads)
+    if (!waited && this.backlog.count > 0) this.unreadableBefore.set(name, this.readings?.unreadable?.[name])
+  }
+
+  private append(payload: string, ageMs = 0): void {
+    const batch = this.spool!.append(Math.max(0, this.times.next() - ageMs), payload)
+    this.options.watch?.spooled?.(batch)
     this.pusher!.notify()
   }
 
@@ -227,7 +243,7 @@ export class Agent {
       this.reporter.warn(`the counters of the interfaces cannot be read: ${sentenceOf(error)}`)
       return
     }
-    this.send(payloads.end())
+    for (const payload of payloads.end()) this.append(payload)
   }
 
   /** Every table is sent whole with its next reading, which is now. */
@@ -239,15 +255,22 @@ export class Agent {
   private info(): AgentInfo {
     const { synchronised } = this.clock
     const { unreadable, leftOut = {} } = this.readings ?? {}
+    // A table that was unknown stays so until its rows are there: half of them would pass for all.
+    const onTheirWay = this.backlog.tables.flatMap((name) => {
+      const before = this.unreadableBefore.get(name)
+      return before ? [[name, before] as const] : []
+    })
     return {
       version: VERSION,
       systemStart: this.systemStart.time,
       agentStart: this.agentStart.time,
-      spooledBatches: this.spool!.count,
-      spooledBytes: this.spool!.bytes,
+      spooledBatches: this.spool!.count + this.backlog.count,
+      spooledBytes: this.spool!.bytes + this.backlog.size,
       stats: this.options.sample !== undefined,
       heartbeatMs: this.options.heartbeatMs,
-      ...(unreadable === undefined ? {} : { unreadable }),
+      ...(unreadable === undefined
+        ? {}
+        : { unreadable: { ...Object.fromEntries(onTheirWay), ...unreadable } }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(synchronised === undefined ? {} : { ntpSync: synchronised }),
     }
