@@ -2,11 +2,11 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import LongestFirst from './test/setup/sequencer.ts'
-import SkipReporter from './test/setup/skip-reporter.ts'
+import WhyReporter from './test/setup/why-reporter.ts'
 
 // Where .ci/run reads the numbers from.
 const json = process.env.NETQ_TEST_JSON
-const shown = ['default', new SkipReporter()] as const
+const shown = ['default', new WhyReporter()] as const
 
 // What Node has compiled of vitest, and of programs that tests start, is kept, as that of the services is.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
@@ -33,9 +33,9 @@ export default defineConfig(({ mode }) => ({
     testTimeout: 240_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
-    // Four: most of a server's test is waiting (docs/tests.md). Statuses are polled for, so that a busy
-    // second is no failure. Booted machines have one network between them.
-    maxWorkers: mode === 'machines' ? 1 : 4,
+    // Three: a cluster under load takes half a core while a test waits, so four leave nothing for the work
+    // (docs/tests.md). Booted machines have one network between them.
+    maxWorkers: mode === 'machines' ? 1 : 3,
     // A process for each file cost 0.35 s of a core each, to load the same modules again (docs/tests.md).
     isolate: mode === 'machines',
     sequence: { sequencer: LongestFirst },

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster.ts'
 import { History } from '../lab/history.ts'
-import { type SyntheticAgent, syntheticAgent } from '../lab/synthetic.ts'
+import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../lab/synthetic.ts'
 import { until } from '../lab/until.ts'
 import { ADDRESSES, masterOf, settled, withFormed } from './clusters.ts'
 import type { Asked, Bench, Findings } from './frame.ts'
@@ -148,5 +148,5 @@ async function gapAfter(history: History, lose: () => Promise<void>): Promise<nu
 
 function agentOf(cluster: LabCluster, history: History, host: string): SyntheticAgent {
   const root = join(cluster.folder, 'agents', host)
-  return syntheticAgent({ host, root, servers: ADDRESSES, changesPerSecond: CHANGES, history })
+  return syntheticAgent({ ...CLOSELY, host, root, servers: ADDRESSES, changesPerSecond: CHANGES, history })
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster.ts'
 import { History } from '../lab/history.ts'
-import { syntheticAgent } from '../lab/synthetic.ts'
+import { CLOSELY, syntheticAgent } from '../lab/synthetic.ts'
 import { until } from '../lab/until.ts'
 import type { ServiceName } from '../src/platform/services.ts'
 import { ADDRESSES, changesOfMaster, settled, withFormed } from './clusters.ts'
@@ -26,6 +26,7 @@ export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings
     const history = new History()
     const root = join(cluster.folder, 'agents', 'load1')
     const { agent } = syntheticAgent({
+      ...CLOSELY,
       host: 'load1',
       root,
       servers: ADDRESSES,

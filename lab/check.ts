@@ -4,7 +4,7 @@ import type { LabCluster } from './cluster.ts'
 import { formCluster } from './form.ts'
 import { History, type Verdict } from './history.ts'
 import type { Progress } from './progress.ts'
-import { syntheticAgent } from './synthetic.ts'
+import { CLOSELY, syntheticAgent } from './synthetic.ts'
 import { until } from './until.ts'
 
 const AGENTS = 5
@@ -40,6 +40,7 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
     const host = `load${i + 1}`
     const root = join(cluster.folder, 'agents', host)
     return syntheticAgent({
+      ...CLOSELY,
       host,
       root,
       servers: cluster.addresses,

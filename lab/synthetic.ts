@@ -13,6 +13,11 @@ export interface Load {
   readonly servers: readonly string[]
   /** Changes a second that it makes up. */
   readonly changesPerSecond: number
+  /**
+   * How often they are told, in milliseconds; 100 if left out. What agents and servers take of a processor
+   * goes by the batch. Who measures a time without writes needs them more often: `CLOSELY`.
+   */
+  readonly everyMs?: number
   /** Is told what the agent makes and what is acknowledged. */
   readonly history: { watch(host: string): NonNullable<AgentOptions['watch']> }
   /** Where the MTUs go on from that an earlier agent of this node made up. */
@@ -34,7 +39,7 @@ export interface SyntheticAgent {
 }
 
 const INTERFACES = 40
-const TICK_MS = 20
+export const CLOSELY = { everyMs: 20 }
 
 /**
  * The real agent, spool and all, over a node that is made up: in this process, with its files below `root`.
@@ -89,9 +94,11 @@ const GONE_EVERY = 7
 
 class MadeUpInterfaces implements Readings {
   private readonly perSecond: number
+  private readonly everyMs: number
   private readonly flapping: boolean
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
   private readonly table = tableNamed('link')!
+  private readonly blank: Row = Object.fromEntries(this.table.fields.map((field) => [field, null]))
   private readonly mtus: number[]
   private next: number
   private timer: NodeJS.Timeout | undefined
@@ -99,10 +106,16 @@ class MadeUpInterfaces implements Readings {
   private made = 0
 
   constructor(
-    { changesPerSecond, from = 0, flapping = false }: Pick<Load, 'changesPerSecond' | 'from' | 'flapping'>,
+    {
+      changesPerSecond,
+      everyMs = 100,
+      from = 0,
+      flapping = false,
+    }: Pick<Load, 'changesPerSecond' | 'everyMs' | 'from' | 'flapping'>,
     onRows: (table: Table, rows: readonly Row[]) => void,
   ) {
     this.perSecond = changesPerSecond
+    this.everyMs = everyMs
     this.flapping = flapping
     this.onRows = onRows
     // The interface of an MTU follows from the MTU: a node that goes on has the rows that it had.
@@ -118,7 +131,7 @@ class MadeUpInterfaces implements Readings {
     this.made = 0
     this.readAll()
     clearInterval(this.timer)
-    this.timer = setInterval(() => this.tick(), TICK_MS)
+    this.timer = setInterval(() => this.tick(), this.everyMs)
   }
 
   async stop(): Promise<void> {
@@ -146,7 +159,6 @@ class MadeUpInterfaces implements Readings {
   }
 
   private row(name: string, mtu: number): Row {
-    const values: Row = { interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu }
-    return Object.fromEntries(this.table.fields.map((field) => [field, values[field] ?? null]))
+    return { ...this.blank, interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu }
   }
 }

@@ -9,7 +9,7 @@ import { History } from '../history.ts'
 import { portsInUse } from '../preflight.ts'
 import { Progress } from '../progress.ts'
 import { signalled } from '../signalled.ts'
-import { type SyntheticAgent, syntheticAgent } from '../synthetic.ts'
+import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../synthetic.ts'
 import { until } from '../until.ts'
 import { type AttackName, attackNames } from './attacks.ts'
 import { attackOnce, type Finding, isHarmless } from './trial.ts'
@@ -77,7 +77,9 @@ async function attacked(
     const host = `honest${i}`
     const root = join(cluster.folder, 'agents', host)
     const servers = cluster.addresses
-    agents.push(syntheticAgent({ host, root, servers, changesPerSecond: CHANGES_PER_SECOND, history }))
+    agents.push(
+      syntheticAgent({ ...CLOSELY, host, root, servers, changesPerSecond: CHANGES_PER_SECOND, history }),
+    )
   }
   for (const { agent } of agents) agent.start()
   await until('changes are acknowledged', () => history.acknowledged() > 100 * AGENTS)

@@ -8,7 +8,7 @@ import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { changesIn } from '../../src/model/batch.ts'
 import { Differ } from '../../src/node/differ.ts'
 import { tableNamed } from '../../src/tables/index.ts'
-import { syntheticAgent } from '../synthetic.ts'
+import { CLOSELY, syntheticAgent } from '../synthetic.ts'
 import type { Settings } from './agent-settings.ts'
 import { JournalWriter } from './journal.ts'
 import { PlainWriter } from './plain-writer.ts'
@@ -28,6 +28,7 @@ const watch = {
 
 if (kind === 'agent') {
   const { agent, quiet, resume, rows } = syntheticAgent({
+    ...CLOSELY,
     host,
     root,
     servers,

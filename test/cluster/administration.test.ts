@@ -32,7 +32,7 @@ async function watched(servers: readonly LabServer[]) {
   const seen: string[] = []
   const watches = servers.flatMap((server) =>
     (['redisSocket', 'sentinelSocket'] as const).map((of) =>
-      whenAnswers(server, 'CLIENT LIST', OVER_NETWORK, () => seen.push(`${server.name} ${of}`), of),
+      whenAnswers(server, 'CLIENT LIST', OVER_NETWORK, () => seen.push(`${server.name} ${of}`), { of }),
     ),
   )
   const ends = await Promise.all(watches)

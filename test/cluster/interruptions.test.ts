@@ -65,10 +65,11 @@ describe('a change of master', () => {
       const former = at(master)
       const kill = await killer(former, 'cts-auth')
       let struck = 0
-      const forget = await whenAnswers(former, command, pattern, () => {
+      const strike = () => {
         kill()
         struck = Date.now()
-      })
+      }
+      const forget = await whenAnswers(former, command, pattern, strike, { restMs: 0 })
       const answer = cluster.addServers(at(third).name, [next, master, third])
       // A test that is held up for the 3 ms that it takes sees nothing of it: then another time.
       if (await struckBefore(answer, () => struck)) {

@@ -23,10 +23,10 @@ async function vitest(body: string): Promise<{ status: number; output: string }>
   const at = (path: string) => JSON.stringify(join(root, path))
   writeFileSync(
     join(folder, 'vitest.config.mjs'),
-    `import SkipReporter from ${at('test/setup/skip-reporter.ts')}
+    `import WhyReporter from ${at('test/setup/why-reporter.ts')}
     export default { test: {
       globals: true, include: ['inner.ts'], maxWorkers: 1, globalSetup: [${at('test/setup/leaks.ts')}],
-      reporters: ['default', new SkipReporter()] } }`,
+      reporters: ['default', new WhyReporter()] } }`,
   )
   writeFileSync(join(folder, 'inner.ts'), body)
   // VITEST* in the environment would make the inner run a worker of this one.

@@ -49,14 +49,18 @@ export class TestCluster extends LabCluster {
       const asked = names.filter((name) =>
         /"proposal"/.test(readFileSync(this.named(name).paths.clusterState, 'utf8')),
       )
-      const each = await Promise.all(
-        names.map(async (name) => `${(await this.shown(name)).join('; ')} | ${await this.listOf(name)}`),
-      )
-      said = each[0]!
-      const [, master = ''] = /(\S+) master /.exec(said) ?? []
-      const right = said.match(/ ok\b/g)?.length === 3 && said.split(` ${master} ok`).length === 4
-      if (asked.length > 0 || !right || each.some((one) => one !== said))
-        throw new Error(`${each.join(' || ')}; still asked for on ${asked}`)
+      if (asked.length > 0) throw new Error(`still asked for on ${asked}`)
+      const saidBy = async (name: string) => {
+        const shown = (await this.shown(name)).join('; ')
+        const [, master = ''] = /(\S+) master /.exec(shown) ?? []
+        if (shown.split(` ${master} ok`).length !== 4 || shown.match(/ ok\b/g)?.length !== 3)
+          throw new Error(`${name}: ${shown}`)
+        return `${shown} | ${await this.listOf(name)}`
+      }
+      // For each screen all servers look how they are: the others are asked once the first is content.
+      said = await saidBy(names[0]!)
+      const others = await Promise.all(names.slice(1).map(saidBy))
+      if (others.some((one) => one !== said)) throw new Error([said, ...others].join(' || '))
       return true
     })
     return { master: /(\S+) master /.exec(said)![1]!, order: said.split(' | ')[1]! }

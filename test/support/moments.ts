@@ -17,16 +17,16 @@ const CONNECT_AGAIN_MS = 20
 
 /**
  * Strikes once, at the moment in which the Redis (or Sentinel) of this server answers this command so. It is
- * asked again and again, every fraction of a millisecond. (MONITOR does not show what administrators do.)
- * Resolves once it asks. It connects again when it is cut off: a Sentinel that gives a Redis another master
- * ends all its connections.
+ * asked again and again. (MONITOR does not show what administrators do.) Resolves once it asks. It connects
+ * again when it is cut off: a Sentinel that gives a Redis another master ends all its connections.
+ * @param restMs between two questions; with 0 they take a core, which the servers then lack
  */
 export function whenAnswers(
   server: LabServer,
   command: string,
   pattern: RegExp,
   strike: () => void,
-  of: 'redisSocket' | 'sentinelSocket' = 'redisSocket',
+  { of = 'redisSocket', restMs = 10 }: { of?: 'redisSocket' | 'sentinelSocket'; restMs?: number } = {},
 ): Promise<Forget> {
   return new Promise((resolve) => {
     let socket: Socket
@@ -37,10 +37,12 @@ export function whenAnswers(
       clearTimeout(again)
       socket.destroy()
     }
+    const next = () => socket.write(`${command}\r\n`)
     const ask = () => {
       socket = connect(server.paths[of])
       socket.on('error', () => {})
       socket.on('close', () => {
+        clearTimeout(again)
         if (!forgotten) again = setTimeout(ask, CONNECT_AGAIN_MS)
       })
       socket.on('data', (answer) => {
@@ -48,7 +50,11 @@ export function whenAnswers(
         if (pattern.test(String(answer))) {
           forget()
           strike()
-        } else socket.write(`${command}\r\n`)
+        } else if (restMs === 0) next()
+        else {
+          clearTimeout(again)
+          again = setTimeout(next, restMs)
+        }
       })
       socket.write(`AUTH ${ADMIN} ${readAdminPassword(server.paths)}\r\n`)
     }
