@@ -61,7 +61,12 @@ export async function build(root) {
                   outExtension: { '.js': '.cjs' },
                   define: { 'import.meta.dirname': '__dirname' },
                 }
-              : { format: 'esm', banner: { js: REQUIRE }, plugins: [httpAsNeeded], external: UNBUNDLED }),
+              : {
+                  format: 'esm',
+                  banner: { js: REQUIRE },
+                  plugins: [httpAsNeeded, englishOnly],
+                  external: UNBUNDLED,
+                }),
             target: 'node24',
             // Where node_modules is a link: the same sources give the same bytes.
             preserveSymlinks: true,
@@ -73,8 +78,8 @@ export async function build(root) {
         ),
       ])
       mkdirSync(join(root, 'dist/web'), { recursive: true })
-      for (const { path, contents } of outputs.flatMap(({ outputFiles }) => outputFiles)) {
-        writeFileSync(`${path}.new`, contents)
+      for (const { path, contents, text } of outputs.flatMap(({ outputFiles }) => outputFiles)) {
+        writeFileSync(`${path}.new`, /\.c?js$/.test(path) ? inAscii(text) : contents)
         renameSync(`${path}.new`, path)
       }
       const packages = outputs.flatMap(({ metafile }) => (metafile ? packagesIn(metafile) : []))
@@ -126,6 +131,27 @@ const httpAsNeeded = {
     }))
   },
 }
+
+/**
+ * zod brings its messages in 60 languages, 400 kB in each program, and none but English is ever asked for.
+ * @type {import('esbuild').Plugin}
+ */
+const englishOnly = {
+  name: 'english-only',
+  setup(build) {
+    build.onLoad({ filter: /\/zod\/v4\/locales\/index\.js$/ }, () => ({
+      contents: "export { default as en } from './en.js'",
+    }))
+  },
+}
+
+/**
+ * One letter beyond Latin-1, and V8 keeps all of a program's text with two bytes a letter. esbuild leaves
+ * such letters in comments and regular expressions only, where an escape means the same.
+ * @param {string} text
+ */
+const inAscii = (text) =>
+  text.replace(/[\x80-\uffff]/g, (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**
  * The npm packages that are in each bundle, as folders below the checkout, and the names of those that its

@@ -1,10 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import type { Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
 import { PROBLEM_TYPE } from '../model/problem.ts'
 import { textWithin } from '../platform/body.ts'
-import { type SecureWay, secured } from '../platform/secured.ts'
+import { fingerprintOn, type SecureWay, secured } from '../platform/secured.ts'
 import { amount } from '../text/amount.ts'
 
 /** How the connections are made. */
@@ -64,7 +63,7 @@ export class PinnedHttps {
     call.on('error', reject)
     call.once('socket', (socket) => {
       try {
-        judge((socket as TLSSocket).getPeerCertificate().fingerprint256)
+        judge(fingerprintOn(socket))
       } catch (error) {
         return giveUp(error as Error)
       }

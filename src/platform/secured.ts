@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { connect, type TLSSocket } from 'node:tls'
+import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { connectIn } from './vrf.ts'
 
 /** How a TLS connection is made. */
@@ -25,15 +25,37 @@ export async function secured(to: { host: string; port: number }, way: SecureWay
   const end = performance.now() + connectMs
   const below = vrf && (await inTime(await connectIn(vrf, to), 'connect', end, connectMs))
   const from = localAddress === undefined ? {} : { localAddress }
-  const shown = identity ? { key: identity.key, cert: identity.certificate } : {}
   const socket = connect({
     ...(below ? { socket: below } : { ...to, ...from }),
-    ...shown,
+    secureContext: contextOf(identity),
     rejectUnauthorized: false,
   })
   if (handshakeMs === undefined) return inTime(socket, 'secureConnect', end, connectMs)
   if (!below) await inTime(socket, 'connect', end, connectMs)
   return inTime(socket, 'secureConnect', performance.now() + handshakeMs, handshakeMs)
+}
+
+const contexts = new WeakMap<object, SecureContext>()
+const NOBODY = {}
+
+/** Made once: it is most of what a connection costs that is refused, and those come 15 times a second. */
+function contextOf(identity: SecureWay['identity']): SecureContext {
+  const shown = identity && { key: identity.key, cert: identity.certificate }
+  const context = contexts.get(identity ?? NOBODY) ?? createSecureContext(shown)
+  contexts.set(identity ?? NOBODY, context)
+  return context
+}
+
+const fingerprints = new WeakMap<Socket, string | undefined>()
+
+/**
+ * The SHA-256 of the certificate that was shown on a TLS connection; undefined: none was. It is read once:
+ * to read it for each question was 3 % of all that cts-auth does (measured).
+ */
+export function fingerprintOn(socket: Socket): string | undefined {
+  const shown = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
+  fingerprints.set(socket, shown)
+  return shown
 }
 
 /** The socket once it is so far; it is ended where it is not by `end`, which is `ms` after the beginning. */

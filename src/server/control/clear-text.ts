@@ -70,6 +70,9 @@ export function judgeOf(state: ClusterState, ip: string): (socket: TLSSocket) =>
   }
 }
 
+/** Of how many certificates the fingerprints are kept: a rogue server may show another each time. */
+const REMEMBERED = 16
+
 /**
  * The certificates of the members, which their Redis and Sentinels believe where they speak TLS with each
  * other: of those that the list or a change names, as pinned. What was known of one that is silent stays.
@@ -78,6 +81,7 @@ export class Authorities {
   private readonly paths: Paths
   private readonly state: ClusterState
   private written: string | undefined
+  private readonly fingerprints = new Map<string, string | undefined>()
   private readonly tell: (sentence: string) => void
 
   /** @param tell is told what was damaged and is rewritten */
@@ -94,12 +98,12 @@ export class Authorities {
     const own = view.mine.certificate
     if (own === undefined) return false
     const told = [...reportsOf(view).values()].flatMap(({ ip, certificate }) =>
-      ip !== view.self && certificate !== undefined && fingerprintOf(certificate) === this.state.pin(ip)
+      ip !== view.self && certificate !== undefined && this.fingerprintOf(certificate) === this.state.pin(ip)
         ? [certificate]
         : [],
     )
     const pins = [...(view.mine.desired?.order ?? [])].map((ip) => this.state.pin(ip))
-    const kept = pemsIn(before).filter((pem) => pins.includes(fingerprintOf(pem)))
+    const kept = pemsIn(before).filter((pem) => pins.includes(this.fingerprintOf(pem)))
     const all = new Set([own, ...told, ...kept].map((pem) => `${pem.trim()}\n`))
     const text = [...all].sort().join('')
     if (text !== before) {
@@ -108,6 +112,13 @@ export class Authorities {
     }
     this.written = text
     return text !== before
+  }
+
+  /** The same few come in each round: to read them each time was 2 % of all that cts-auth does. */
+  private fingerprintOf(pem: string): string | undefined {
+    if (this.fingerprints.size > REMEMBERED) this.fingerprints.clear()
+    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, fingerprintOf(pem))
+    return this.fingerprints.get(pem)
   }
 }
 

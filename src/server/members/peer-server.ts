@@ -1,5 +1,4 @@
 import type { Server } from 'node:https'
-import type { TLSSocket } from 'node:tls'
 import { type FastifyInstance, fastify } from 'fastify'
 import type { z } from 'zod'
 import { LOOK_FOR_SLOW_MS, sharePlaces } from '../../http/places.ts'
@@ -24,6 +23,7 @@ import { PROBLEM_TYPE, type Problem, problemOf } from '../../model/problem.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { problemFor, wellFormed } from '../../model/refusal-http.ts'
 import { reportOnWire } from '../../model/report-wire.ts'
+import { fingerprintOn } from '../../platform/secured.ts'
 import type { Identity } from './identity.ts'
 import type { ClusterState } from './state.ts'
 import { type Candidates, NotTrusted, trust } from './trust.ts'
@@ -103,7 +103,7 @@ export function peerServer(
     if (!state.desired?.order.includes(ip)) throw new Declined(refusals.of('no-other-server', { server: ip }))
   }
   server.addHook('onRequest', async (call, reply) => {
-    const { fingerprint256 } = (call.raw.socket as TLSSocket).getPeerCertificate()
+    const fingerprint256 = fingerprintOn(call.raw.socket)
     const lists = state.listsWithout(call.ip)
     if (lists.length > 0 && fingerprint256 === state.pin(call.ip)) reply.header(LISTS, JSON.stringify(lists))
     trust(state, call.ip, fingerprint256, handlers.candidates)
