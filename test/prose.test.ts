@@ -17,6 +17,7 @@ const LEFT = /^src\/(model|tables|text)\//
 
 /** Words of others that are looked for, by file; `*`: the whole file is about them. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
+  'src/answers/query/question.ts': { why: 'SQLite', literals: ['/^no such /'] },
   'src/answers/rest/listener.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
   'src/cli/http.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'the line of a command', literals: ['/^(config show|help|example) /'] },

@@ -87,6 +87,7 @@ export const notes = vocabulary({
     (f) =>
       `PAST: it is kept on this server since ${f.time}, for ${f.days} days. It takes ${f.size}${f.growth && `, ${f.growth} more a day`}, and may take ${f.most}.`,
   ),
+  'read-as-netql': kind({ sql: text }, (f) => `NETQL: this was read as the SQL \`${f.sql}\`.`),
   'past-begins': kind(
     { time: moment },
     (f) => `PAST: it is kept on this server since ${f.time}; what changed before is not known.`,

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { DatabaseSync } from 'node:sqlite'
 import { afterAll, expect, it } from 'vitest'
-import { answerQuery } from '../../src/answers/query/engine.ts'
+import { answerQuery, type Said } from '../../src/answers/query/engine.ts'
 import { queried } from '../../src/answers/query/engine-child.ts'
 import { viewFields, views } from '../../src/answers/query/views.ts'
 import { Declined, refusals } from '../../src/model/refusal.ts'
@@ -40,9 +41,9 @@ const rows = async (...asked: Parameters<typeof ask>) => {
 }
 
 /** What the engine says, in this process: its own takes a second on a busy machine. */
-function said(sql: string): object[] {
+function said(sql: string, loaded: readonly string[] = []): object[] {
   const told: object[] = []
-  const lines = [JSON.stringify({ sql, views: viewFields }), '']
+  const lines = [JSON.stringify({ sql, views: viewFields }), ...loaded, '']
   answerQuery(
     () => lines.shift(),
     (line) => void told.push(JSON.parse(line)),
@@ -79,6 +80,32 @@ it('answers from the rows of all tables, as text, JSON and CSV', async () => {
   ])
 })
 
+it.each([
+  'select count(*) from LINK',
+  'select mtu, peerHostname from link join lldp using (hostname, interface)',
+  'select mtu from link left join lldp using (interface) where peerHostname is not null',
+  'select count(*) from link natural join lldp',
+  'select interface from link full join lldp using (interface)',
+  'select rowid, typeof(mtu), length(state) from link where vrf is not null',
+  'with l as materialized (select * from link) select max(m.mtu) from l join l as m using (vrf)',
+  'select state, rank() over (partition by vrf order by mtu) from link',
+  'select mtu from link where interface in (select peerInterface from lldp union select peerName from bgp)',
+  'select type from link where exists (select 1 from bgp where bgp.vrf = link.vrf)',
+])('is the same from the fields that are loaded as from all: %s', (sql) => {
+  const rowsWith = (fields: readonly string[]) => [1, 2, 2].map((n) => fields.map(() => `v${n}`))
+  const whole = new DatabaseSync(':memory:', { returnArrays: true })
+  for (const { name, fields } of views) {
+    whole.exec(`create table ${name} (${fields})`)
+    const insert = whole.prepare(`insert into ${name} values (${fields.map(() => '?')})`)
+    for (const row of rowsWith(fields)) insert.run(...row)
+  }
+  const { reads = {} }: Said = said(sql)[0]!
+  const loaded = Object.entries(reads).map(([name, fields]) => JSON.stringify([name, rowsWith(fields)]))
+  const expected = whole.prepare(sql).all()
+  expect(expected).not.toEqual([])
+  expect(said(sql, loaded)[2]).toEqual({ rows: expected })
+})
+
 it('answers from what changed, and says of which time', async () => {
   const flaps = `select hostname, interface, substr(lastChanged, 1, 13) as hour, count(*) as flaps
     from link_changes where stateBefore = 'up' and stateAfter = 'down' group by 1, 2, 3`
@@ -93,6 +120,18 @@ it('answers from what changed, and says of which time', async () => {
     { dbState: 'Add', reasonAfter: null },
     { dbState: 'Update', reasonAfter: 'Interface down' },
   ])
+})
+
+it('reads what is no SQL as NetQL, and says how', async () => {
+  const netql =
+    'SELECT hostname, peer_name FROM BgpSession WHERE peer_name="swp5[12]" AND state!="Established"'
+  expect(await rows(netql)).toEqual([{ hostname: 'leaf02', peerName: 'swp52' }])
+  const { notes } = await ask(`select ifname, 'ifname' from Link where oper_state="it's"`)
+  const sql = "select interface, 'ifname' from link where lower(ifnull(state, '')) glob 'it''s'"
+  expect(notes).toEqual([{ code: 'read-as-netql', facts: { sql } }])
+  // In SQL that is a field.
+  expect(await rows('select count(*) as n from link where state="state"')).toEqual([{ n: 2 }])
+  await expect(ask('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
 })
 
 it('names what there is to ask of', async () => {

@@ -78,20 +78,20 @@ class Engine {
   readonly reads: Record<string, string[]> = {}
   private readonly database: DatabaseSync
   private readonly inserts = new Map<string, StatementSync>()
+  private readonly views: Query['views']
   private isOwn = true
 
   constructor(views: Query['views']) {
+    this.views = views
     this.database = new DatabaseSync(':memory:', {
       limits: { length: LONGEST, exprDepth: 250, compoundSelect: 50 },
     })
     this.database.exec('pragma temp_store = memory')
     for (const [name, fields] of Object.entries(views))
       this.database.exec(`create table "${name}" (${fields.map((field) => `"${field}"`).join(', ')})`)
-    this.database.setAuthorizer((action, of, field) => {
-      if (this.isOwn) return constants.SQLITE_OK
-      if (action === constants.SQLITE_READ && of !== null && Object.hasOwn(views, of)) this.read(of, field)
-      return ALLOWED.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY
-    })
+    this.database.setAuthorizer((action) =>
+      this.isOwn || ALLOWED.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY,
+    )
   }
 
   /** Throws what is wrong with it. */
@@ -100,6 +100,7 @@ class Engine {
     const statement = this.database.prepare(sql)
     if (sql.slice(statement.sourceSQL.length).trim() !== '')
       throw new Error('there is more than one statement, or a text after the first')
+    if (!/^\s*explain\b/i.test(sql)) this.findReads(sql)
     statement.setReturnArrays(true)
     statement.setReadBigInts(true)
     return statement
@@ -123,11 +124,25 @@ class Engine {
     insert.run(line)
   }
 
-  /** @param field '' where only the number of rows matters: they need one all the same */
-  private read(name: string, field: string | null): void {
-    const fields = this.reads[name] ?? ['hostname']
-    this.reads[name] = fields
-    if (field && !fields.includes(field)) fields.push(field)
+  /**
+   * By the program that SQLite has made of the query (sqlite.org/opcode.html). Its authorizer is not told of
+   * all that is read: not of the columns of `using` and `natural join`, which then found no rows.
+   */
+  private findReads(sql: string): void {
+    const schema = this.database.prepare('select rootpage, name from sqlite_schema').all()
+    const names = new Map(schema.map(({ rootpage, name }) => [rootpage, String(name)]))
+    const program = this.database.prepare(`explain ${sql}`).all()
+    const columns = Map.groupBy(
+      program.filter(({ opcode }) => opcode === 'Column'),
+      ({ p1: cursor }) => cursor,
+    )
+    for (const { opcode, p1: cursor, p2: page } of program) {
+      const name = opcode === 'OpenRead' ? names.get(page) : undefined
+      if (name === undefined) continue
+      const read = (columns.get(cursor) ?? []).flatMap(({ p2 }) => this.views[name]![Number(p2)] ?? [])
+      // Where only the number of rows matters, they need a field all the same.
+      this.reads[name] = [...new Set(['hostname', ...(this.reads[name] ?? []), ...read])]
+    }
   }
 }
 

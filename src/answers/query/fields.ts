@@ -7,6 +7,7 @@ import { printable } from '../../text/table.ts'
 import type { Listing } from '../listing.ts'
 import { answerOf, type Question } from '../question.ts'
 import { flag, type Schema, text } from '../schema.ts'
+import { nameHere } from './netql.ts'
 import { views } from './views.ts'
 
 /** Each is a record with these fields, which are its cells. */
@@ -45,7 +46,7 @@ export const queryFieldsQuestion: Question = {
   command: { line: ownLines['query-fields'], records: recordsWith({ field: text, key: flag }) },
   async answer(asked, _, now) {
     const name = word(asked.args, 'table') ?? ''
-    const view = views.find((one) => one.name === name.toLowerCase())
+    const view = views.find((one) => one.name === nameHere(name))
     if (!view) throw new Declined(refusals.of('no-table', { table: printable(name) }))
     const all = view.fields.map((field) => ({ field, key: view.keys.includes(field) }))
     return answerOf(

@@ -1,11 +1,14 @@
+import { notes as allNotes, type Note } from '../../model/note.ts'
 import { ownLines } from '../../model/questions.ts'
+import { Declined } from '../../model/refusal.ts'
 import { word } from '../../tables/arguments.ts'
 import { cellOf } from '../../tables/columns.ts'
-import { printable } from '../../text/table.ts'
+import { clipped, printable } from '../../text/table.ts'
 import type { Listing } from '../listing.ts'
 import { answerOf, type Question } from '../question.ts'
 import { type Found, queried } from './engine-child.ts'
 import { type About, Loading } from './load.ts'
+import { sqlOf } from './netql.ts'
 import { viewFields } from './views.ts'
 
 /** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
@@ -16,20 +19,33 @@ export const queryQuestion: Question = {
     records: { name: 'query', fields: {} },
   },
   async answer(asked, from, at) {
-    const query = {
-      sql: word(asked.args, 'sql') ?? '',
-      views: viewFields,
-    }
     let about: About | undefined
-    const found = await queried(query, async (reads, put) => {
-      about = await new Loading(asked, from, at).load(reads, put)
+    const answered = (sql: string) =>
+      queried({ sql, views: viewFields }, async (reads, put) => {
+        about = await new Loading(asked, from, at).load(reads, put)
+      })
+    const typed = word(asked.args, 'sql') ?? ''
+    const readAs: Note[] = []
+    // What is SQL is taken as that.
+    const found = await answered(typed).catch((error: unknown) => {
+      const sql = sqlOf(typed)
+      if (!namesUnknown(error) || sql === typed) throw error
+      readAs.push(allNotes.of('read-as-netql', { sql: clipped(printable(sql.replace(/\s+/g, ' ')), 500) }))
+      return answered(sql)
     })
-    const { notes, health, unreadable, isCut } = about!
+    const { health, unreadable, isCut } = about!
+    const notes = [...readAs, ...about!.notes]
     if (asked.args.csv === true) return { text: csvOf(found), notes }
     const listing = listingOf(found, isCut)
     return answerOf(listing, asked, notes, health, at, unreadable)
   },
 }
+
+/** Whether a query names what is not there; so it does with a text in double quotes. */
+const namesUnknown = (error: unknown) =>
+  error instanceof Declined &&
+  error.reason.code === 'bad-query' &&
+  /^no such /.test(error.reason.facts.problem)
 
 function listingOf({ columns, rows, isCut }: Found, isMissing: boolean): Listing {
   const names = distinctNames(columns)
