@@ -72,6 +72,10 @@ const inBgp = (...lines: readonly string[]) => configure('router bgp', ...lines)
 const inOspf = (line: string) => `${configure('router ospf', line)} && vtysh -c 'clear ip ospf process'`
 const inIpv4 = (line: string) => inBgp('address-family ipv4 unicast', line)
 
+/** Puts the L2 VNIs into bridges as at the start, but for this edit of sed's. */
+const bridgeVnis = (edit: string) => `for vni in vni10 vni20; do ip link set $vni down nomaster; done
+  grep '^link set vni[12]0 ' /etc/lab/ip | sed '${edit}' | ip -batch -`
+
 /**
  * Processes are found by the files in which they are written down. A pattern of their command lines is part
  * of the command line of the shell that looks for it, too: that shell killed itself, or found itself alive.
@@ -172,6 +176,13 @@ export const faults: readonly Fault[] = [
     heal: () =>
       `[ ! -e /run/misplaced ] || while read -r line; do bridge fdb replace $line self extern_learn; done </run/misplaced
        rm -f /run/misplaced`,
+  },
+  {
+    name: 'vni-map',
+    summary: 'a leaf has each of its two VNIs in the VLAN of the other',
+    places: ({ configuration }) => (configuration.ip.includes('link set vni10 master br10') ? ['node'] : []),
+    begin: () => bridgeVnis('s/br10$/br20/; t; s/br20$/br10/'),
+    heal: () => bridgeVnis(''),
   },
   {
     name: 'flooding-off',

@@ -280,6 +280,24 @@ describe('netq check vxlan', () => {
     expect(failedNodes.map(({ reason }: { reason: string }) => reason)).toEqual(reasons)
   })
 
+  it('finds a VNI in a wrong bridge by the network there, where bridges have no VLANs', async () => {
+    const addresses = ['10.1.20.2/24', '10.1.10.3/24', '10.1.10.4/24']
+    const reader = new FakeReader(
+      leaves.map((name) => agent(name)),
+      {
+        vxlan: leaves.map((name) => stored(name, { vni: 10, interface: 'vni10', vlan: null, vtepIp: null })),
+        link: leaves.flatMap((name) => [
+          interfaceOf(name, 'vni10', { type: 'vxlan', master: 'br0' }),
+          interfaceOf(name, 'br0', { type: 'bridge' }),
+        ]),
+        address: leaves.map((name, i) => stored(name, { interface: 'br0', address: addresses[i]! })),
+      },
+    )
+    expect((await json(reader, 'vxlan')).failedNodes).toMatchObject([
+      { hostname: 'leaf01', reason: 'its bridge has 10.1.20.2/24, elsewhere 10.1.10.3/24' },
+    ])
+  })
+
   it('expects no list of an L3 VNI, which floods nothing', async () => {
     const vxlan = [vni('leaf01', '10.0.0.1', []), vni('leaf02', '10.0.0.2', [])]
     const of = (type: string) =>

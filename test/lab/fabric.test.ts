@@ -46,6 +46,7 @@ const LOSSES = [
   ['link-down', 'leaf01', 'swp51'],
   ['route-missing', 'leaf02', 'node'],
   ['vlan', 'leaf01', 'swp1'],
+  ['blackhole', 'spine02', '10.0.0.5'],
 ] as const
 
 const why = whyNoFabric()
@@ -218,5 +219,16 @@ function story() {
     await fabric.settled()
     for (const one of possible()) await answers(one, 0)
     await expectSame(fabric, netq)
+  })
+
+  // By itself: it takes away what two of the others have struck.
+  it('has VNIs in the wrong VLANs found, and not once they are right', async () => {
+    const { begin, heal } = faultNamed('vni-map')
+    const check = () => netq('check', 'vxlan')
+    await fabric.named('leaf02').script(begin('node'))
+    const found = /^leaf02 +10 .*its bridge has 172\.16\.20\.3\/24, elsewhere 172\.16\.10\.2\/24/m
+    await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(found) })
+    await fabric.named('leaf02').script(heal('node'))
+    await expect.poll(check, { timeout: FOUND_MS }).toMatchObject({ status: 0 })
   })
 }

@@ -1,9 +1,13 @@
 import { checkLines } from '../../model/checks.ts'
+import { address } from '../../tables/address.ts'
 import { evpn } from '../../tables/evpn.ts'
+import { link } from '../../tables/link.ts'
 import type { Row, StoredRow } from '../../tables/table.ts'
 import { vxlan as table } from '../../tables/vxlan.ts'
-import { type Check, judgeRows } from './check.ts'
+import { firstIn, parsePrefix } from '../../text/ip.ts'
+import { type Check, judgeRows, type Test } from './check.ts'
 import type { Evidence } from './evidence.ts'
+import { areApart, networksOf } from './networks.ts'
 import { fewOf, sameOnAll } from './shared.ts'
 
 /** The rows of all nodes of which they are known, by VNI. */
@@ -15,9 +19,37 @@ function byVni(evidence: Evidence): ReadonlyMap<string, readonly StoredRow[]> {
 const listOf = (row: Row) => (Array.isArray(row.replicationList) ? row.replicationList.map(String) : [])
 const about = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?? '-') })
 
+/**
+ * With a bridge for each VLAN, a VNI has no number of a VLAN. That it is in a wrong bridge shows by the IP
+ * network there; who differs from most has failed.
+ */
+const sameNetwork: Test = {
+  name: 'Network Consistency',
+  needs: [table, link, address],
+  judge(evidence) {
+    const networks = ({ hostname, row }: StoredRow) => {
+      const [port] = row.vlan === null ? evidence.rowsWith(link, hostname, 'interface', row.interface) : []
+      return port ? networksOf(evidence, hostname, port.row, 4) : []
+    }
+    const usualOf = (all: readonly StoredRow[]) => {
+      const told = all.map(networks).filter((some) => some.length > 0)
+      const alike = Map.groupBy(told, ([first = '']) => firstIn(parsePrefix(first)!))
+      return [...alike.values()].sort((a, b) => b.length - a.length)[0]?.[0] ?? []
+    }
+    const usual = new Map([...byVni(evidence)].map(([vni, all]) => [vni, usualOf(all)]))
+    return (hostname) =>
+      judgeRows(evidence.rows(table, hostname) ?? [], (stored) => {
+        const [ours, theirs] = [networks(stored), usual.get(String(stored.row.vni)) ?? []]
+        if (!areApart(ours, theirs)) return undefined
+        const reason = `its bridge has ${fewOf(ours)}, elsewhere ${fewOf(theirs)}`
+        return { verdict: 'failed', about: about(stored.row), reason }
+      })
+  },
+}
+
 export const vxlan: Check = {
   line: checkLines.vxlan,
-  reads: [table, evpn],
+  reads: [table, evpn, link, address],
   columns: [
     ['VNI', 'vni'],
     ['VTEP IP', 'vtepIp'],
@@ -66,5 +98,6 @@ export const vxlan: Check = {
           })
       },
     },
+    sameNetwork,
   ],
 }

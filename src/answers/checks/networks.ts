@@ -1,0 +1,48 @@
+import { address } from '../../tables/address.ts'
+import { link } from '../../tables/link.ts'
+import type { Row, Value } from '../../tables/table.ts'
+import { covers, parsePrefix } from '../../text/ip.ts'
+import type { Evidence } from './evidence.ts'
+
+const firstVlanOf = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
+
+/** An interface with more addresses says nothing: each is compared with each at the other end. */
+const ADDRESSES = 16
+
+/**
+ * The IP networks, of one version, of what an interface sends and takes untagged: those of the interface
+ * itself or, where it is the port of a bridge, of its VLAN's interface. Addresses that are valid on one link
+ * only, and those without a network, say nothing.
+ */
+export function networksOf(evidence: Evidence, hostname: string, port: Row, version: 4 | 6): string[] {
+  const linksWith = (field: string, value: Value | undefined) =>
+    evidence.rowsWith(link, hostname, field, value)
+  const master = linksWith('interface', port.master)[0]?.row
+  const homes = new Set<Value | undefined>()
+  if (master?.type !== 'bridge') homes.add(port.interface)
+  else {
+    if ((master.pvid ?? null) === (port.pvid ?? null)) homes.add(master.interface)
+    for (const { row } of linksWith('parent', master.interface))
+      if (row.type === 'vlan' && firstVlanOf(row) === String(port.pvid)) homes.add(row.interface)
+  }
+  const addresses = [...homes].flatMap((name) => evidence.rowsWith(address, hostname, 'interface', name))
+  if (addresses.length > ADDRESSES) return []
+  return addresses
+    .map(({ row }) => String(row.address))
+    .filter((text) => {
+      const prefix = parsePrefix(text)
+      const isWhole = prefix?.length === (version === 4 ? 32 : 128)
+      return prefix?.version === version && !isWhole && !/^(169\.254\.|fe80:)/.test(text)
+    })
+}
+
+/** Whether both have networks, and none in common. */
+export function areApart(ours: readonly string[], theirs: readonly string[]): boolean {
+  const isShared = (one: string, other: string) => {
+    const [a, b] = [parsePrefix(one)!, parsePrefix(other)!]
+    return covers(a, b) || covers(b, a)
+  }
+  return (
+    ours.length > 0 && theirs.length > 0 && !ours.some((one) => theirs.some((other) => isShared(one, other)))
+  )
+}
