@@ -2,11 +2,12 @@ import type { Note } from '../model/note.ts'
 import { ownLines } from '../model/questions.ts'
 import { copyNotes } from '../store/copy-notes.ts'
 import { address } from '../tables/address.ts'
-import { nameAsked, word } from '../tables/arguments.ts'
+import { nameAsked, vlanArgument, word } from '../tables/arguments.ts'
 import { link } from '../tables/link.ts'
 import type { StoredRow } from '../tables/table.ts'
 import { canonicalIp } from '../text/ip.ts'
 import { byNature } from '../text/natural.ts'
+import { has } from '../text/ranges.ts'
 import { agentNotes } from './notes.ts'
 import { answerOf, fitting, hostNotes, type Question } from './question.ts'
 import { text } from './schema.ts'
@@ -27,11 +28,12 @@ export const ownersQuestion: Question = {
     const hostnames = agents.map(({ hostname }) => hostname).sort(byNature)
     const inVrf = nameAsked(asked.args, 'vrf')
     const missing = new Missing()
-    const rows = (await store.rows([address.name, link.name], hostnames, missing.tell)).flat()
-    const owners = Map.groupBy(
-      rows.filter(({ row }) => inVrf(row.vrf)),
-      addressOf,
-    )
+    const [addresses = [], links = []] = await store.rows([address.name, link.name], hostnames, missing.tell)
+    const rows = [...addresses, ...links]
+    const ofVrf = rows.filter(({ row }) => inVrf(row.vrf))
+    const vlan = vlanArgument(asked.args)
+    const asking = vlan === undefined ? ofVrf : ofVrf.filter(inVlan(vlan, links))
+    const owners = Map.groupBy(asking, addressOf)
     const found = [...new Set((word(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
       (owners.get(canonicalIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
         ...{ address: one, hostname, interface: String(row.interface), vrf: String(row.vrf) },
@@ -54,6 +56,18 @@ export const ownersQuestion: Question = {
     ]
     return answerOf(listing, asked, about, health, at)
   },
+}
+
+/** Whether a row is of an interface that has this VLAN, or of a gateway that lies on such a one. */
+function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
+  const placeOf = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
+  const having = links.filter(
+    ({ row }) => row.pvid === vlan || (Array.isArray(row.vlans) && has(row.vlans, vlan)),
+  )
+  const places = new Set(having.map((one) => placeOf(one)))
+  for (const one of links)
+    if (one.row.type === 'macvlan' && places.has(placeOf(one, 'parent'))) places.add(placeOf(one))
+  return (stored) => places.has(placeOf(stored))
 }
 
 /** What is to be said where nobody has an interface in the VRF that was named. */

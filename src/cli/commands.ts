@@ -1,5 +1,6 @@
+import { checkLines } from '../model/checks.ts'
 import { EXIT } from '../model/exit.ts'
-import { questionLines } from '../model/questions.ts'
+import { ownLines, questionLines } from '../model/questions.ts'
 import type { ShowRequest } from '../model/requests.ts'
 import type { Arguments, QuestionLine, Table } from '../tables/table.ts'
 import { type Command, type Context, ofCtsAuth } from './command.ts'
@@ -22,9 +23,15 @@ export function commandsAfar(tables: readonly Table[]): Command[] {
 }
 
 const daemonCommands = (tables: readonly Table[]) => [
-  ...questionLines(tables).map(showCommand),
+  ...questionLines(tables).flatMap(spellingsOf).map(showCommand),
+  // Where it is set is where operators look for it.
+  { ...showCommand(ownLines.retention), usage: `config ts ${ownLines.retention.usage}` },
   ...[...serverCommands, ...keptCommands, ...notifierCommands].map(ofCtsAuth),
 ]
+
+/** NetQ says `mlag` for `clag` since 2.4. */
+const spellingsOf = (line: QuestionLine) =>
+  line === checkLines.clag ? [line, { ...line, usage: line.usage.replace('clag', 'mlag') }] : [line]
 
 function showCommand({ name: question, usage, summary }: QuestionLine): Command {
   return {
@@ -124,7 +131,7 @@ const nodeCommands: readonly Command[] = [
 
 const shellCommands: readonly Command[] = [
   {
-    usage: 'resolve [vrf <vrf>] [around <text-time>]',
+    usage: 'resolve [vrf <vrf>|vlan <1-4096>] [around <text-time>]',
     summary: 'Write behind each address in a text whose it is: ip route | netq resolve',
     where: 'here',
     async run(args, context) {

@@ -5,6 +5,8 @@ import { sentenceOf } from '../platform/log.ts'
 import { momentOf, parseSpan } from '../text/time.ts'
 import type { Administering } from './command.ts'
 
+const checkMeant = (word: unknown) => (word === 'mlag' ? 'clag' : word)
+
 /** What the servers keep under a name that an operator gave it. */
 export const keptCommands: readonly Administering[] = [
   {
@@ -75,7 +77,7 @@ export const keptCommands: readonly Administering[] = [
     changes: true,
     request: ({ name, check, tests, hostname, text, span }) => ({
       path: '/v1/suppressions/add',
-      body: { name, check, tests, hostname, about: text, forMs: parseSpan(String(span)) },
+      body: { name, check: checkMeant(check), tests, hostname, about: text, forMs: parseSpan(String(span)) },
     }),
   },
   {
@@ -105,7 +107,12 @@ export const keptCommands: readonly Administering[] = [
     changes: true,
     request: ({ name, check, span, include, exclude, tests, hostnames }) => ({
       path: '/v1/validations/add',
-      body: { name, check, every: parseSpan(String(span)), args: { include, exclude, tests, hostnames } },
+      body: {
+        name,
+        check: checkMeant(check),
+        every: parseSpan(String(span)),
+        args: { include, exclude, tests, hostnames },
+      },
     }),
   },
   {

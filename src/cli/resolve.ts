@@ -18,9 +18,8 @@ interface Owner {
 }
 
 /**
- * `... | netq resolve [vrf <vrf>] [around <text-time>]`: what comes in goes out, with the names that the
- * network has for its addresses. Bytes that are no address stay as they are, whatever they mean; and all do
- * where no server answers.
+ * `... | netq resolve`: what comes in goes out, with the names that the network has for its addresses. Bytes
+ * that are no address stay as they are, whatever they mean; and all do where no server answers.
  */
 export async function resolve(args: Arguments, context: Context): Promise<number> {
   if (process.stdin.isTTY)

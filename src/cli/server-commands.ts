@@ -173,6 +173,21 @@ export const serverCommands: readonly Administering[] = [
     },
   },
   {
+    usage: `config ts add retention (all|${pastTables.join('|')}) <retention>`,
+    summary: 'For how long the past is kept, or how much of it: the limits past-days and past-gigabytes',
+    examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
+    changes: true,
+    request(args) {
+      const retention = String(args.retention)
+      const body = {
+        name: retention.endsWith('d') ? 'past-days' : 'past-gigabytes',
+        amount: Number.parseInt(retention, 10),
+        table: pastTables.find((name) => args[name]),
+      }
+      return { path: '/v1/limits/set', body }
+    },
+  },
+  {
     usage: 'config ts show limits',
     summary: 'How much one host may have or send, and all together',
     request: () => ({ path: '/v1/limits/show' }),

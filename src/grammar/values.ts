@@ -77,6 +77,10 @@ const kinds: Readonly<Record<string, Kind>> = {
     is: 'a time to come such as 2026-11-23T18:00:00Z',
   },
   span: { accepts: (word) => parseSpan(word) !== undefined, is: `a length of time: ${SPANS}` },
+  retention: {
+    accepts: (word) => /^[1-9]\d{0,5}(d|GB)$/.test(word),
+    is: 'whole days or gigabytes such as 90d or 20GB',
+  },
   hostname: host,
   hostnames: {
     accepts: (word) => word.split(',').every((one) => host.accepts(one)),
@@ -96,8 +100,9 @@ const kinds: Readonly<Record<string, Kind>> = {
     is: 'numbers of tests such as 0,2-4',
   },
   source: {
-    accepts: (word) => isIP(word) !== 0 || (/^\w[\w.-]*$/.test(word) && !addressLike.test(word)),
-    is: 'a host name or an IP address',
+    accepts: (word) =>
+      isIP(word) !== 0 || mac.accepts(word) || (/^\w[\w.-]*$/.test(word) && !addressLike.test(word)),
+    is: 'a host name, an IP address or a MAC address',
   },
 }
 
@@ -114,7 +119,7 @@ const values: Readonly<Record<string, Value>> = {
   tests: { about: 'numbers of tests, as the answer has them: 0,2-4' },
   'text-time': aMoment,
   'text-endtime': aMoment,
-  source: { about: 'who sends: a host, or an IP address', names: 'hosts' },
+  source: { about: 'who sends: a host, an IP address or a MAC address', names: 'hosts' },
   'remote-interface': anInterface,
   'remote-physical-interface': anInterface,
   'physical-port': anInterface,
@@ -139,6 +144,7 @@ const values: Readonly<Record<string, Value>> = {
   arch: { about: 'an architecture: x86_64' },
   transport: { about: 'how it is attached: sata, nvme, usb' },
   image: { about: "an image, or a pattern: 'nginx:*'" },
+  namespace: { about: 'a namespace of containerd: k8s.io' },
   network: { about: 'a network as the screen has it: bridge, host' },
   table: { about: 'a table of netq query show tables' },
   'memory-type': { about: 'as the screen has it: DDR4' },

@@ -92,7 +92,7 @@ export const ownLines = {
   },
   resolve: {
     name: 'resolve',
-    usage: 'resolve <addresses> [vrf <vrf>] [around <text-time>] [json]',
+    usage: 'resolve <addresses> [vrf <vrf>|vlan <1-4096>] [around <text-time>] [json]',
     summary: 'Whose addresses these are: hosts and interfaces',
   },
   query: {

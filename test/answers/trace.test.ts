@@ -513,3 +513,35 @@ it('goes where it went at a moment of the past', async () => {
     paths: [{ errors: [{ code: 'no-route' }] }],
   })
 })
+
+describe('from a MAC address', () => {
+  const MAC = '02:00:00:00:aa:01'
+  const withCard = () => {
+    const network = leafSpine()
+    network.change('server01', 'eth1', { macAddress: MAC })
+    return network
+  }
+
+  it('is from its IP address, there and back', async () => {
+    const from = (source: string) => traced(withCard(), '10.1.2.101', source, { bidir: true })
+    expect(await from(MAC.toUpperCase())).toEqual(await from('10.1.1.101'))
+  })
+
+  it('of a host without an agent begins where that is a neighbour', async () => {
+    const network = leafSpine().neighbor('leaf01', 'swp1', '10.1.1.77', MAC)
+    expect(await traced(network, '10.1.2.101', MAC)).toMatchObject({
+      from: '10.1.1.77',
+      verdict: 'delivered',
+    })
+  })
+
+  it('is not guessed where it has several addresses, or nobody knows it', async () => {
+    const several = await trace(withCard().own('server01', 'eth1', '10.1.1.102/24'), '10.1.2.101', MAC)
+    expect(several).toMatchObject({
+      exit: 2,
+      body: expect.stringContaining('may be 10.1.1.101, 10.1.1.102: name'),
+    })
+    const none = await trace(leafSpine(), '10.1.2.101', MAC, { bidir: true })
+    expect(none).toMatchObject({ exit: 2, body: expect.stringContaining(`no agent has the address ${MAC}`) })
+  })
+})

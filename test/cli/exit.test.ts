@@ -23,6 +23,7 @@ const samples: Readonly<Record<string, string>> = {
   'text-time': '1h',
   'text-endtime': 'now',
   span: '2h',
+  retention: '7d',
   fingerprint: '0A:1B:2C:3D:4E:5F:60:71',
   '1-65535': '514',
   '1-1000000000': '5',

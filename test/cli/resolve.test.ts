@@ -15,7 +15,10 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
     owns('leaf02', 'vlan20', '10.1.10.1/24', 'red'),
     owns('spine01', 'swp1', 'fe80::5c/64'),
   ],
-  link: [stored('spine01', { interface: 'swp1', macAddress: '44:38:39:00:00:5c', vrf: 'default' })],
+  link: [
+    stored('spine01', { interface: 'swp1', macAddress: '44:38:39:00:00:5c', vrf: 'default' }),
+    stored('leaf02', { interface: 'vlan20', type: 'vlan', vlans: ['20'], vrf: 'red' }),
+  ],
 })
 
 let program: Program
@@ -54,8 +57,11 @@ it('leaves all else as it is, to the last byte', async () => {
   expect((await resolve(`${long}10.0.0.11`)).out).toBe(`${long}10.0.0.11 (leaf01:lo)`)
 })
 
-it('names the addresses of a VRF', async () => {
-  expect((await resolve('10.1.10.1 10.0.0.11', 'vrf', 'red')).out).toBe('10.1.10.1 (leaf02:vlan20) 10.0.0.11')
+it.each([
+  ['vrf', 'red'],
+  ['vlan', '20'],
+])('names the addresses of %s %s', async (kind, name) => {
+  expect((await resolve('10.1.10.1 10.0.0.11', kind, name)).out).toBe('10.1.10.1 (leaf02:vlan20) 10.0.0.11')
 })
 
 it('gives the text back where no server answers, and says why there are no names', async () => {

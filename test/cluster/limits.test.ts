@@ -42,6 +42,15 @@ test('a limit that is set on one server holds on all, and is shown there with it
     'The limit past-days is 7 for route.\n',
   )
   expect((await typed('ts01', 'config ts show limits')).out).toMatch(/^past-days +7 +route +30 *$/m)
+  expect((await typed('ts03', 'config ts add retention route 9d')).out).toBe(
+    'The limit past-days is 9 for route.\n',
+  )
+  expect((await typed('ts03', 'config ts add retention all 20GB')).out).toBe(
+    'The limit past-gigabytes is 20 for all.\n',
+  )
+  expect((await typed('ts03', 'config ts add retention all 9h')).err).toContain(
+    'is not whole days or gigabytes',
+  )
   expect((await typed('ts02', 'config ts set limit past-days default route')).out).toBe(
     'The limit past-days is for route as for all.\n',
   )

@@ -68,6 +68,10 @@ export const gaps = vocabulary({
   'no-vrf': kind(router, (f) => `${f.hostname} has no VRF ${f.vrf}`),
   'not-in-vlan': kind({ hostname: name, vlan: amount }, (f) => `${f.hostname} is not in VLAN ${f.vlan}`),
   'no-way-back': kind({ name }, (f) => `to which address ${f.name} would be answered is not known`),
+  'several-sources': kind(
+    { mac: name, senders: text },
+    (f) => `${f.mac} may be ${f.senders}: name the one that sends`,
+  ),
   'no-source': kind(
     { ip: name },
     (f) => `no agent has the address ${f.ip}, or a neighbour with it: name the host that sends`,

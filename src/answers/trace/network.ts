@@ -215,6 +215,25 @@ export class Network {
     return this.portsIn(neighbor, (row) => row.ipAddress === ip && row.remote !== true)
   }
 
+  /**
+   * The nodes that have a MAC address, and the IP addresses that go with it: those of its interfaces, or,
+   * where no agent has it, those by which it is known as a neighbour.
+   */
+  withMac(macAddress: string): { readonly hostnames: readonly string[]; readonly ips: readonly string[] } {
+    if (!this.reading.hasAll(link, address)) return { hostnames: [], ips: [] }
+    const isIt = (row: Row) => row.macAddress === macAddress
+    const own = this.portsIn(link, isIt)
+    const heard = own.length === 0 && this.reading.hasAll(neighbor) ? this.portsIn(neighbor, isIt) : []
+    const rows = [
+      ...own.flatMap((port) => this.evidence.rowsWith(address, port.hostname, 'interface', port.interface)),
+      ...hostsOf(heard).flatMap((hostname) =>
+        this.evidence.rowsWith(neighbor, hostname, 'macAddress', macAddress),
+      ),
+    ]
+    const ips = rows.map(({ row }) => String(row.address ?? row.ipAddress).split('/')[0]!)
+    return { hostnames: hostsOf(own), ips: [...new Set(ips)] }
+  }
+
   private portsIn(table: Table, fits: (row: Row) => boolean): readonly Port[] {
     return (
       this.everywhere(table, ({ row }) => (fits(row) ? ['', String(row.interface)] : undefined)).get('') ?? []
@@ -238,6 +257,8 @@ export class Network {
     return ports
   }
 }
+
+const hostsOf = (ports: readonly Port[]) => [...new Set(ports.map(({ hostname }) => hostname))]
 
 function linkOf(row: Row): Link {
   const active = textsIn(row.active)

@@ -4,6 +4,7 @@ import { mac } from '../../tables/mac.ts'
 import { canonicalIp, parsePrefix } from '../../text/ip.ts'
 import { byNature } from '../../text/natural.ts'
 import { has } from '../../text/ranges.ts'
+import { fewOf } from '../checks/shared.ts'
 import { type Gap, gaps, open, remarked, remarks } from './causes.ts'
 import type { Link, Network } from './network.ts'
 import { type Path, startAt, type Trail } from './trail.ts'
@@ -13,6 +14,22 @@ export interface Start {
   readonly trail: Trail
   readonly hostname: string
   readonly vrf: string
+}
+
+/**
+ * Who sends, as a host or an IP address; or why that is not known. A MAC address stands for its one IP
+ * address, or for its one node where it has none. Of several none is chosen: they may be in several VRFs.
+ * @param version of what is sent; undefined: frames
+ */
+export function senderOf(network: Network, from: string, version: 4 | 6 | undefined): string | Path {
+  if (!/^(..:){5}..$/.test(from) || parsePrefix(from)) return from
+  const { hostnames, ips } = network.withMac(from.toLowerCase())
+  const fitting = ips.filter((ip) => parsePrefix(ip)?.version === (version ?? 4) && !isLinkLocal(ip))
+  const isNode = fitting.length === 0 || (version === undefined && hostnames.length === 1)
+  const senders = [...(isNode ? hostnames : fitting)].sort(byNature)
+  if (senders.length === 1) return senders[0]!
+  const several = gaps.of('several-sources', { mac: from, senders: fewOf(senders) })
+  return open(startAt(from), senders.length > 1 ? several : gaps.of('no-source', { ip: from }))
 }
 
 /**

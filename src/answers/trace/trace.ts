@@ -2,7 +2,7 @@ import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import { canonicalIp, parsePrefix } from '../../text/ip.ts'
 import { gaps, open, remarked, remarks } from './causes.ts'
 import type { Network } from './network.ts'
-import { addressOf, interfacesIn, type Start, startsFrom } from './source.ts'
+import { addressOf, interfacesIn, type Start, senderOf, startsFrom } from './source.ts'
 import { here, type Path, startAt, type Ways } from './trail.ts'
 import { Walk } from './walk.ts'
 import { LONGEST_MS, MOST_MS, workedMs } from './work.ts'
@@ -12,7 +12,7 @@ type Destination = { readonly ip: string } | { readonly mac: string; readonly vl
 
 /** What is to be traced. */
 export interface Way {
-  /** A host, or an IP address. */
+  /** A host, or an IP address; as it is asked for, also a MAC address. */
   readonly from: string
   readonly to: Destination
   /** Undefined: that of the address that sends, and of a host the default one. */
@@ -35,7 +35,10 @@ const AT_ONCE_MS = 10
 const ORDER: readonly Path['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
 
 /** The ways by which packets go now, as far as their nodes tell, and as far as there is time. */
-export async function trace(network: Network, way: Way): Promise<Traced> {
+export async function trace(network: Network, asked: Way): Promise<Traced> {
+  const from = senderOf(network, asked.from, 'ip' in asked.to ? parsePrefix(asked.to.ip)?.version : undefined)
+  if (typeof from !== 'string') return { ...asked, paths: [from], isCut: false }
+  const way = { ...asked, from }
   const paths: Path[] = []
   let isCut = false
   const [begun, worked] = [performance.now(), workedMs()]
