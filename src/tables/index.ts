@@ -3,6 +3,7 @@ import { bfd } from './bfd.ts'
 import { bgp, bgpPrefixes } from './bgp.ts'
 import { bgpDetails } from './bgp-details.ts'
 import { clag } from './clag.ts'
+import { containerd } from './containerd.ts'
 import { docker } from './docker.ts'
 import { evpn } from './evpn.ts'
 import { inventory } from './inventory.ts'
@@ -46,6 +47,7 @@ export const tables: readonly Table[] = [
   sensors,
   ntp,
   ...docker,
+  containerd,
   ...inventory,
 ]
 
