@@ -14,8 +14,8 @@ export interface Transition {
   readonly at: number
   /** When the agent saw it, by the master's clock. */
   readonly changed: number
-  readonly before?: string
-  readonly after?: string
+  readonly before?: string | undefined
+  readonly after?: string | undefined
   /** The host was decommissioned, and the row went with it. */
   readonly withHost?: true
 }
@@ -27,7 +27,7 @@ export interface Span {
 }
 
 type Of = Pick<Transition, 'hostname' | 'table'>
-type Effect = Omit<Transition, 'hostname' | 'table'>
+type Tell = (transition: Transition) => void
 
 /**
  * Tells what changed in these tables of a host, table by table, each in the order of the log: as far back as
@@ -47,7 +47,7 @@ export function eachTransition(
       const kept = { from: Math.max(span.from, keptSince(table)), to: span.to }
       if (kept.from > kept.to) continue
       const turns = recentAt(file, { hostname, table }, span.to, recent(table))
-      for (const one of effects(file, { hostname, table }, kept, turns)) tell({ hostname, table, ...one })
+      tellTurns(file, { hostname, table }, kept, turns, tell)
     }
   })
 }
@@ -76,7 +76,7 @@ export function eachDifference(
       const before = stateIn(first, recentAt(file, { hostname, table }, from, turns), from)
       const after = isOne ? new Map(before) : stateIn(file.pieceAt(hostname, table, to), turns, to)
       if (isOne) for (const one of later) turn(after, one)
-      for (const one of differences(before, after, to)) tell({ hostname, table, ...one })
+      tellDifferences({ hostname, table }, before, after, to, tell)
     }
   })
 }
@@ -97,13 +97,17 @@ function recentAt(file: HistoryFile, { hostname, table }: Of, at: number, recent
   return recent.length === 0 || file.hasPieceAfter(hostname, table, at) ? [] : recent
 }
 
-/** @param recent what is not packed yet */
-function* effects(
+/**
+ * Without generators and `...`, as a query may ask for millions of changes.
+ * @param recent what is not packed yet
+ */
+function tellTurns(
   file: HistoryFile,
   { hostname, table }: Of,
   { from, to }: Span,
   recent: readonly Turn[],
-): Generator<Effect> {
+  tell: Tell,
+): void {
   const later = file.piecesBetween(hostname, table, from, to)
   let piece: Piece = file.pieceAt(hostname, table, from) ?? { base: new Map(), turns: [] }
   let state: State | undefined
@@ -115,10 +119,15 @@ function* effects(
     const start = new Map(piece.base)
     for (const one of turns) if (one.at < ms) turn(start, one)
     // They differ only where the past has a gap: when in it that came to be, nobody knows.
-    if (state) yield* differences(state, start, ms)
+    if (state) tellDifferences({ hostname, table }, state, start, ms, tell)
     state = start
     for (const one of within) {
-      yield* effectsOf(state, one)
+      const { at, changed, key, row: after } = one
+      const before = state.get(key)?.row
+      if (key === '' && after === undefined)
+        for (const [gone, { row }] of state)
+          tell({ hostname, table, key: gone, at, changed, before: row, withHost: true })
+      else if (before !== after) tell({ hostname, table, key, at, changed, before, after })
       turn(state, one)
     }
     if (next.done) return
@@ -126,24 +135,13 @@ function* effects(
   }
 }
 
-function* effectsOf(state: State, { at, changed, key, row }: Turn): Generator<Effect> {
-  if (key !== '' || row !== undefined) yield* effect({ key, at, changed }, state.get(key)?.row, row)
-  else for (const [one, { row: before }] of state) yield { key: one, at, changed, before, withHost: true }
-}
-
-function* differences(before: State, after: State, at: number): Generator<Effect> {
-  for (const [key, { row }] of before)
-    if (!after.has(key)) yield* effect({ key, at, changed: at }, row, undefined)
-  for (const [key, { row, changed }] of after) yield* effect({ key, at, changed }, before.get(key)?.row, row)
-}
-
-function* effect(
-  of: Pick<Effect, 'key' | 'at' | 'changed'>,
-  before: string | undefined,
-  after: string | undefined,
-): Generator<Effect> {
-  if (before === after) return
-  yield { ...of, ...(before === undefined ? {} : { before }), ...(after === undefined ? {} : { after }) }
+function tellDifferences({ hostname, table }: Of, was: State, is: State, at: number, tell: Tell): void {
+  for (const [key, { row: before }] of was)
+    if (!is.has(key)) tell({ hostname, table, key, at, changed: at, before })
+  for (const [key, { row: after, changed }] of is) {
+    const before = was.get(key)?.row
+    if (before !== after) tell({ hostname, table, key, at, changed, before, after })
+  }
 }
 
 /**

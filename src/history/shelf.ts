@@ -3,8 +3,8 @@ const LETTERS = 16 * 2 ** 20
 
 interface Dated {
   readonly at: number
-  readonly before?: string
-  readonly after?: string
+  readonly before?: string | undefined
+  readonly after?: string | undefined
 }
 
 interface Kept<T> {

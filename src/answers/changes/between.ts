@@ -11,7 +11,7 @@ import { isoSecond } from '../../text/time.ts'
 import { agentNotes } from '../notes.ts'
 import { rangeAsked } from '../past.ts'
 import { type Asked, fitting, type KnownSpan, type PastKept, type Sources, unknownHost } from '../question.ts'
-import { forgottenNotes, Missing, unreadableNotes, unreadableOf } from '../unreadable.ts'
+import { forgottenNotes, leftOutNotes, Missing, unreadableNotes, unreadableOf } from '../unreadable.ts'
 
 /** The range where none is given, in milliseconds. */
 const LATELY_MS = 3_600_000
@@ -23,8 +23,8 @@ export const WITHIN_MS = 3000
 export interface Changed {
   readonly hostname: string
   readonly table: Table
-  readonly before?: StoredRow
-  readonly after?: StoredRow
+  readonly before?: StoredRow | undefined
+  readonly after?: StoredRow | undefined
   /** When the agent saw it, by the master's clock; ms since the epoch. */
   readonly changed: number
 }
@@ -132,13 +132,7 @@ export function changedIn(
     row === undefined ? undefined : read(hostname, { taken: at, changed, row })
   const rows = { before: rowOf(before), after: rowOf(after) }
   if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
-  return {
-    hostname,
-    table: tableNamed(table)!,
-    changed,
-    ...(rows.before ? { before: rows.before } : {}),
-    ...(rows.after ? { after: rows.after } : {}),
-  }
+  return { hostname, table: tableNamed(table)!, changed, before: rows.before, after: rows.after }
 }
 
 /** What is not known of the beginning of a range, as less is kept of it than of the rest. */
@@ -156,7 +150,7 @@ export function notKept(
 
 /** Of whom the newest changes are not known: as of the end of the range. */
 export async function agentsNotes(
-  { store, to }: KnownSpan,
+  { store, to }: Pick<KnownSpan, 'store' | 'to'>,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
 ): Promise<Note[]> {
@@ -167,5 +161,6 @@ export async function agentsNotes(
     ...copyNotes(health, to),
     ...agentNotes(agents, health, to, ['Rotten', 'Waiting']),
     ...unreadableNotes(unreadable, to),
+    ...[...names].flatMap((name) => leftOutNotes(agents, name)),
   ]
 }
