@@ -1,7 +1,6 @@
 import type { RequestListener } from 'node:http'
-import { SecureDoor } from '../http/secure-door.ts'
+import { SecureDoor, type SecureDoorParts } from '../http/secure-door.ts'
 import { SHOW_PORT } from '../model/requests.ts'
-import type { Paths } from '../platform/paths.ts'
 
 /** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
 export const byPath =
@@ -15,10 +14,9 @@ export const byPath =
  * @param rest of the REST API
  */
 export function networkDoor(
-  paths: Paths,
-  address: string | undefined,
+  { paths, address, log }: Pick<SecureDoorParts, 'paths' | 'address' | 'log'>,
   listener: RequestListener,
   rest: RequestListener,
 ): SecureDoor {
-  return new SecureDoor({ paths, address, port: SHOW_PORT, listener: byPath(listener, rest) })
+  return new SecureDoor({ paths, address, log, port: SHOW_PORT, listener: byPath(listener, rest) })
 }

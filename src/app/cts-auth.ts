@@ -10,7 +10,7 @@ import {
   readSecrets,
   type Secrets,
 } from '../config/secrets.ts'
-import { shareAmongUsers } from '../http/places.ts'
+import { logCrowds, shareAmongUsers } from '../http/places.ts'
 import type { ServerReport } from '../model/cluster.ts'
 import { PAST_BYTES, PEER_PORT } from '../model/cluster-wire.ts'
 import { FIGURES, pastFigures } from '../model/past-figures.ts'
@@ -262,6 +262,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     stats: (question) => statisticsFor(statistics, question),
     past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
   })
+  logCrowds(server.server, `port ${PEER_PORT}`, log)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   releasers.add('the port for the other servers', () => server.close())
@@ -303,6 +304,7 @@ async function openSockets(
   const services = servicesAccount(paths)?.uid ?? process.getuid?.()
   onlyAdministratorsChange(api, changes, callers, log, services)
   shareAmongUsers(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
+  logCrowds(api.server, 'the socket', log)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
   const passed = passedSockets()
@@ -374,6 +376,7 @@ async function serveHealth(
 ): Promise<void> {
   const past = () => ask(paths.historySocket, FIGURES, {}, PAST_MS, { as: pastFigures })
   const server = healthServer({ version: VERSION, store, situation, past })
+  logCrowds(server.server, `port ${HEALTH_PORT}`, log)
   releasers.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })

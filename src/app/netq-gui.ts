@@ -19,7 +19,7 @@ export class ConsoleDaemon extends Daemon {
     const { paths, address, log, manager, releasers } = this.parts
     const pages = new Pages(join(programs, 'web'))
     const listener = consoleListener({ paths, accounts: new Accounts(paths), pages, log })
-    const door = new SecureDoor({ paths, address, port: CONSOLE_PORT, listener })
+    const door = new SecureDoor({ paths, address, port: CONSOLE_PORT, listener, log })
     releasers.add('the port of the console', () => door.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
     const opening = new Loop(

@@ -5,7 +5,7 @@ import { byPath, networkDoor } from '../answers/network-door.ts'
 import { Followed } from '../answers/rest/followed.ts'
 import { restListener } from '../answers/rest/listener.ts'
 import { readNetqConfig } from '../config/netq-yml.ts'
-import { shareAmongUsers, whoAsks } from '../http/places.ts'
+import { logCrowds, shareAmongUsers, whoAsks } from '../http/places.ts'
 import { type Reply, refusal } from '../http/reply.ts'
 import { showListener } from '../http/show-listener.ts'
 import { Unread } from '../http/unread.ts'
@@ -57,6 +57,7 @@ export class Netqd extends Daemon {
     })
     const server = createServer(byPath(listener, local))
     shareAmongUsers(server, peerOf, own, USERS_QUESTIONS)
+    logCrowds(server, 'the socket', log)
     await listenForEveryone(server, paths.netqdSocket)
     releasers.add('the socket', () => {
       server.close()
@@ -70,7 +71,7 @@ export class Netqd extends Daemon {
       // Not on the socket: the console, which asks there, cannot tell when its user logs out.
       followed: new Followed(),
     })
-    const door = networkDoor(paths, address, listener, rest)
+    const door = networkDoor({ paths, address, log }, listener, rest)
     releasers.add('the port for the nodes', () => door.close())
     const opening = new Loop('answers to the nodes', log, () => door.look())
     releasers.add('the look for the certificate', () => opening.stop())

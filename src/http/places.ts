@@ -1,6 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
+import type { Log } from '../platform/log.ts'
 import type { Peer } from '../platform/native.ts'
 import { Rate } from './rate.ts'
 
@@ -60,6 +61,7 @@ export function sharePlaces(server: Server, limits: PlaceLimits): void {
       (known(who) || strangers.take(who, now)) &&
       (places.of(who) < each || places.makeRoom(who)) &&
       (places.taken < all || places.makeRoom())
+    if (who !== undefined && (!may || places.of(who) >= each)) server.emit(CROWDED, who)
     if (may) places.take(socket, who)
     else socket.destroy()
   })
@@ -72,6 +74,7 @@ export function sharePlaces(server: Server, limits: PlaceLimits): void {
       reply.once('close', places.busy(place))
       return true
     }
+    server.emit(CROWDED, place.who)
     places.shutOut(place, now)
     tellTooMany(reply)
     return false
@@ -84,6 +87,20 @@ export function sharePlaces(server: Server, limits: PlaceLimits): void {
   // Node would answer them by itself, as many as there are.
   server.on('checkExpectation', (call: IncomingMessage, reply: ServerResponse) => {
     if (isLetIn(call, reply)) reply.writeHead(417).end()
+  })
+}
+
+const CROWDED = 'crowded'
+
+/**
+ * Has the log name who goes beyond its share of such a server; once a minute, or it would fill the disk.
+ * @param where as it reads in a sentence: `port 9003`
+ */
+export function logCrowds(server: Server, where: string, log: Pick<Log, 'warning'>): void {
+  const seldom = new Rate(1, 1 / 60)
+  server.on(CROWDED, (who: string) => {
+    if (seldom.takes('', Math.round(performance.now())))
+      log.warning(`${who} has more connections or questions than its share of ${where}: some are refused`)
   })
 }
 

@@ -4,8 +4,9 @@ import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
+import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { LOOK_FOR_SLOW_MS, sharePlaces } from './places.ts'
+import { LOOK_FOR_SLOW_MS, logCrowds, sharePlaces } from './places.ts'
 
 /** How often it is looked whether the certificate is there, or another one, in milliseconds. */
 const LOOK_MS = 1000
@@ -21,6 +22,7 @@ export interface SecureDoorParts {
   readonly address: string | undefined
   readonly port: number
   readonly listener: RequestListener
+  readonly log: Log
 }
 
 /**
@@ -71,6 +73,7 @@ export class SecureDoor {
     )
     server.on('clientError', refuse)
     sharePlaces(server, PLACES)
+    logCrowds(server, `port ${this.parts.port}`, this.parts.log)
     server.setTimeout(STALL_MS)
     server.listen({ host: this.parts.address ?? '0.0.0.0', port: this.parts.port })
     await once(server, 'listening')

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { availableParallelism, loadavg } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -68,6 +69,11 @@ test.each<[AttackName, typeof ALL]>([
     expect(recoveredMs).toBeLessThanOrEqual(MOST.recoveredMs * howBusy())
   },
 )
+
+test('who took more than its share of a port is named in the log', () => {
+  const logs = cluster.servers.map(({ paths }) => readFileSync(paths.logs['cts-auth'], 'utf8')).join('')
+  expect(logs).toContain(`WARNING: ${rogue} has more connections or questions than its share of port 9003`)
+})
 
 test('and everything that was acknowledged meanwhile is on every server, once', async () => {
   expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')

@@ -83,7 +83,7 @@ export class TestDoor {
     const show = (asked: ShowRequest): Promise<Reply> => parts.show(asked)
     const unread = new Unread()
     const rest = restListener({ ...parts, log, unread })
-    this.door = networkDoor(paths, address, showListener({ show, log, unread }), rest)
+    this.door = networkDoor({ paths, address, log }, showListener({ show, log, unread }), rest)
   }
 
   async open(): Promise<void> {
