@@ -81,13 +81,14 @@ export const notes = vocabulary({
     { from: moment, until: moment },
     (f) => `PAST: this is what was different on ${f.until} from how it was on ${f.from}.`,
   ),
+  /** What is to be known of the earlier of two moments. */
+  'of-earlier': kind({ time: moment, note: text }, (f) => `${f.note} That was on ${f.time}.`),
   'changes-lately': plain('PAST: this is what changed in the last hour. Another while: between 3h and 2h'),
   'past-kept': kind(
     { time: moment, days: amount, size: text, growth: text, most: text },
     (f) =>
       `PAST: it is kept on this server since ${f.time}, for ${f.days} days. It takes ${f.size}${f.growth && `, ${f.growth} more a day`}, and may take ${f.most}.`,
   ),
-  'read-as-netql': kind({ sql: text }, (f) => `NETQL: this was read as the SQL \`${f.sql}\`.`),
   'past-begins': kind(
     { time: moment },
     (f) => `PAST: it is kept on this server since ${f.time}; what changed before is not known.`,
@@ -259,6 +260,13 @@ export const notes = vocabulary({
   ),
   'no-own-checks': plain(
     'NO CHECKS: no operator has written one. They are files in /etc/netq/checks.d of any server.',
+  ),
+
+  // Queries.
+  'read-as-netql': kind({ sql: text }, (f) => `NETQL: this was read as the SQL \`${f.sql}\`.`),
+  'query-cut': kind(
+    { rows: amount },
+    (f) => `INCOMPLETE: one answer has room for ${count(f.rows, 'row')} of these only. Ask for less.`,
   ),
 
   // Interface statistics.

@@ -10,12 +10,13 @@ import type { Change, Column, Happening, Row, Table } from './table.ts'
 
 /**
  * The bridges of mstpd, which speaks RSTP and MSTP in the kernel's place. The kernel then knows the states of
- * the ports and nothing of the tree.
+ * the ports and nothing of the tree. That mstpd does not answer is a failure where a bridge is left to it:
+ * `stp_state` is 2 then.
  */
 const mstpSource = scriptSource(
   'mstpctl',
   `command -v mstpctl >/dev/null || exit 0
-mstpctl -f json showbridge 2>/dev/null || :`,
+mstpctl -f json showbridge || ! grep -qsx 2 /sys/class/net/*/bridge/stp_state`,
   { ...EVERY_OTHER, triggers: ['link'] },
 )
 const keys = ['bridge']

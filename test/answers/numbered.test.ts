@@ -31,6 +31,7 @@ Address Families Test      : skipped
 Hold Time Test             : skipped
 Router ID Test             : skipped
 Stale-path Time Test       : skipped
+Interface MTU Test         : skipped
 
 Session Establishment Test details:
 Hostname    VRF      Peer Name    Peer Hostname    Reason           Last Changed

@@ -134,6 +134,11 @@ it('reads what is no SQL as NetQL, and says how', async () => {
   await expect(ask('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
 })
 
+it('says in a text and beside CSV, too, that an answer is cut', async () => {
+  const { notes } = await ask("select 1 union all select printf('%.*c', 34000000, 'x')", { csv: true })
+  expect(notes).toEqual([{ code: 'query-cut', facts: { rows: 1 } }])
+})
+
 it('names what there is to ask of', async () => {
   const { body } = await show({ question: 'query-tables', args: {} }, reader, NOW)
   expect(body).toMatch(/^bgp +hostname, vrf, peerName +BGP sessions/m)

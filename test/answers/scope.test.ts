@@ -24,14 +24,15 @@ Test    Name                   Verdict    Judged    Failed    Unknown
 2       Hold Time              passed     2         0         0
 3       Router ID              skipped    0         0         0
 4       Stale-path Time        skipped    0         0         0
+5       Interface MTU          skipped    0         0         0
 `)
   expect(exit).toBe(0)
 })
 
 it.each([
-  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped']],
-  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped']],
-  ['exclude', '0,3', ['skipped', 'passed', 'passed', 'skipped', 'passed']],
+  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped']],
+  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped']],
 ])('%s %s', async (word, tests, verdicts) => {
   const { body } = await check({ [word]: true, tests, json: true })
   const found = JSON.parse(body) as { verdict: string; tests: { verdict: string }[] }
@@ -40,9 +41,9 @@ it.each([
 })
 
 it.each([
-  ['include', '5', 'There is no test 5, so nothing was judged. The tests are 0 Session Establishment, 1 '],
+  ['include', '6', 'There is no test 6, so nothing was judged. The tests are 0 Session Establishment, 1 '],
   ['exclude', '3-1', 'There is no test 3-1, so nothing was judged.'],
-  ['exclude', '0-4', 'That leaves no test, so nothing was judged.'],
+  ['exclude', '0-5', 'That leaves no test, so nothing was judged.'],
 ])('%s %s is refused: there would be nothing to judge by', async (word, tests, sentence) => {
   await expect(check({ [word]: true, tests })).rejects.toThrow(sentence)
 })

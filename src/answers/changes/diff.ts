@@ -8,6 +8,7 @@ import { copyNotes } from '../../store/copy-notes.ts'
 import { shownAs, shownNames, shownTables } from '../../tables/index.ts'
 import { byNature } from '../../text/natural.ts'
 import { textTable } from '../../text/table.ts'
+import { isoSecond } from '../../text/time.ts'
 import { rangeAsked } from '../past.ts'
 import {
   type AnswerValue,
@@ -94,11 +95,15 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
       copyNotes({ ...(await store.health()), markerTime: now }, now),
     ),
   )
+  const ofThen = await agentsNotes({ store: before, to: range.from }, tables, fits)
   const about = [
     notes.of('differences', timesOf(range)),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...notKept(known, tables, fits),
     ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
+    ...ofThen
+      .filter(({ code }) => !HARMLESS.includes(code))
+      .map((note) => notes.of('of-earlier', { time: isoSecond(range.from), note: notes.words(note) })),
     ...(await agentsNotes(known, tables, fits)),
     ...missing.notes,
   ]

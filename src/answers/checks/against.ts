@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { checkNameOf } from '../../model/checks.ts'
 import { EXIT } from '../../model/exit.ts'
 import type { Note } from '../../model/note.ts'
+import { lldp } from '../../tables/lldp.ts'
 import { textTable } from '../../text/table.ts'
 import { isoSecond } from '../../text/time.ts'
 import { earlierAsked } from '../past.ts'
@@ -95,10 +96,18 @@ function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
       if (fails(found)) return []
       if (evidence.heard(found.hostname) === undefined)
         return [{ found: { ...found, reason: 'no agent has this name' }, fate: 'not judged any more' }]
+      if (isCut(found, evidence))
+        return [{ found: { ...found, reason: 'nobody is heard there by LLDP' }, fate: 'not judged any more' }]
       // The whole host cannot be judged, or this alone: it is among those above.
       return isOpen({ ...found, about: {} }) || isOpen(found) ? [] : [{ found, fate: 'healed' }]
     }),
   ]
+}
+
+/** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
+function isCut({ hostname, about }: Found, evidence: Evidence): boolean {
+  const heard = about.peerInterface === undefined ? undefined : evidence.rows(lldp, hostname)
+  return heard?.every(({ row }) => row.interface !== about.interface) === true
 }
 
 /** Whether the same test found the same thing among these. */

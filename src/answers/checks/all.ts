@@ -1,6 +1,7 @@
 import { checkLines, checkNameOf } from '../../model/checks.ts'
 import { notesJson } from '../../model/note.ts'
 import { textTable } from '../../text/table.ts'
+import { without } from '../../text/without.ts'
 import type { Asked, Question } from '../question.ts'
 import { number, oneOf, text } from '../schema.ts'
 import { against, comparedSchema } from './against.ts'
@@ -39,8 +40,16 @@ export const allQuestion: Question = {
       failed: failed.length,
       unknown: unknown.length,
     }))
+    // A network without OSPF is none of which something is unknown: all nodes have said that they have none.
+    const absent = rows.filter(
+      ({ judged, unknown }, i) =>
+        judged + unknown === 0 && all[i]!.of === undefined && all[i]!.tests.length > 0,
+    )
+    const counted = absent.some(({ check }) => check === 'agents') ? rows : without(rows, absent)
     const verdict =
-      (['failed', 'unknown'] as const).find((one) => rows.some((row) => row.verdict === one)) ?? 'passed'
+      (['failed', 'unknown'] as const).find((one) => counted.some((row) => row.verdict === one)) ?? 'passed'
+    const besides =
+      counted.length < rows.length ? 'Checks with nothing to judge do not count for the exit status.\n' : ''
     const json = {
       ...notesJson(notes),
       verdict,
@@ -59,7 +68,7 @@ export const allQuestion: Question = {
         : {
             text:
               compared?.text ??
-              `${textTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\nWhat is behind a line: netq check <name>\n`,
+              `${textTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${besides}What is behind a line: netq check <name>\n`,
           }),
       notes,
       exit: compared?.exit ?? EXIT_OF[verdict],

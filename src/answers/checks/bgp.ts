@@ -1,10 +1,12 @@
 import { checkLines } from '../../model/checks.ts'
+import { address } from '../../tables/address.ts'
 import { bgp as table } from '../../tables/bgp.ts'
 import { bgpDetails } from '../../tables/bgp-details.ts'
 import { SHUT_DOWN } from '../../tables/bgp-sessions.ts'
-import type { Row } from '../../tables/table.ts'
+import { link } from '../../tables/link.ts'
+import type { Row, StoredRow, Table, Value } from '../../tables/table.ts'
 import { without } from '../../text/without.ts'
-import { type Check, judgeRows, SESSIONS_COUNTED } from './check.ts'
+import { type Check, judgeRows, SESSIONS_COUNTED, type Test } from './check.ts'
 import type { Evidence } from './evidence.ts'
 import { fewOf, notShared } from './shared.ts'
 
@@ -18,22 +20,65 @@ const HERE = ['routerId', 'localAddress']
 const THERE = ['peerRouterId', 'peerAddress']
 
 /** What the other end of each session tells of it, as far as it is known who that is. */
-function otherEnds(evidence: Evidence): (row: Row) => Row | undefined {
+function otherEnds(evidence: Evidence): (row: Row) => StoredRow | undefined {
   const named = (row: Row, fields: readonly string[]) => {
     const names = fields.map((field) => row[field])
     return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
   }
   const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(bgpDetails, hostname) ?? [])
-  const found = new Map(rows.map(({ row }) => [named(row, [...HERE, ...THERE]), row]))
+  const found = new Map(rows.map((one) => [named(one.row, [...HERE, ...THERE]), one]))
   found.delete(undefined)
   return (row) => found.get(named(row, [...THERE, ...HERE]))
 }
 
 /** By address family, from `ipv4Unicast: 360`. */
-function stalePathTimes(row: Row | undefined): ReadonlyMap<string, string> {
-  const times = Array.isArray(row?.stalePathTimes) ? row.stalePathTimes.map(String) : []
+function stalePathTimes(row: Row): ReadonlyMap<string, string> {
+  const times = Array.isArray(row.stalePathTimes) ? row.stalePathTimes.map(String) : []
   return new Map(times.map((text) => text.split(': ') as [string, string]))
 }
+
+/**
+ * A test of the sessions whose other end is known. The others, such as those with a provider, are not among
+ * what it says that it has judged.
+ * @param differences each in a few words; undefined: there is nothing to compare
+ */
+function atBothEnds(
+  name: string,
+  also: readonly Table[],
+  differences: (here: StoredRow, there: StoredRow, evidence: Evidence) => readonly string[] | undefined,
+): Test {
+  return {
+    name,
+    needs: [bgpDetails, ...also],
+    judge(evidence) {
+      const otherEnd = otherEnds(evidence)
+      return (hostname) => {
+        const compared = new Map<StoredRow, readonly string[]>()
+        for (const here of evidence.rows(bgpDetails, hostname) ?? []) {
+          const there = otherEnd(here.row)
+          const found = there && differences(here, there, evidence)
+          if (found) compared.set(here, found)
+        }
+        return judgeRows([...compared.keys()], (here) => {
+          const reason = fewOf(compared.get(here)!)
+          return reason === '' ? undefined : { verdict: 'failed', about: about(here.row), reason }
+        })
+      }
+    },
+  }
+}
+
+/** Of the interface that a session is named after, or that has its address. That of a loopback is none. */
+function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): Value | undefined {
+  const called = (name: Value | undefined) => evidence.rowsWith(link, hostname, 'interface', name)[0]?.row
+  const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, ADDRESSES)
+  const isOwn = (one: StoredRow) => String(one.row.address).startsWith(`${row.localAddress}/`)
+  const own = called(row.peerName) ?? called(addresses.find(isOwn)?.row.interface)
+  return ['loopback', 'dummy', 'vrf'].includes(String(own?.type)) ? undefined : own?.mtu
+}
+
+/** Addresses that are looked through for each session: a host may tell 10,000 of both. */
+const ADDRESSES = 500
 
 export const bgp: Check = {
   line: checkLines.bgp,
@@ -88,23 +133,19 @@ export const bgp: Check = {
       of: (row) => (row.routerId === null ? undefined : `${row.routerId} (VRF ${row.vrf})`),
       about,
     }),
-    {
-      // How long who restarts is waited for: if one end gives up before the other, packets go one way only.
-      name: 'Stale-path Time',
-      needs: [bgpDetails],
-      judge(evidence) {
-        const otherEnd = otherEnds(evidence)
-        return (hostname) =>
-          judgeRows(evidence.rows(bgpDetails, hostname) ?? [], ({ row }) => {
-            const theirs = stalePathTimes(otherEnd(row))
-            const different = [...stalePathTimes(row)].flatMap(([family, time]) => {
-              const other = theirs.get(family) ?? time
-              return other === time ? [] : [`${family}: Stale-path time mismatch (${time}, ${other})`]
-            })
-            if (different.length === 0) return undefined
-            return { verdict: 'failed', about: about(row), reason: fewOf(different) }
-          })
-      },
-    },
+    // How long who restarts is waited for: if one end gives up before the other, packets go one way only.
+    atBothEnds('Stale-path Time', [], (here, there) => {
+      const theirs = stalePathTimes(there.row)
+      return [...stalePathTimes(here.row)].flatMap(([family, time]) => {
+        const other = theirs.get(family) ?? time
+        return other === time ? [] : [`${family}: Stale-path time mismatch (${time}, ${other})`]
+      })
+    }),
+    // Keepalives are small: the session is up, and large packets are lost.
+    atBothEnds('Interface MTU', [link, address], (here, there, evidence) => {
+      const [ours, theirs] = [mtuOf(here, evidence), mtuOf(there, evidence)]
+      if (typeof ours !== 'number' || typeof theirs !== 'number') return undefined
+      return ours === theirs ? [] : [`MTU mismatch (${ours}, ${theirs})`]
+    }),
   ],
 }

@@ -1,5 +1,6 @@
 import { checkLines } from '../../model/checks.ts'
 import { lldp } from '../../tables/lldp.ts'
+import { count } from '../../text/count.ts'
 import { type Check, judgeRows } from './check.ts'
 
 /** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
@@ -32,16 +33,17 @@ export const coverage: Check = {
       name: 'Tables Read',
       needs: [],
       judge: (evidence) => (hostname) => {
-        const unread = evidence.unreadable(hostname)
-        return {
-          of: unread.length,
-          findings: unread.map(({ table, why, since }) => ({
-            verdict: 'failed' as const,
+        const findings = [
+          ...evidence
+            .unreadable(hostname)
+            .map(({ table, why, since }) => ({ about: { table }, reason: `cannot be read: ${why}`, since })),
+          ...Object.entries(evidence.leftOut(hostname)).map(([table, rows]) => ({
             about: { table },
-            reason: `cannot be read: ${why}`,
-            since,
+            reason: `${count(rows, 'row')} not collected`,
           })),
-        }
+        ].map((one) => ({ verdict: 'failed', ...one }) as const)
+        const isHeard = evidence.heard(hostname)!.status === 'Fresh'
+        return { of: Math.max(Number(isHeard), findings.length), findings }
       },
     },
     {

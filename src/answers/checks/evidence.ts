@@ -5,6 +5,7 @@ import { mac } from '../../tables/mac.ts'
 import { neighbor } from '../../tables/neighbor.ts'
 import { route } from '../../tables/route.ts'
 import { keyOf, type StoredRow, type Table, type Value } from '../../tables/table.ts'
+import { count } from '../../text/count.ts'
 import { canonicalHost } from '../../text/host-name.ts'
 import type { Changed } from '../changes/between.ts'
 import { type Freshness, statusOf } from '../freshness.ts'
@@ -147,6 +148,7 @@ export class Evidence {
     onRead?.(table, hostname)
     const agent = agents.get(hostname)
     if (!agent || !isCurrent(agent, shownAs(table.name), health, at)) return undefined
+    if (health.past?.gap || this.leftOut(hostname)[shownAs(table.name)]) return undefined
     return this.isTooMany(table, hostname) ? undefined : (rows.get(table.name)?.get(hostname) ?? [])
   }
 
@@ -171,6 +173,7 @@ export class Evidence {
   heard(hostname: string): Freshness | undefined {
     const { agents, health, at } = this.known
     const agent = agents.get(hostname)
+    if (agent && health.past?.gap) return { status: 'Waiting', reason: 'nothing is known of that time' }
     return agent && statusOf(agent, health, at)
   }
 
@@ -185,6 +188,11 @@ export class Evidence {
     return agent ? unreadableOf([agent]) : []
   }
 
+  /** How many rows of each table the agent of a host has no room for: any of them may be the wrong one. */
+  leftOut(hostname: string): Readonly<Record<string, number>> {
+    return this.known.agents.get(hostname)?.info.leftOut ?? {}
+  }
+
   /** Why the rows of a host are not known to be so now, in a few words. */
   whyUnknown(table: Table, hostname: string): string {
     const heard = this.heard(hostname)
@@ -193,6 +201,8 @@ export class Evidence {
     const name = shownAs(table.name)
     if (this.isTooMany(table, hostname)) return `it has more rows of ${name} than are looked through`
     const unread = this.unreadable(hostname).find((one) => one.table === name)
+    const more = this.leftOut(hostname)[name]
+    if (more && !unread) return `its agent leaves out ${count(more, 'row')} of ${name}`
     return `its ${name} cannot be read: ${unread?.why ?? 'it is not known why'}`
   }
 

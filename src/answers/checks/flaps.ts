@@ -3,12 +3,12 @@ import { stateAt } from '../../history/past.ts'
 import { storedRow } from '../../store/stored-row.ts'
 import { link } from '../../tables/link.ts'
 import { linkHappening } from '../../tables/link-happening.ts'
-import type { StoredRow } from '../../tables/table.ts'
 import { ago } from '../../text/duration.ts'
 import { changedIn } from '../changes/between.ts'
 import type { KnownSpan, PastKept } from '../question.ts'
 import type { Finding, Test } from './check.ts'
 import type { Evidence, LostLinks } from './evidence.ts'
+import { isPort } from './links.ts'
 
 /** A link that is lost so often within this time is flapping: whoever moves a cable does it less often. */
 const TIMES = 5
@@ -17,8 +17,6 @@ const WITHIN_MS = 3_600_000
 const LOOK_MS = 4000
 /** A past begins a moment after the network that it is of, and is as much behind; milliseconds. */
 const SLACK_MS = 60_000
-
-const isPort = ({ row }: StoredRow) => ['bond', 'eth', 'swp'].includes(String(row.type))
 
 /** Links that come and go, of which a check that looks at them while they are up would know nothing. */
 export const flaps: Test = {

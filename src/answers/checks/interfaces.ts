@@ -3,21 +3,33 @@ import { link } from '../../tables/link.ts'
 import { lldp } from '../../tables/lldp.ts'
 import { port } from '../../tables/port.ts'
 import type { Table } from '../../tables/table.ts'
-import type { Check, Test } from './check.ts'
+import { type Check, judgeRows, type Test } from './check.ts'
 import { flaps } from './flaps.ts'
-import { compareEnds, ENDS } from './links.ts'
+import { compareEnds, ENDS, isPort } from './links.ts'
 
 /** A field that both ends tell has to be the same: `Speed mismatch (100G, 40G)`, this end first. */
 function same(name: string, table: Table, field: string): Test {
   return compareEnds({
     name,
     table,
+    told: field,
     differs(here, there) {
       const [ours, theirs] = [here[field], there[field]]
       if (typeof ours !== 'string' || typeof theirs !== 'string' || ours === theirs) return undefined
       return `${name} mismatch (${ours}, ${theirs})`
     },
   })
+}
+
+/** LLDP forgets who was at the other end of a cable that is cut: the other tests never see that one. */
+const carrier: Test = {
+  name: 'Carrier',
+  needs: [link],
+  judge: (evidence) => (hostname) =>
+    judgeRows((evidence.rows(link, hostname) ?? []).filter(isPort), ({ row }) => {
+      if (row.adminState !== 'up' || row.state !== 'down') return undefined
+      return { verdict: 'failed', about: { interface: String(row.interface) }, reason: 'it has no link' }
+    }),
 }
 
 export const interfaces: Check = {
@@ -37,5 +49,6 @@ export const interfaces: Check = {
     same('Speed', port, 'speed'),
     same('Autoneg', port, 'autoneg'),
     flaps,
+    carrier,
   ],
 }

@@ -20,6 +20,9 @@ export const LINKS_COUNTED: Check['summary'] = [
   ['Unverified Links', 'unverifiedLinkCount', 'unknownThings'],
 ]
 
+/** Whether an interface has a cable, or several. */
+export const isPort = ({ row }: StoredRow) => ['bond', 'eth', 'swp'].includes(String(row.type))
+
 /** What is compared at both ends of a cable. */
 interface Comparison {
   readonly name: string
@@ -29,6 +32,8 @@ interface Comparison {
   readonly ofBond?: true
   /** Other tables that it looks into, for what an interface itself does not tell. */
   readonly also?: readonly Table[]
+  /** A field without which nothing is compared: where this end alone tells it, the cable is unknown. */
+  readonly told?: string
   /** Which of several rows of one interface counts. */
   fits?(row: Row): boolean
   /**
@@ -81,6 +86,9 @@ function judgeCable(
   const there = endOf(evidence, comparison, peer, about.peerInterface)
   if (!here) return unknown(`${hostname} has no interface ${about.interface}`)
   if (!there) return unknown(`${peer} has no interface ${about.peerInterface}`)
+  const { told } = comparison
+  if (told !== undefined && typeof here.row[told] === 'string' && typeof there.row[told] !== 'string')
+    return unknown(`${peer} tells no ${told} of ${about.peerInterface}`)
   const reason = comparison.differs(here.row, there.row, evidence, [hostname, peer])
   if (reason === undefined) return undefined
   return { verdict: 'failed', about, reason, since: Math.max(here.agentTime, there.agentTime) }

@@ -75,7 +75,13 @@ function wrongWith(
   if (host === undefined) return { verdict: 'unknown', about, reason: 'nobody is heard there by LLDP' }
   if (!evidence.rows(lldp, host))
     return { verdict: 'unknown', about, reason: `${host}: ${evidence.whyUnknown(lldp, host)}` }
-  return { verdict: 'failed', about, reason: 'nobody is heard there by LLDP' }
+  const [own] = evidence.rowsWith(link, hostname, 'interface', port)
+  return {
+    verdict: 'failed',
+    about,
+    reason: 'nobody is heard there by LLDP',
+    ...(own && { since: own.agentTime }),
+  }
 }
 
 /** Whether a neighbour is this interface of this node: LLDP may name it with a domain, or by its MAC. */
@@ -89,9 +95,10 @@ function isEnd(evidence: Evidence, { row }: StoredRow, peer: string, port: strin
 /** Whether two names are of one interface: either may be its MAC address. */
 function isPort(evidence: Evidence, hostname: string, one: string, other: string): boolean {
   if (one.toLowerCase() === other.toLowerCase()) return true
-  const named = (name: string) =>
-    evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.macAddress ?? name.toLowerCase()
-  return named(one) === named(other)
+  // Not one's against the other's: the members of a bond have the same.
+  const hasAddress = (name: string, address: string) =>
+    evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
+  return hasAddress(one, other) || hasAddress(other, one)
 }
 
 const shortOf = (name: string) => canonicalHost(name).split('.')[0]

@@ -34,7 +34,8 @@ export const queryQuestion: Question = {
       return answered(sql)
     })
     const { health, unreadable, isCut } = about!
-    const notes = [...readAs, ...about!.notes]
+    const cut = found.isCut ? [allNotes.of('query-cut', { rows: found.rows.length })] : []
+    const notes = [...readAs, ...about!.notes, ...cut]
     if (asked.args.csv === true) return { text: csvOf(found), notes }
     const listing = listingOf(found, isCut)
     return answerOf(listing, asked, notes, health, at, unreadable)
