@@ -14,12 +14,14 @@ export async function removeHosts(
   prefix: string,
   servers: number,
   hosts: readonly string[],
+  { thoughHeard = false } = {},
 ): Promise<RemovedHosts> {
+  const removal = thoughHeard ? 'netq_purge' : 'netq_decommission'
   const tables = await tablesOf(redis, prefix, hosts)
   const gone: string[] = []
   const heard: string[] = []
   for (const host of hosts) {
-    const answer = await redis.call('FCALL', 'netq_decommission', 0, host, ...(tables.get(host) ?? []))
+    const answer = await redis.call('FCALL', removal, 0, host, ...(tables.get(host) ?? []))
     if (answer === 'OK') gone.push(host)
     else if (answer === 'HEARD') heard.push(host)
   }

@@ -126,15 +126,9 @@ test('rows that fill the memory are said on every screen, the agents wait, and d
     return state === 'refused' && sentence === 'the master takes no rows now: its memory is full'
   })
   expect(cluster.history.acknowledgedSince(since)).toBe(false)
-  // Silent for long enough, as an operator would see it after 90 s.
-  const silent = `#!lua flags=allow-oom\nreturn redis.call('HSET', KEYS[1], 'seen', ARGV[1])`
-  const key = keysOf(master).agent(ROGUE)
-  await adminOf(master, 'redis', 'EVAL', silent, '1', key, String(Date.now() - 120_000))
-  await until('the copy of ts02 knows it', async () => {
-    const { out } = await cluster.netq('ts02', ROGUE, 'show', 'agents', 'json')
-    return !/Fresh/.test(out)
-  })
-  expect(await cluster.netq('ts02', 'decommission', ROGUE, 'yes')).toMatchObject({
+  // A slip with a pattern takes nobody who is heard. The rogue was heard just now, and goes.
+  expect(await cluster.netq('ts02', 'decommission', 'load*', 'yes')).toMatchObject({ status: 1 })
+  expect(await cluster.netq('ts02', 'decommission', ROGUE, 'purge')).toMatchObject({
     status: 0,
     out: 'rogue is decommissioned.\n',
   })

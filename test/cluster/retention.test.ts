@@ -65,9 +65,9 @@ describe('what gives way', () => {
 describe('hosts that make it short', () => {
   test('are slowed down while the log has no more than twice the least, and for a minute after', () => {
     const retention = new Retention()
-    retention.adapt(held(0.78, { log: 61 * MINUTE, stats: 0 }), NOW)
+    retention.adapt(held(0.78, { log: 61 * MINUTE, stats: DAY }), NOW)
     expect(retention.paced).toBe(false)
-    const large = { ...held(0.78, { log: 59 * MINUTE, stats: 0 }, undefined, 40), taken: 7.8e9, most: 1e10 }
+    const large = { ...held(0.78, { log: 59 * MINUTE, stats: DAY }, undefined, 40), taken: 7.8e9, most: 1e10 }
     const log = { ...large.log, bytes: 5e9 }
     retention.adapt({ ...large, log }, NOW)
     // Its budget in half an hour, divided among 40, four times.
@@ -77,6 +77,14 @@ describe('hosts that make it short', () => {
     expect(retention.paced).toBe(true)
     retention.adapt(held(0.1, all), NOW + 61_000)
     expect(retention.paced).toBe(false)
+  })
+
+  test('are slowed down, too, where their samples alone crowd out those of the others', () => {
+    const retention = new Retention()
+    retention.adapt(held(0.6, { log: DAY, stats: 21 * MINUTE }, { log: 0.1, stats: 0.4 }), NOW)
+    expect(retention.paced).toBe(false)
+    retention.adapt(held(0.6, { log: DAY, stats: 19 * MINUTE }, { log: 0.1, stats: 0.4 }), NOW)
+    expect(retention.paced).toBe(true)
   })
 
   test('have their share of half of the room for rows, where four fifths are taken, until that is over', () => {

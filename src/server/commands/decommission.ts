@@ -8,6 +8,7 @@ import { type Say, steps } from '../../model/step.ts'
 import { removeHosts } from '../../store/hosts.ts'
 import { keysUnder } from '../../store/keys.ts'
 import { LocalReader } from '../../store/reader.ts'
+import { isPattern } from '../../text/glob.ts'
 import { hostMatcher } from '../../text/host-name.ts'
 import { byNature } from '../../text/natural.ts'
 import { atMaster } from './kept.ts'
@@ -21,7 +22,8 @@ type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<Agen
 
 /**
  * `netq decommission`: hosts that are gone are so on every screen. Only those whose agents are silent: a host
- * that is heard would be back with its next batch.
+ * that is heard would be back with its next batch. But who has filled the memory need not fall silent: one
+ * host that is named in full goes then in any case, and has its share only when it is back.
  * @returns the exit status of the command
  */
 export async function decommission(
@@ -30,7 +32,7 @@ export async function decommission(
   say: Say,
 ): Promise<number> {
   const { hostname, yes } = asked
-  const master = writerIn(await look(parts))?.ip
+  const { ip: master, redis } = writerIn(await look(parts)) ?? {}
   if (master === undefined) {
     say(steps.of('none-to-remove-at'))
     return EXIT.unjudged
@@ -41,7 +43,8 @@ export async function decommission(
     return EXIT.no
   }
   const now = Date.now()
-  const silent = known.filter(({ seen, info }) => now - seen >= silentAfter(info.heartbeatMs))
+  const thoughHeard = redis?.memoryFull === true && !isPattern(hostname)
+  const silent = known.filter(({ seen, info }) => thoughHeard || now - seen >= silentAfter(info.heartbeatMs))
   const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
   if (heard.length > 0) say(steps.of('hosts-heard', someOf(heard)))
   if (silent.length === 0) return EXIT.no
@@ -67,9 +70,10 @@ export async function removeHere(
   { local, controller }: Pick<ServerParts, 'local' | 'controller'>,
   hosts: readonly string[],
 ): Promise<RemovedHosts> {
-  const { desired } = await controller.report()
+  const { desired, redis } = await controller.report()
   const servers = desired?.formed ? desired.order.length : 1
-  return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts)
+  const thoughHeard = redis?.memoryFull === true && hosts.length === 1
+  return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
 }
 
 function removeAt(parts: ServerParts, master: string, hosts: readonly string[]): Promise<RemovedHosts> {

@@ -78,7 +78,7 @@ export class Retention {
   private shortened = Number.NEGATIVE_INFINITY
   /** What a host's share of the log is, in bytes a second; undefined: nobody has looked. */
   fair: number | undefined
-  /** Whether no host may add more than that for long: the log is short of room. */
+  /** Whether no host may add more than that for long: the log or the statistics are short of room. */
   paced = false
   /** How many bytes the rows of a host may take; undefined: there is room. */
   share: number | undefined
@@ -99,7 +99,10 @@ export class Retention {
     }
     const logShort = isShort(log, LOG)
     this.logMs = next(this.logMs, log, logShort, logAtLeastMs)
-    this.statsMs = next(this.statsMs, stats, isShort(stats, STATS), STATS_AT_LEAST_MS)
+    const statsShort = isShort(stats, STATS)
+    this.statsMs = next(this.statsMs, stats, statsShort, STATS_AT_LEAST_MS)
+    const isFlooded = stats.bytes > STATS.budget * most && now - stats.oldest < 2 * STATS_AT_LEAST_MS
+    if (statsShort && isFlooded) this.shortened = now
     if (logShort && now - log.oldest < 2 * logAtLeastMs) this.shortened = now
     const all = (LOG.budget * most) / (logAtLeastMs / 1000)
     const fair = Math.min(FAIR_MOST, FAIR_TIMES / Math.max(1, hosts))

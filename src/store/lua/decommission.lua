@@ -5,7 +5,8 @@
 -- an entry with a line "X", by which those who follow it know the same. Its name is anybody's. Returns OK;
 -- HEARD: its agent was not silent for as long as it takes to be taken for gone; UNKNOWN: there is no such
 -- host.
-local function decommission(_, args)
+-- netq_purge host [table]...                                        The same, whether it is heard or not.
+local function remove_host(args, though_heard)
   local host = args[1]
   local key = agent_key(host)
   local known = call('HMGET', key, 'seen', 'heartbeat', 'mark')
@@ -13,7 +14,7 @@ local function decommission(_, args)
     return 'UNKNOWN'
   end
   local now = now_ms()
-  if known[1] and now - known[1] < silent_after(known[2]) then return 'HEARD' end
+  if not though_heard and known[1] and now - known[1] < silent_after(known[2]) then return 'HEARD' end
   for i = 2, #args do
     call('UNLINK', DATA .. 's:' .. args[i] .. ':' .. host, DATA .. 'sync:' .. args[i] .. ':' .. host)
   end
@@ -26,4 +27,5 @@ local function decommission(_, args)
   return 'OK'
 end
 
-register_for_servers('netq_decommission', decommission, 'allow-oom')
+register_for_servers('netq_decommission', function(_, args) return remove_host(args) end, 'allow-oom')
+register_for_servers('netq_purge', function(_, args) return remove_host(args, true) end, 'allow-oom')
