@@ -1,4 +1,4 @@
-import { useRef, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ConsoleCluster, ConsoleServer } from '../src/model/console.ts'
 import { CONSOLE_PORT } from '../src/model/console.ts'
 import { binaryAmount } from '../src/text/amount.ts'
@@ -8,8 +8,9 @@ import { actionsOn, OtherActions } from './actions.tsx'
 import { useAddress } from './address.ts'
 import { useAnswer, useLive } from './ask.ts'
 import { Changes, Then } from './master.tsx'
-import { type Grade, HostLink, Mark, Notes, State } from './parts.tsx'
+import { type Grade, HostLink, Mark, State } from './parts.tsx'
 import { useSession } from './session.ts'
+import { rememberOthers, Unanswered } from './unanswered.tsx'
 
 /** How often the servers are looked at, and how long one may take to say how they are, in milliseconds. */
 const EVERY_MS = 1000
@@ -36,7 +37,9 @@ function Now() {
   const names = useNames(answer?.servers.map(({ server }) => server) ?? [])
   const { administers } = useSession()
   const [action, setAction] = useState<Action>()
-  if (!answer) return <Notes notes={refusal ? [refusal.message] : []} grade="bad" />
+  const others = answer?.servers.map(({ server }) => server).filter((server) => server !== answer.self)
+  useEffect(() => others && rememberOthers(others), [others?.join()])
+  if (!answer) return refusal ? <Unanswered why={refusal.message} /> : null
   const old = refusal !== undefined || age > OLD_MS
   const now = answer.at * 1000 + age
   return (

@@ -2,7 +2,7 @@ import { addressOf, go, lasting, useAddress, type Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { Link, Notes, Waiting } from './parts.tsx'
 import { type Answer, headsOf, linesOf, notesOf, rowsIn } from './records.ts'
-import { type Fields, useQuestions } from './registry.ts'
+import { allQuestions, type Fields } from './registry.ts'
 import { Table } from './table.tsx'
 
 /** What became of a row, as REST calls it, with a sign that says it without a colour. */
@@ -26,8 +26,8 @@ export function Compare() {
     table = '',
     sort = '',
   } = Object.fromEntries(query)
-  const fields = useQuestions()
-    ?.find(({ name }) => name === 'diff')
+  const fields = allQuestions()
+    .find(({ name }) => name === 'diff')
     ?.lists.get('differences')
   const asked = {
     'text-time': from,

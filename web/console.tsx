@@ -1,4 +1,4 @@
-import { render } from 'preact'
+import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/console.ts'
 import { ago } from '../src/text/duration.ts'
@@ -11,25 +11,34 @@ import { LogIn } from './log-in.tsx'
 import { Moment } from './moment.tsx'
 import { Network } from './network.tsx'
 import { NodePage } from './node.tsx'
-import { Link, Notes } from './parts.tsx'
+import { Link, Notes, Waiting } from './parts.tsx'
+import { useRegistry } from './registry.ts'
 import { Session } from './session.ts'
 import { Terminal } from './terminal.tsx'
 import { Topology } from './topology.tsx'
 import { Trace } from './trace.tsx'
+import { Unanswered } from './unanswered.tsx'
 import { Validation } from './validation.tsx'
+
+/** A page that is made of the questions that the server answers; or why the server does not say them. */
+const withQuestions = (Page: FunctionComponent) =>
+  function Asking() {
+    const { isKnown, refusal } = useRegistry()
+    return isKnown ? <Page /> : refusal ? <Unanswered why={refusal.message} /> : <Waiting />
+  }
 
 const PAGES = [
   // These two ask again by themselves.
   { path: '/cluster', title: 'Cluster', Page: Cluster, isLive: true },
   { path: '/topology', title: 'Topology', Page: Topology, isLive: true },
-  { path: '/network', title: 'Network', Page: Network },
-  { path: '/validation', title: 'Validation', Page: Validation },
-  { path: '/events', title: 'Events', Page: Events },
+  { path: '/network', title: 'Network', Page: withQuestions(Network) },
+  { path: '/validation', title: 'Validation', Page: withQuestions(Validation) },
+  { path: '/events', title: 'Events', Page: withQuestions(Events) },
   { path: '/trace', title: 'Trace', Page: Trace },
-  { path: '/compare', title: 'Compare', Page: Compare },
+  { path: '/compare', title: 'Compare', Page: withQuestions(Compare) },
   { path: '/terminal', title: 'Terminal', Page: Terminal },
   // To which the names of hosts lead.
-  { path: '/node', title: 'Node', Page: NodePage, isHidden: true },
+  { path: '/node', title: 'Node', Page: withQuestions(NodePage), isHidden: true },
 ]
 
 function Console() {
@@ -44,7 +53,7 @@ function Console() {
   }, [])
   if (session === null) return <LogIn then={setSession} />
   if (session) return <Pages session={session} />
-  return <main>{problem !== undefined && <Notes notes={[problem]} grade="bad" />}</main>
+  return <main>{problem !== undefined && <Unanswered why={problem} />}</main>
 }
 
 function Pages({ session }: { readonly session: ConsoleSession }) {

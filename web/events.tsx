@@ -4,7 +4,7 @@ import { addressOf, go, useAddress, type Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { type Grade, HostLink, Link, Notes, State, Waiting } from './parts.tsx'
 import { type Answer, notesOf, type Row, rowsIn } from './records.ts'
-import { momentFor, useQuestions } from './registry.ts'
+import { allQuestions, momentFor } from './registry.ts'
 
 const SPANS: Words = { '1h': 'an hour', '6h': '6 hours', '1d': 'a day', '1w': 'a week' }
 const LEVELS: Words = { '': 'all', warning: 'warnings and worse', error: 'errors and worse' }
@@ -24,7 +24,7 @@ function gradeOf({ severity, recovers }: Row): Grade {
 export function Events() {
   const { path, query, around } = useAddress()
   const { span = SPAN, level = '', find = '' } = Object.fromEntries(query)
-  const question = useQuestions()?.find(({ name }) => name === 'events')
+  const question = allQuestions().find(({ name }) => name === 'events')
   const length = parseSpan(span) ?? 0
   const lately: Words = around === undefined ? { between: span, and: 'now' } : {}
   const [moment, problem] = question ? momentFor(question, lately, around, length) : [{}]
@@ -53,7 +53,7 @@ export function Events() {
           onInput={(event) => change({ find: event.currentTarget.value })}
         />
         <span class="quiet" role="status">
-          {found.length} events, times in UTC
+          {answer && `${found.length} events, times in UTC`}
         </span>
       </div>
       {problem !== undefined && <Notes notes={[problem]} />}

@@ -3,8 +3,8 @@ import { isoSecond } from '../src/text/time.ts'
 import { addressOf, go, useAddress, type Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { Link, Notes, Waiting } from './parts.tsx'
-import { type Answer, csvOf, headsOf, linesOf, notesOf, rowsIn, save, tellingFirst } from './records.ts'
-import { momentFor, type Parameter, type Question, useQuestions } from './registry.ts'
+import { type Answer, csvOf, headsOf, linesOf, notesOf, rowsIn, save } from './records.ts'
+import { allQuestions, momentFor, type Parameter, type Question } from './registry.ts'
 import { spoken, Table } from './table.tsx'
 
 /** What is shown where no question is named. */
@@ -19,12 +19,10 @@ const pathOf = (question: string) => `/network/${question}`
 /** A table for every question that the server answers about the network. */
 export function Network() {
   const { path } = useAddress()
-  const all = useQuestions()
   // A check has a page of its own.
-  const questions = all?.filter(({ name }) => !name.startsWith('check-'))
+  const questions = allQuestions().filter(({ name }) => !name.startsWith('check-'))
   const name = path.split('/')[2] || FIRST
-  const question = questions?.find((one) => one.name === name)
-  if (!questions) return <Waiting />
+  const question = questions.find((one) => one.name === name)
   const inOrder = [...questions].sort((a, b) => Number(b.name === FIRST) - Number(a.name === FIRST))
   return (
     <div class="network">
@@ -165,7 +163,7 @@ interface RecordsProps {
 function Records({ question, answer, find, sort, columns, onChange }: RecordsProps) {
   const [[list = '', fields = {}] = []] = question.lists
   const records = rowsIn(answer, list)
-  const all = useMemo(() => tellingFirst(headsOf(fields, records), records), [fields, records])
+  const all = useMemo(() => headsOf(fields, records), [fields, records])
   const chosen = columns.join()
   const { heads, rows } = useMemo(() => {
     const some = all.filter((head) => chosen.split(',').includes(head))

@@ -1,10 +1,11 @@
 import { ago } from '../src/text/duration.ts'
+import { isMomentName, isoSecond } from '../src/text/time.ts'
 import { addressOf, go, useAddress } from './address.ts'
-import { useAnswer } from './ask.ts'
+import { type Asked, useAnswer } from './ask.ts'
 import { Cables } from './cables.tsx'
 import { Link, Notes, State, Waiting } from './parts.tsx'
-import { type Answer, notesOf, type Row, rowsIn, tableOf } from './records.ts'
-import { momentFor, type Question, useQuestions } from './registry.ts'
+import { type Answer, momentIn, notesOf, type Row, rowsIn, tableOf } from './records.ts'
+import { allQuestions, momentFor } from './registry.ts'
 import { Table } from './table.tsx'
 import { Traffic } from './traffic.tsx'
 import { useWiring } from './wired.ts'
@@ -21,13 +22,17 @@ export function NodePage() {
   const { query, around } = useAddress()
   const name = query.get('hostname') ?? ''
   const { answer, refusal } = useWiring(around)
-  const questions = useQuestions()
+  const agents = useAnswer<Answer>(addressOf('/api/v1/agents', { hostname: name }))
   if (refusal && !answer) return <Notes notes={[refusal.message]} grade="bad" />
-  if (!answer || !questions) return <Waiting />
+  if (!answer || !(agents.answer ?? agents.refusal)) return <Waiting />
   const { nodes, bundles } = answer.wiring
   const node = nodes.get(name)
   if (!node) return <Notes notes={[`Nobody knows a host that is called ${name || 'so'}.`]} />
-  const about = { name, questions }
+  const then = agents.answer && momentIn(agents.answer)
+  // A moment with a name as a time: a while before it is asked for.
+  const moment = around !== undefined && isMomentName(around) && then !== undefined ? isoSecond(then) : around
+  const said = agents.answer?.notes?.map(({ code }) => code) ?? []
+  const about = { name, around: moment, said }
   return (
     <>
       <div class="title">
@@ -37,10 +42,11 @@ export function NodePage() {
       {node.agent === undefined ? (
         <Notes notes={[`${name} has no agent: this is what its neighbours tell of it.`]} />
       ) : (
-        <About name={name} />
+        <About name={name} agents={agents} at={then ?? Date.now()} />
       )}
+      {refusal && <Notes notes={[`The links are from before: ${refusal.message}`]} grade="bad" />}
       <Cables title="Links" bundles={bundles} of={name} />
-      {node.agent !== undefined && <Traffic name={name} />}
+      {node.agent !== undefined && agents.answer && <Traffic name={name} around={moment} />}
       {node.agent !== undefined &&
         Object.entries({ ...SESSIONS, ...LATELY }).map(([question, title]) => (
           <Part key={`${question} ${name}`} title={title} question={question} {...about} />
@@ -49,10 +55,16 @@ export function NodePage() {
   )
 }
 
-/** What it is, how its agent is, and which checks fail there. */
-function About({ name }: { readonly name: string }) {
+interface AboutProps {
+  readonly name: string
+  readonly agents: Asked<Answer>
+  /** The moment of the page, ms since the epoch. */
+  readonly at: number
+}
+
+/** What it is, how its agent is, and which checks fail there or cannot be made. */
+function About({ name, agents, at }: AboutProps) {
   const asking = (question: string) => addressOf(`/api/v1/${question}`, { hostname: name })
-  const agents = useAnswer<Answer>(asking('agents'))
   const inventory = useAnswer<Answer>(asking('inventory-brief'))
   const checks = useAnswer<Answer>(asking('check-all'))
   const { around } = useAddress()
@@ -60,7 +72,8 @@ function About({ name }: { readonly name: string }) {
   const [what = {}] = inventory.answer ? rowsIn(inventory.answer, 'inventory') : []
   const judged = checks.answer && rowsIn(checks.answer, 'checks')
   const failed = judged?.filter(({ verdict }) => verdict === 'failed') ?? []
-  const since = (time: unknown) => (typeof time === 'number' ? ago(Date.now() - time * 1000) : undefined)
+  const open = judged?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => check) ?? []
+  const since = (time: unknown) => (typeof time === 'number' ? ago(at - time * 1000) : undefined)
   const facts: Readonly<Record<string, unknown>> = {
     Model: what.switch,
     System: what.os,
@@ -89,8 +102,8 @@ function About({ name }: { readonly name: string }) {
         </dl>
         <section aria-label="Checks">
           <h2>Checks</h2>
-          {!judged && <Waiting />}
-          {judged && failed.length === 0 && <State grade="good">None fails here</State>}
+          {checks.waiting && <Waiting />}
+          {judged && failed.length + open.length === 0 && <State grade="good">None fails here</State>}
           <ul>
             {failed.map(({ check, failed: count }) => (
               <li key={check}>
@@ -102,6 +115,7 @@ function About({ name }: { readonly name: string }) {
               </li>
             ))}
           </ul>
+          {open.length > 0 && <State grade="unknown">Not all is known of: {open.join(', ')}</State>}
         </section>
       </div>
     </>
@@ -112,28 +126,32 @@ interface PartProps {
   readonly name: string
   readonly title: string
   readonly question: string
-  readonly questions: readonly Question[]
+  readonly around: string | undefined
+  /** The kinds of notes that the page has at its top. */
+  readonly said: readonly string[]
 }
 
 /** What one question answers of this host; nothing, if that is nothing. */
-function Part({ name, title, question: asked, questions }: PartProps) {
-  const { path, query, around } = useAddress()
-  const question = questions.find((one) => one.name === asked)!
+function Part({ name, title, question: asked, around, said }: PartProps) {
+  const { path, query } = useAddress()
+  const question = allQuestions().find((one) => one.name === asked)!
   const [[list = '', fields = {}] = []] = question.lists
   const isPast = asked in LATELY
   const lately = isPast && around === undefined ? { between: '1d', and: 'now' } : {}
-  const [moment] = momentFor(question, lately, around, DAY_MS)
+  const [moment, problem] = momentFor(question, lately, around, DAY_MS)
   const words = { hostname: name, ...lately, ...moment }
   const { answer, refusal } = useAnswer<Answer>(addressOf(`/api/v1/${asked}`, words, ''))
   const shown = Object.fromEntries(Object.entries(fields).filter(([field]) => !LEFT_OUT.includes(field)))
   const rows: readonly Row[] = answer ? rowsIn(answer, list) : []
-  if (!refusal && rows.length === 0 && !isPast) return null
+  const news = answer?.notes?.filter(({ code }) => code === 'unreadable' || !said.includes(code)) ?? []
+  const notes = [problem ?? [], refusal?.message ?? [], notesOf({ notes: news }, undefined)].flat()
+  if (notes.length + rows.length === 0 && !isPast) return null
   const own = Object.fromEntries(query)
   return (
     <section>
       <h2>{title}</h2>
-      {refusal && <Notes notes={[refusal.message]} />}
-      {answer && rows.length === 0 && <p class="quiet">Nothing.</p>}
+      <Notes notes={notes} />
+      {answer && isPast && rows.length === 0 && <p class="quiet">Nothing.</p>}
       {rows.length > 0 && (
         <Table
           name={title}

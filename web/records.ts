@@ -24,6 +24,12 @@ export function notesOf({ notes = [] }: Answer, around: string | undefined): str
     .map(({ sentence }) => sentence)
 }
 
+/** The moment that an answer of the past is of, ms since the epoch: only the server knows a named one. */
+export function momentIn({ notes = [] }: Answer): number | undefined {
+  const time = notes.find(({ code }) => code === 'as-of')?.facts?.time
+  return typeof time === 'string' ? Date.parse(time) : undefined
+}
+
 /** The words by which an agent, a check and a session are judged. */
 const GRADES: Readonly<Record<string, Grade>> = {
   Fresh: 'good',
@@ -39,11 +45,12 @@ const HOSTS = ['hostname', 'peerHostname']
 /** What stands first, if it is there: on a phone three columns are seen. */
 const FIRST = ['hostname', 'state']
 
+const NONE = '-'
 const isEmpty = (value: unknown) =>
   value === undefined || value === null || value === '' || (Array.isArray(value) && value.length === 0)
 
 const shown = (value: unknown): string => {
-  if (isEmpty(value)) return '-'
+  if (isEmpty(value)) return NONE
   if (typeof value === 'boolean') return value ? 'yes' : 'no'
   if (Array.isArray(value)) return value.map(shown).join(', ')
   return typeof value === 'object' ? JSON.stringify(value) : String(value)
@@ -54,16 +61,20 @@ const shown = (value: unknown): string => {
  * @param now ms since the epoch
  */
 export function tableOf(fields: Fields, rows: readonly Row[], now: number) {
-  const heads = tellingFirst(headsOf(fields, rows), rows)
+  const heads = headsOf(fields, rows)
   return { heads, rows: linesOf(fields, heads, rows, now) }
 }
 
-/** The fields that any of the rows has. */
-export const headsOf = (fields: Fields, rows: readonly Row[]) =>
-  Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
+/** The fields that any of the rows has. A query declares none: its own order counts. */
+export function headsOf(fields: Fields, rows: readonly Row[]): string[] {
+  const declared = Object.keys(fields)
+  if (declared.length === 0) return Object.keys(rows[0] ?? {})
+  const filled = declared.filter((field) => rows.some((row) => !isEmpty(row[field])))
+  return tellingFirst(filled, rows)
+}
 
 /** The same with those last that are the same in all rows, as they tell least. */
-export function tellingFirst(heads: readonly string[], rows: readonly Row[]): string[] {
+function tellingFirst(heads: readonly string[], rows: readonly Row[]): string[] {
   const placeOf = (field: string) => {
     if (FIRST.includes(field)) return FIRST.indexOf(field)
     const isSame = rows.length > 1 && rows.every((row) => row[field] === rows[0]![field])
@@ -76,7 +87,7 @@ export function tellingFirst(heads: readonly string[], rows: readonly Row[]): st
 /** The rows with these columns. */
 export function linesOf(fields: Fields, heads: readonly string[], rows: readonly Row[], now: number): Line[] {
   const cellOf = (field: string, value: unknown): Cell => {
-    if (typeof value === 'number' && isTime(fields[field]!))
+    if (typeof value === 'number' && isTime(fields[field] ?? {}))
       return { text: `${ago(now - value * 1000)} ago`, order: value, title: isoSecond(value * 1000) }
     const text = shown(value)
     const grade = JUDGED.includes(field) ? GRADES[text] : undefined
@@ -99,7 +110,7 @@ export function csvOf(heads: readonly string[], rows: readonly Line[]): string {
   const cells = rows.map((row) => heads.map((_, i) => row(i)))
   const lines = [
     heads.map(quoted),
-    ...cells.map((row) => row.map(({ text, title }) => quoted(title ?? text))),
+    ...cells.map((row) => row.map(({ text, title }) => quoted(title ?? (text === NONE ? '' : text)))),
   ]
   return lines.map((line) => `${line.join()}\r\n`).join('')
 }

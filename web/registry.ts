@@ -1,7 +1,7 @@
 import { EPOCH_SECONDS } from '../src/model/console.ts'
 import { isoSecond, momentOf } from '../src/text/time.ts'
 import type { Words } from './address.ts'
-import { useAnswer } from './ask.ts'
+import { type Refusal, useAnswer } from './ask.ts'
 
 /** What a field or a parameter can be, as the OpenAPI document of the REST API has it. */
 interface Schema {
@@ -52,12 +52,15 @@ interface OpenApi {
 /** They are others after an upgrade only, and so are the pages then. */
 let questions: readonly Question[] | undefined
 
-/** The questions that the server answers; undefined: it has not said yet. */
-export function useQuestions(): readonly Question[] | undefined {
-  const { answer } = useAnswer<OpenApi>(questions ? undefined : '/api/v1/openapi.json')
+/** Asks the server which questions it answers, unless it has said so. */
+export function useRegistry(): { readonly isKnown: boolean; readonly refusal: Refusal | undefined } {
+  const { answer, refusal } = useAnswer<OpenApi>(questions ? undefined : '/api/v1/openapi.json')
   questions ??= answer && Object.values(answer.paths).flatMap(({ get }) => questionOf(get) ?? [])
-  return questions
+  return { isKnown: questions !== undefined, refusal }
 }
+
+/** The questions that the server answers, for pages that are shown once it has said them (console.tsx). */
+export const allQuestions = () => questions!
 
 /** Undefined: it is no question, such as the stream of what changes in answers. */
 function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined {

@@ -16,8 +16,8 @@ const LINES = { received: 'rxBitsPerSecond', sent: 'txBitsPerSecond' } as const
 const TROUBLES = ['rx_errs', 'rx_drop', 'rx_frame', 'tx_errs', 'tx_drop', 'tx_carrier', 'tx_colls']
 
 /** What the interfaces of a host counted, one of them as a graph; nothing where the statistics are off. */
-export function Traffic({ name }: { readonly name: string }) {
-  const { path, query, around } = useAddress()
+export function Traffic({ name, around }: { readonly name: string; readonly around: string | undefined }) {
+  const { path, query } = useAddress()
   const { answer } = useAnswer<Answer>(addressFor({ hostname: name }, STEPS * STEP_S, 0, around))
   const ports = answer ? rowsIn(answer, 'interface-stats') : []
   if (ports.length === 0) return null

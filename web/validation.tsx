@@ -3,7 +3,7 @@ import { addressOf, go, useAddress } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { type Grade, Link, Mark, Notes, State, Waiting } from './parts.tsx'
 import { type Answer, notesOf, type Row, tableOf } from './records.ts'
-import { type Question, useQuestions } from './registry.ts'
+import { allQuestions, type Question } from './registry.ts'
 import { DayOf, useStrips } from './strip.tsx'
 import { Suppress } from './suppress.tsx'
 import { Table } from './table.tsx'
@@ -33,9 +33,8 @@ function countsOf({ judged, failed, unknown }: Judged): string {
 /** The checks of the network, and what is behind each. */
 export function Validation() {
   const { path } = useAddress()
-  const questions = useQuestions()
+  const questions = allQuestions()
   const name = path.split('/')[2]
-  if (!questions) return null
   if (name === undefined || name === '') return <All questions={questions} />
   const question = questions.find((one) => one.name === `check-${name}`)
   return question ? <One key={name} question={question} /> : <Notes notes={[`There is no check ${name}.`]} />

@@ -1,7 +1,7 @@
 import { isoSecond } from '../src/text/time.ts'
 import { addressOf } from './address.ts'
 import { ask, type Live, type Refusal, useLive } from './ask.ts'
-import { type Answer, notesOf, rowsIn } from './records.ts'
+import { type Answer, momentIn, notesOf, rowsIn } from './records.ts'
 import { type Wiring, wiringOf } from './wiring.ts'
 
 /** How often the network is looked at, and how long an answer may take, in milliseconds. */
@@ -55,9 +55,8 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
 }
 
 /** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */
-async function changesBefore({ notes = [] }: Answer): Promise<Answer> {
-  const time = notes.find(({ code }) => code === 'as-of')?.facts?.time
-  const until = typeof time === 'string' ? Date.parse(time) : undefined
+async function changesBefore(answer: Answer): Promise<Answer> {
+  const until = momentIn(answer)
   const span =
     until === undefined
       ? { between: '1d', and: 'now' }

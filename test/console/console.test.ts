@@ -150,7 +150,7 @@ it('keeps no session that somebody brings, and gives away no file, whatever is a
   expect(await raw('/console/session', own, 'x'.repeat(1_000_000))).toMatch(/^(403 |413 |cut off)/)
 })
 
-it('shows what the network tells as text, by every question of the registry, and judges it', async () => {
+it('shows what the network tells as text, also by SQL, and judges it', async () => {
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
   consoles.agent('leaf01', link, names.map(interfaceNamed))
   const [server] = consoles.cluster.servers as [LabServer]
@@ -171,6 +171,13 @@ it('shows what the network tells as text, by every question of the registry, and
   await page.getByLabel('Find in these rows').fill('onerror')
   await page.getByText('1 of 3 rows').waitFor()
   expect(page.url()).toContain('find=onerror')
+  await page.goto(
+    `/network/query?sql=${encodeURIComponent('select count(*) as ports, null as master from link')}`,
+  )
+  await page.getByRole('cell', { name: '3', exact: true }).waitFor()
+  const saved = page.waitForEvent('download')
+  await page.getByRole('button', { name: 'CSV' }).click()
+  expect(await text(await (await saved).createReadStream())).toBe('"ports","master"\r\n"3",""\r\n')
 
   await page.getByRole('link', { name: 'Validation', exact: true }).click()
   await page.getByRole('link', { name: /^agents .* passed/ }).waitFor()
@@ -192,6 +199,20 @@ it('shows what the network tells as text, by every question of the registry, and
   expect(page.url()).toMatch(/\/cluster\?around=20\d\d-/)
   expect(await page.title()).toMatch(/^Cluster/)
   expect(wrong).toEqual([])
+})
+
+it('says on each page that netqd does not answer, and where else that page is', async () => {
+  const [server, other] = consoles.cluster.servers as [LabServer, LabServer]
+  const { page } = await consoles.visitor(server)
+  await expect.poll(() => page.evaluate('localStorage.length')).toBe(1)
+  await server.services.kill('netqd')
+  onTestFinished(() => server.services.start('netqd'))
+  for (const path of ['/network/bgp', '/validation', '/events']) {
+    await page.goto(path)
+    await page.getByText(/netqd/).waitFor()
+    const link = page.getByRole('link', { name: `This page on ${other.address}` })
+    expect(await link.getAttribute('href')).toBe(consoleOf(other) + path)
+  }
 })
 
 it('shows who is the master, also while it is lost, and says so where nobody answers', async () => {

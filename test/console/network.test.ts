@@ -147,6 +147,13 @@ it('has a page of each node, to which its name leads everywhere', async () => {
   await page.getByRole('link', { name: 'exit01' }).waitFor()
 })
 
+it('calls no node well of which something is not known', async () => {
+  // Its neighbour server04 is silent.
+  const page = await look('/node?hostname=leaf04')
+  await page.getByText(/^Not all is known of: .*mtu/).waitFor()
+  expect(await page.getByText('None fails here').count()).toBe(0)
+})
+
 it('has the events on a line of time, and each leads to the network as it was then', async () => {
   const page = await look('/events')
   const events = page.getByRole('list', { name: 'Events' }).getByRole('listitem')
