@@ -122,18 +122,21 @@ function story() {
 
   /**
    * Cuts a link at `port` of the first end, until both ends have told of changes in these tables.
-   * @returns for each end the tables in the order in which they were in the log
+   * @returns for each end the tables in the order in which they were in the log, and after how many ms
    */
   async function cut(port: string, ends: readonly [string, string], tables: readonly string[]) {
     const redis = await asAdmin(server)
     try {
       const { log } = keysUnder(readSecrets(server.paths)!.prefix)
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)
-      await fabric.named(ends[0]).script(`ip link set ${port} down`)
-      const told = ends.map(() => new Set<string>())
+      const at = Number(await fabric.named(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
+      const told = ends.map(() => new Map<string, number>())
       await until(`${ends} have told of ${tables}`, async () => {
-        for (const { host, text } of await allEntriesOf(redis, log, last![0]))
-          for (const { table } of changesIn(text).filter(isOfRow)) told[ends.indexOf(host)]?.add(table)
+        for (const { id, host, text } of await allEntriesOf(redis, log, last![0]))
+          for (const { table } of changesIn(text).filter(isOfRow)) {
+            const of = told[ends.indexOf(host)]
+            if (of && !of.has(table)) of.set(table, Number.parseInt(id, 10) - at)
+          }
         if (told.every((of) => tables.every((table) => of.has(table)))) return true
         throw new Error(`only of ${told.map((of) => [...of]).join('; ')}`)
       })
@@ -181,8 +184,9 @@ function story() {
 
   it('has the cut of a link in the log of both ends: the link first, then the sessions and neighbours', async () => {
     const told = await cut('swp1', ['spine01', 'leaf01'], ['link', 'route', 'bgp', 'lldp'])
+    process.stdout.write(`in the log after ms: ${JSON.stringify(told.map(Object.fromEntries))}\n`)
     for (const named of told)
-      expect([...named].filter((table) => ['link', 'bgp', 'lldp'].includes(table))[0]).toBe('link')
+      expect([...named.keys()].filter((table) => ['link', 'bgp', 'lldp'].includes(table))[0]).toBe('link')
     await fabric.settled()
   })
 

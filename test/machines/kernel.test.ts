@@ -93,6 +93,18 @@ function story() {
     )
   }, 400_000)
 
+  it('find the ends of a cable in two native VLANs, and no more once they are in one', async () => {
+    expect(await machine.script(CABLE, 120)).toMatchObject({ status: 0 })
+    await shows(
+      'the VLANs of the bridges',
+      ['show', 'vlan'],
+      [/^ts01 +bridge +10 +10 /m, /^ts01 +br5 +30, 40 /m],
+    )
+    await shows('the mismatch', ['check', 'vlan'], [/^ts01 +swp4 +ts01\S* +swp5 +PVID mismatch \(30, 40\)/m])
+    await machine.script('bridge vlan add dev swp5 vid 30 pvid untagged')
+    await shows('its end', ['check', 'vlan'], [/^1 +Link PVID +passed +2 +0 +0/m])
+  }, 400_000)
+
   it('tell a receiver that a link went down', async () => {
     // With the Node of the packages: what is posted is written down, a line each.
     const receiver = `require('node:http').createServer((q,a)=>{q.on('data',(d)=>require('node:fs').appendFileSync('/root/posted',d));q.on('end',()=>a.end())}).listen(8000,'127.0.0.1')`
@@ -191,6 +203,24 @@ route add 10.0.0.5 via 198.18.0.1
 X
 ip netns exec beyond sysctl -qw net.ipv4.ip_forward=1
 ip route add vrf blue 10.0.0.5/32 via 192.0.2.1`
+
+/** A cable between two bridges with VLANs, on which lldpd hears the other end. */
+const CABLE = `
+set -e
+ip link add swp4 type veth peer name swp5
+for n in 4 5; do
+  echo "link add br$n up type bridge vlan_filtering 1 vlan_default_pvid 0"
+  echo "link set swp$n master br$n up"
+done | ip -batch -
+bridge -batch - <<'X'
+vlan add dev swp4 vid 40
+vlan add dev swp4 vid 30 pvid untagged
+vlan add dev swp5 vid 30
+vlan add dev swp5 vid 40 pvid untagged
+X
+echo 'DAEMON_ARGS="-I swp4,swp5"' >/etc/default/lldpd
+printf 'configure lldp %s\\n' 'portidsubtype ifname' 'tx-interval 10' >/etc/lldpd.conf
+systemctl start lldpd`
 
 const DEVICES = [
   /^ts01 +bond0 +bond +up +default +Mode: 802\.3ad, Members: swp1 swp2, (Active: swp\d, )?/m,

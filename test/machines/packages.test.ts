@@ -148,6 +148,7 @@ function story() {
     expect(await pidOf('netq-gui')).toBe(pid)
     expect(await machine.system('systemctl', 'restart', 'netq-gui.service')).toMatchObject({ status: 0 })
     expect(await pidOf('netq-gui')).not.toBe(pid)
+    expect(await system('systemctl', 'status', 'netq-gui.service')).toContain('Active: active (running)')
     await until('it is there again', async () => (await console()) === '403 200')
   })
 

@@ -77,6 +77,18 @@ it('leave no table out', () => {
   expect(missing.map(({ name }) => name)).toEqual([])
 })
 
+it('have a screen of every question of a table, as text and as JSON', () => {
+  const typed = shownFiles.flatMap(partsOf).filter(({ line }) => line.startsWith('> '))
+  const shown = typed.map(({ line }) => {
+    const found = find(commands, line.split(' ').slice(2))
+    return 'command' in found && 'question' in found.command
+      ? `${found.command.question} ${found.args.json ? 'json' : 'text'}`
+      : ''
+  })
+  const all = tables.flatMap(({ shows }) => shows).flatMap(({ name }) => [`${name} text`, `${name} json`])
+  expect(all.filter((one) => !shown.includes(one))).toEqual([])
+})
+
 /** The rows, or none where the output is refused in one sentence; anything else that is thrown is a fault. */
 function parsed(table: Table, texts: readonly string[]): Row[] {
   try {
