@@ -4,10 +4,11 @@ import { newsSocketOf } from '../tables/script.ts'
 import type { Row, Source, Table } from '../tables/table.ts'
 import { DaemonNews } from './daemon-news.ts'
 import type { Parts } from './follower.ts'
-import { Group, groupsOf } from './group.ts'
+import { Group } from './group.ts'
 import { Kernel, triggerNames, triggerOf } from './kernel.ts'
 import { ProgramNews } from './program-news.ts'
 import { Readability } from './readability.ts'
+import { programKey } from './reading.ts'
 import { Reporter } from './reporter.ts'
 import { Succession } from './succession.ts'
 
@@ -88,7 +89,7 @@ export class Collector {
       succession.told(table, rows)
     }
     const options = {
-      ...{ timeoutMs, parts, kernel, emit, most },
+      ...{ timeoutMs, parts, kernel, emit, most, succession },
       ...{ reporter: new Reporter(log), readability: this.readability },
     }
     this.kernel = kernel
@@ -140,4 +141,17 @@ export class Collector {
       return watch ? [new ProgramNews(watch, said)] : []
     })
   }
+}
+
+/** Tables that share a program, directly or through others, are one group. A followed one is by itself. */
+function groupsOf(tables: readonly Table[]): Table[][] {
+  let groups: Table[][] = []
+  for (const table of tables.filter(({ followed }) => !followed)) {
+    const names = new Set(table.sources.map((source) => programKey(source.argv)))
+    const sharing = groups.filter((group) =>
+      group.some((other) => other.sources.some((source) => names.has(programKey(source.argv)))),
+    )
+    groups = [...groups.filter((group) => !sharing.includes(group)), [...sharing.flat(), table]]
+  }
+  return [...groups, ...tables.filter(({ followed }) => followed).map((table) => [table])]
 }

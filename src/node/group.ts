@@ -3,7 +3,7 @@ import type { News, Row, Source, Table } from '../tables/table.ts'
 import { Follower, type Parts } from './follower.ts'
 import { type Kernel, triggerOf } from './kernel.ts'
 import type { Readability } from './readability.ts'
-import { Reading } from './reading.ts'
+import { programKey, Reading } from './reading.ts'
 import type { Reporter } from './reporter.ts'
 import { run } from './run.ts'
 import { read } from './vty.ts'
@@ -18,6 +18,7 @@ export interface GroupOptions {
   /** Takes followed tables. */
   readonly parts: Parts
   readonly kernel: Pick<Kernel, 'listening' | 'fetch'>
+  readonly succession: { turnOf(table: Table): Promise<void> }
 }
 
 /**
@@ -54,13 +55,14 @@ export class Group {
   private wanted: 'all' | 'turn' | undefined
   private turns = 0
   private waiting: News[] = []
+  private held: Promise<void> | undefined
 
   constructor(tables: readonly Table[], options: GroupOptions) {
     const sources = tables.flatMap((table) => table.sources)
     const [table] = tables
     this.tables = tables
     this.options = options
-    this.readings = new Map(sources.map((source) => [keyOf(source.argv), new Reading(source)]))
+    this.readings = new Map(sources.map((source) => [programKey(source.argv), new Reading(source)]))
     this.follower = table?.followed && new Follower(table, options.parts, options.most)
   }
 
@@ -91,7 +93,7 @@ export class Group {
   hasNewsOf(table: Table): boolean {
     return (
       this.tables.includes(table) &&
-      table.sources.some((source) => this.readings.get(keyOf(source.argv))!.hasNews)
+      table.sources.some((source) => this.readings.get(programKey(source.argv))!.hasNews)
     )
   }
 
@@ -195,9 +197,10 @@ export class Group {
     }
     const runs = new Map(chosen.map((reading) => [reading, run(reading)]))
     const tell = async (table: Table) => {
-      const readings = table.sources.map((source) => this.readings.get(keyOf(source.argv))!)
+      const readings = table.sources.map((source) => this.readings.get(programKey(source.argv))!)
       const ran = readings.filter((reading) => runs.has(reading))
       await Promise.all(ran.map((reading) => runs.get(reading)))
+      if (this.follower) await this.options.succession.turnOf(table)
       if (ran.length === 0 || this.ending.signal.aborted) return
       const parsing = performance.now()
       await this.parse(table, readings, began)
@@ -249,12 +252,18 @@ export class Group {
     this.options.readability.failed(table, began, sentenceOf(error))
   }
 
-  private followWaiting(): void {
+  private followWaiting(hasWaited = false): void {
     const { follower, waiting } = this
     const [table] = this.tables
     const isMadeAnew = [...this.readings.values()].some(({ isDue, source }) => isDue && !source.lists)
     if (!follower || !table || waiting.length === 0 || isMadeAnew) return
     if (this.running || this.ending.signal.aborted) return
+    if (!hasWaited)
+      this.held ??= this.options.succession.turnOf(table).then(() => {
+        this.held = undefined
+        this.followWaiting(true)
+      })
+    if (this.held) return
     this.waiting = []
     try {
       const unclear = follower.follow(waiting)
@@ -272,25 +281,8 @@ export class Group {
     const shared = new Set(
       this.tables
         .filter((table) => table.sources.length > 1)
-        .flatMap((table) => table.sources.map((source) => keyOf(source.argv))),
+        .flatMap((table) => table.sources.map((source) => programKey(source.argv))),
     )
     for (const [name, reading] of this.readings) if (!shared.has(name)) reading.text = undefined
   }
-}
-
-/** Tables that share a program, directly or through others, are one group. A followed one is by itself. */
-export function groupsOf(tables: readonly Table[]): Table[][] {
-  let groups: Table[][] = []
-  for (const table of tables.filter(({ followed }) => !followed)) {
-    const names = new Set(table.sources.map((source) => keyOf(source.argv)))
-    const sharing = groups.filter((group) =>
-      group.some((other) => other.sources.some((source) => names.has(keyOf(source.argv)))),
-    )
-    groups = [...groups.filter((group) => !sharing.includes(group)), [...sharing.flat(), table]]
-  }
-  return [...groups, ...tables.filter(({ followed }) => followed).map((table) => [table])]
-}
-
-function keyOf(argv: readonly string[]): string {
-  return JSON.stringify(argv)
 }

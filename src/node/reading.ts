@@ -104,3 +104,6 @@ export class Reading {
     this.problem = outcome.sentence
   }
 }
+
+/** What is the same of sources that share one run. */
+export const programKey = (argv: readonly string[]) => JSON.stringify(argv)

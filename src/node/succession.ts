@@ -1,8 +1,11 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { Row, Table } from '../tables/table.ts'
 import type { Group } from './group.ts'
 
 /** So long what hangs on a table may wait for its news, in milliseconds: links that flap have some always. */
 const PATIENCE_MS = 5000
+/** The same for a table that is followed, whose news pile up meanwhile, and how often it is looked. */
+const FOLLOWED = { patienceMs: 1000, lookMs: 20 }
 
 /**
  * The order in which tables are told of: a link first, then the sessions that it took along (`hangsOn`). What
@@ -45,6 +48,20 @@ export class Succession {
     if (isEarly) this.waiting.set(name, since)
     else this.waiting.delete(name)
     return isEarly
+  }
+
+  /**
+   * Resolves when the rows of a followed table may be told. Where a port loses its carrier, the kernel says
+   * first that routes have gone, and then why; and the link has to be read, which took 130 ms (measured).
+   */
+  async turnOf({ followed }: Table): Promise<void> {
+    const cause = this.tables.find(({ name }) => name === followed?.hangsOn)
+    if (!cause) return
+    const end = performance.now() + FOLLOWED.patienceMs
+    do {
+      await delay(FOLLOWED.lookMs)
+      this.fetch()
+    } while (performance.now() < end && this.groups().some((group) => group.hasNewsOf(cause)))
   }
 
   /** Has what hangs on this table be read, if the table is not as it was, or that has waited for it. */

@@ -20,6 +20,7 @@ const sources: readonly Source[] = [source, interfaceSource, tunnelSource, nexth
 const keys = ['macAddress', 'vlan', 'bridge']
 
 const followed: Followed = {
+  hangsOn: 'link',
   nameOf: (item) => {
     const address = textOf(item, 'mac')!
     return isMac(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined

@@ -18,6 +18,7 @@ const sources: readonly Source[] = [source, interfaceSource]
 const keys = ['ipAddress', 'interface']
 
 const followed: Followed = {
+  hangsOn: 'link',
   nameOf: (item) => `${textOf(item, 'dst')} ${textOf(item, 'dev')}`,
   after: (_, { op, item }) => (op === 'gone' ? [] : [item]),
   rowsWith: (outputs) => {

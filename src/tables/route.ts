@@ -59,6 +59,7 @@ const nexthops: Column = {
 }
 
 const followed: Followed = {
+  hangsOn: 'link',
   nameOf: (item, kind) => {
     const dst = textOf(item, 'dst')!
     if (noise.has(typeOf(item)) || isEverywhere(dst)) return undefined

@@ -47,6 +47,8 @@ export interface News {
  * they list (`Source.lists`) give the objects; the others are small and read whole.
  */
 export interface Followed {
+  /** A table whose news are told first, as they are the cause. */
+  readonly hangsOn?: string
   /**
    * Objects of one name make their rows together, and no others have a part in these: a route's prefix, a MAC
    * address. Undefined: no row comes of this object, and it is not kept.

@@ -372,6 +372,7 @@ function groupOf(
   kernel = { listening: false, fetch: () => {} },
 ): Group {
   const group = new Group([table], {
+    succession: { turnOf: async () => {} },
     timeoutMs: 60_000,
     reporter: new Reporter(recordingLog()),
     readability: new Readability([table], () => {}),

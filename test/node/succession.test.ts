@@ -1,5 +1,6 @@
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { Succession } from '../../src/node/succession.ts'
+import { route } from '../../src/tables/route.ts'
 import type { Table } from '../../src/tables/table.ts'
 import { sampleTable } from './helpers.ts'
 
@@ -45,4 +46,20 @@ it('sessions are read when links have changed, and not when they are as they wer
   for (const rows of [up, up, down, down]) succession.told(link, rows)
   succession.told(bgp, up)
   expect(state.read).toEqual(['link'])
+})
+
+it.each([
+  ['until that is told', 3, 3],
+  ['for a second where links have some always', Number.POSITIVE_INFINITY, 10],
+])('routes wait for news of a link that the kernel has still to say, %s', async (_, toldAt, waited) => {
+  let looks = 0
+  const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * looks)
+  onTestFinished(() => now.mockRestore())
+  const group = { hasNewsOf: () => looks > 0 && looks < toldAt, changed: () => {} }
+  await new Succession(
+    [link, route],
+    () => [group],
+    () => void looks++,
+  ).turnOf(route)
+  expect(looks).toBe(waited)
 })
