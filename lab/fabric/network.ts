@@ -27,6 +27,9 @@ export interface Management {
 const UP = `
 ip link set lo up
 ip -batch /etc/lab/ip || exit
+# As switches do: a bridge knows the address of its gateway. Else it floods what goes there into its tunnel,
+# too, which tells the sender that no more than 1450 bytes pass.
+awk '/ type macvlan / { print "fdb add", $7, "dev", $5, "self local" }' /etc/lab/ip | bridge -batch - || exit
 [ ! -e /etc/lab/ntp ] || sh /etc/lab/ntp &
 if [ -e /etc/lab/frr.conf ]; then
   echo 1 >/proc/sys/net/ipv4/ip_forward

@@ -56,6 +56,8 @@ export async function probe(
   // netqd takes so many questions of one user at a time, and no more.
   for (const pair of pairs) traced.push(expected(pair, await trace(pair)))
   const found = [...Map.groupBy(traced, ({ from }) => from)].map(async ([from, all]) => {
+    // A kernel remembers for ten minutes that a way was narrow, also one of a network that has changed since.
+    await fabric.named(from).script('ip route flush cache; ip -6 route flush cache')
     // Most of it is waiting for what does not come.
     const answers = await Promise.all(all.map((one) => fabric.named(from).run('sh', '-c', scriptFor(one))))
     return all.flatMap((one, i) => {

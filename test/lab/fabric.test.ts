@@ -47,6 +47,8 @@ const LOSSES = [
   ['route-missing', 'leaf02', 'node'],
   ['vlan', 'leaf01', 'swp1'],
   ['blackhole', 'spine02', '10.0.0.5'],
+  ['blackhole', 'exit01', '10.0.0.3'],
+  ['blackhole', 'spine01', '10.0.0.4'],
 ] as const
 
 const why = whyNoFabric()
@@ -155,6 +157,7 @@ function story() {
     )
     const pairs = fabric.nodes.flatMap(({ name }) => addresses.map((ip) => ({ from: name, ip })))
     expect(pairs.length).toBeGreaterThan(50)
+    process.stdout.write(`${pairs.length} pairs, without faults and with them\n`)
     const trace = ({ from: source, ip }: Pair) =>
       ask<ThereAndBack>(server.paths.netqdSocket, '/v1/show', {
         ...{ question: 'trace', args: { ip, source, bidir: true, json: true } },
