@@ -239,9 +239,9 @@ async function start(parts: CtsAuthParts): Promise<void> {
       state.member()
       return answerNotifier(question, await own())
     },
-    decommission: async (hosts) => {
+    decommission: async (removal) => {
       state.member()
-      return removeHere({ local, controller }, hosts)
+      return removeHere({ local, controller }, removal)
     },
     token: async (edit) => {
       state.member()

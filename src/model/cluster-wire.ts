@@ -181,7 +181,7 @@ export const questions = {
     z.object({ do: z.literal('publish'), version: counter, text: z.string().max(SETTINGS_LENGTH) }),
     z.object({ do: z.literal('record'), records: z.array(sent).max(RECORDS_AT_ONCE) }),
   ]),
-  decommission: z.object({ hosts: hostNames }),
+  decommission: z.object({ hosts: hostNames, thoughHeard: z.exactOptional(z.boolean()) }),
   limit: z.object({
     name: z.enum(limitNames as [LimitName, ...LimitName[]]),
     amount: z.exactOptional(z.int().min(1).max(MOST_OF_A_LIMIT)),
@@ -237,6 +237,8 @@ export const questions = {
   ]),
 }
 
+/** Hosts that are to be removed, and whether also those that are heard. */
+export type Removal = z.infer<typeof questions.decommission>
 /** What became of hosts that were to be removed; one that is not known is in neither. */
 export type RemovedHosts = z.infer<typeof answers.decommission>
 export type NotifierQuestion = z.infer<typeof questions.notifier>

@@ -155,6 +155,11 @@ export const steps = vocabulary({
     (f) =>
       `${named(f)} ${by(f, 'is heard and stays', 'are heard and stay')}: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.`,
   ),
+  'heard-and-full': kind(
+    { hostname: text },
+    (f) =>
+      `${f.hostname} is still heard, but the memory is full. Its agent will report again, within its share.`,
+  ),
   'hosts-to-go': kind(
     hosts,
     (f) =>

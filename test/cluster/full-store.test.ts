@@ -130,7 +130,7 @@ test('rows that fill the memory are said on every screen, the agents wait, and d
   expect(await cluster.netq('ts02', 'decommission', 'load*', 'yes')).toMatchObject({ status: 1 })
   expect(await cluster.netq('ts02', 'decommission', ROGUE, 'purge')).toMatchObject({
     status: 0,
-    out: 'rogue is decommissioned.\n',
+    out: expect.stringMatching(/rogue is decommissioned\.\n$/),
   })
   await masterSays('ok')
   await until('changes are acknowledged again', () => cluster.history.acknowledgedSince(since))

@@ -93,7 +93,7 @@ test('what a member asks comes to its handler as it was said, with who asks', as
     await client.renewSentinel(a, c, 5)
     await client.trust(a, c, mine.fingerprint)
     expect(await client.token(a, edit)).toBe('TAKEN')
-    expect(await client.decommission(a, ['leaf01'])).toEqual({ gone: ['leaf01'], heard: [] })
+    expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
     const accept = { do: 'accept', agents: [{ host: 'leaf02', digest: '-' }] } as const
     await client.limit(a, { name: 'rows', amount: 5 })
     expect(await client.enrolment(a, accept)).toEqual({ outcome: 'OK', changed: ['leaf02'] })

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { HOSTS_AT_ONCE, type RemovedHosts } from '../../model/cluster-wire.ts'
+import { HOSTS_AT_ONCE, type Removal, type RemovedHosts } from '../../model/cluster-wire.ts'
 import { EXIT } from '../../model/exit.ts'
 import { silentAfter } from '../../model/heartbeat.ts'
 import { type DecommissionRequest, NEEDS_YES } from '../../model/requests.ts'
@@ -43,8 +43,10 @@ export async function decommission(
     return EXIT.no
   }
   const now = Date.now()
-  const thoughHeard = redis?.memoryFull === true && !isPattern(hostname)
-  const silent = known.filter(({ seen, info }) => thoughHeard || now - seen >= silentAfter(info.heartbeatMs))
+  const isHeard = ({ seen, info }: Known) => now - seen < silentAfter(info.heartbeatMs)
+  const thoughHeard = redis?.memoryFull === true && !isPattern(hostname) && known.some(isHeard)
+  if (thoughHeard) say(steps.of('heard-and-full', { hostname }))
+  const silent = known.filter((one) => thoughHeard || !isHeard(one))
   const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
   if (heard.length > 0) say(steps.of('hosts-heard', someOf(heard)))
   if (silent.length === 0) return EXIT.no
@@ -56,7 +58,10 @@ export async function decommission(
   const gone: string[] = []
   const late: string[] = []
   for (let i = 0; i < hosts.length; i += HOSTS_AT_ONCE) {
-    const removed = await removeAt(parts, master, hosts.slice(i, i + HOSTS_AT_ONCE))
+    const removed = await removeAt(parts, master, {
+      hosts: hosts.slice(i, i + HOSTS_AT_ONCE),
+      ...(thoughHeard && { thoughHeard }),
+    })
     gone.push(...removed.gone)
     late.push(...removed.heard)
   }
@@ -68,20 +73,19 @@ export async function decommission(
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function removeHere(
   { local, controller }: Pick<ServerParts, 'local' | 'controller'>,
-  hosts: readonly string[],
+  { hosts, thoughHeard = false }: Removal,
 ): Promise<RemovedHosts> {
-  const { desired, redis } = await controller.report()
+  const { desired } = await controller.report()
   const servers = desired?.formed ? desired.order.length : 1
-  const thoughHeard = redis?.memoryFull === true && hosts.length === 1
   return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
 }
 
-function removeAt(parts: ServerParts, master: string, hosts: readonly string[]): Promise<RemovedHosts> {
+function removeAt(parts: ServerParts, master: string, removal: Removal): Promise<RemovedHosts> {
   return atMaster(
     parts,
     master,
-    () => removeHere(parts, hosts),
-    (peers) => peers.decommission(master, hosts),
+    () => removeHere(parts, removal),
+    (peers) => peers.decommission(master, removal),
   )
 }
 

@@ -9,6 +9,7 @@ import {
   PAST_BYTES,
   type PastAnswer,
   type PastQuestion,
+  type Removal,
   type RemovedHosts,
   SAMPLES_BYTES,
   type StageQuestion,
@@ -224,9 +225,9 @@ export class PeerClient {
   }
 
   /** Has `ip`, the master, remove hosts that are gone. Rejects with a sentence. */
-  async decommission(ip: string, hosts: readonly string[]): Promise<RemovedHosts> {
+  async decommission(ip: string, body: Removal): Promise<RemovedHosts> {
     const [path, what] = ['/v1/decommission', 'answer about hosts']
-    return this.wire.ask(ip, { path, body: { hosts }, ms: HOSTS_MS, answer: answers.decommission, what })
+    return this.wire.ask(ip, { path, body, ms: HOSTS_MS, answer: answers.decommission, what })
   }
 
   /** Asks `ip` what it has of the interface statistics. Rejects with a sentence. */

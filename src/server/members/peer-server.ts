@@ -13,6 +13,7 @@ import {
   type NotifierQuestion,
   type PastQuestion,
   questions,
+  type Removal,
   type RemovedHosts,
   STAGE_BYTES,
   type StageQuestion,
@@ -60,7 +61,7 @@ export interface PeerHandlers {
   /** Reads or writes what the notifiers of all servers share, in the store of this server, the master. */
   notifier(question: NotifierQuestion): Promise<NotifierAnswer>
   /** Removes hosts that are gone from the store of this server, the master. */
-  decommission(hosts: readonly string[]): Promise<RemovedHosts>
+  decommission(removal: Removal): Promise<RemovedHosts>
   /** Keeps or deletes a token of the REST API in the store of this server, the master. */
   token(edit: TokenEdit): Promise<TokenOutcome>
   /** Changes who is let in, in the store of this server, the master. */
@@ -159,7 +160,7 @@ export function peerServer(
     handlers.notifier(wellFormed(questions.notifier, call.body, NO_QUESTION)),
   )
   server.post('/v1/decommission', async (call) =>
-    handlers.decommission(wellFormed(questions.decommission, call.body, NO_QUESTION).hosts),
+    handlers.decommission(wellFormed(questions.decommission, call.body, NO_QUESTION)),
   )
   server.post('/v1/token', { bodyLimit: 2 * MOST_TEXT }, async (call) => ({
     outcome: await handlers.token(wellFormed(questions.token, call.body, NO_QUESTION)),
