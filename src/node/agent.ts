@@ -98,7 +98,13 @@ export class Agent {
   private readonly clock = new ClockState()
   private readonly times = new BatchTimes((by) => this.clockWasSet(by))
   private readonly differ = new Differ()
-  private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
+  private readonly backlog: Backlog = new Backlog((payload, ageMs) => {
+    this.append(payload, ageMs)
+    if (this.backlog.count > 0 || this.unreadableBefore.size === 0) return
+    // A heartbeat may have said meanwhile that the table is not known yet.
+    this.unreadableBefore.clear()
+    this.pusher!.beatSoon()
+  })
   /** What was said of tables when their rows began to wait in the backlog. */
   private readonly unreadableBefore = new Map<string, Unreadable | undefined>()
   private readonly fullReadingOf = new Set<string>()

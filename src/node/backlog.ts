@@ -6,6 +6,8 @@ const FEW_BATCHES = 3
 const MOST = 48 * 2 ** 20
 /** For how long no portion may be due until all goes into the spool, in milliseconds. */
 const PATIENCE_MS = 10_000
+/** The same for how long anything waits, however steadily the store takes it. */
+const OLDEST_MS = 60_000
 
 interface Waiting {
   readonly table: string
@@ -17,8 +19,9 @@ interface Waiting {
 /**
  * Lets much of one table into the spool as fast as the store takes it, so that other tables can go between.
  * The spool has one order: behind 100,000 routes the loss of a link waited for 7 s, and for 124 s on a busy
- * machine. What is of one table keeps its order. What waits here is in memory only, so it waits no longer
- * where the store takes nothing.
+ * machine. What is of one table keeps its order. What waits here is in memory only, and so for a minute at
+ * most. Of an agent that is killed meanwhile, the next full reading has how things are; what came and went
+ * is not told, as of the time in which no agent ran.
  */
 export class Backlog {
   private readonly spool: (payload: string, ageMs: number) => void
@@ -79,6 +82,9 @@ export class Backlog {
       this.spool(payload, Math.round(performance.now() - at))
     }
     clearTimeout(this.timer)
-    if (this.count > 0) this.timer = setTimeout(() => this.flush(), PATIENCE_MS)
+    const [oldest] = this.waiting
+    if (!oldest) return
+    const left = Math.max(0, oldest.at + OLDEST_MS - performance.now())
+    this.timer = setTimeout(() => this.flush(), Math.min(PATIENCE_MS, left))
   }
 }

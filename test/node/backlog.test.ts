@@ -52,6 +52,7 @@ test('a link that changes after 20,000 routes is in the log before most of them,
   expect(place).toBeGreaterThanOrEqual(0)
   expect(place).toBeLessThan(entries.length / 4)
   expect(JSON.stringify(await said)).toContain('not read yet')
+  await expect.poll(() => store.admin.hget(keys.agent('exit01'), 'info')).not.toContain('not read yet')
 })
 
 test('whatever comes and is taken: all of a table is spooled once, in its order', () => {
@@ -89,6 +90,18 @@ test('where the store takes nothing, all is in the spool after 10 s, with the ti
   expect(ages).toEqual([0])
   vi.advanceTimersByTime(10_000)
   expect(ages).toEqual([0, 10_000, 10_000])
+})
+
+test('nothing waits for more than a minute, however steadily a slow store takes it', () => {
+  vi.useFakeTimers()
+  const backlog = new Backlog(() => {})
+  backlog.add('route', Array(100).fill('x'.repeat(200_000)))
+  for (let seconds = 5; seconds <= 60; seconds += 5) {
+    expect(backlog.count).toBeGreaterThan(0)
+    vi.advanceTimersByTime(5000)
+    backlog.taken(0)
+  }
+  expect(backlog.count).toBe(0)
 })
 
 test('no more than 48 MiB wait in memory', () => {
