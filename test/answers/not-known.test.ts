@@ -116,4 +116,6 @@ it('but a network without OSPF is known: all its checks can pass', async () => {
       .exit
   expect(await all(agent('leaf01'))).toBe(0)
   expect(await all()).not.toBe(0)
+  const withoutLldp = new FakeReader([agent('leaf01')], { ntp, link: [stored('leaf01', port())] })
+  expect((await show({ question: 'check-all', hostname: '*', args: {} }, withoutLldp, NOW)).exit).toBe(2)
 })

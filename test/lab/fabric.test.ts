@@ -232,10 +232,10 @@ function story() {
   it('has VNIs in the wrong VLANs found, and not once they are right', async () => {
     const { begin, heal } = faultNamed('vni-map')
     const check = () => netq('check', 'vxlan')
-    await fabric.named('leaf02').script(begin('node'))
-    const found = /^leaf02 +10 .*its bridge has 172\.16\.20\.3\/24, elsewhere 172\.16\.10\.2\/24/m
+    await fabric.named('leaf01').script(begin('node'))
+    const found = /^leaf01 +10 .*its bridge has 172\.16\.20\.2\/24, elsewhere 172\.16\.10\.3\/24/m
     await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(found) })
-    await fabric.named('leaf02').script(heal('node'))
+    await fabric.named('leaf01').script(heal('node'))
     await expect.poll(check, { timeout: FOUND_MS }).toMatchObject({ status: 0 })
   })
 }

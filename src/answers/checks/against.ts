@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { checkNameOf } from '../../model/checks.ts'
 import { EXIT } from '../../model/exit.ts'
 import type { Note } from '../../model/note.ts'
+import { link } from '../../tables/link.ts'
 import { lldp } from '../../tables/lldp.ts'
 import { textTable } from '../../text/table.ts'
 import { isoSecond } from '../../text/time.ts'
@@ -107,7 +108,9 @@ function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
 /** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
 function isCut({ hostname, about }: Found, evidence: Evidence): boolean {
   const heard = about.peerInterface === undefined ? undefined : evidence.rows(lldp, hostname)
-  return heard?.every(({ row }) => row.interface !== about.interface) === true
+  // A blueprint may call a port by its MAC address, and has failed by itself where nobody is heard.
+  const isPort = evidence.rowsWith(link, hostname, 'interface', about.interface).length > 0
+  return isPort && heard?.every(({ row }) => row.interface !== about.interface) === true
 }
 
 /** Whether the same test found the same thing among these. */

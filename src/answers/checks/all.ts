@@ -6,8 +6,10 @@ import type { Asked, Question } from '../question.ts'
 import { number, oneOf, text } from '../schema.ts'
 import { against, comparedSchema } from './against.ts'
 import { EXIT_OF, VERDICTS } from './answer.ts'
+import type { Check } from './check.ts'
 import { checks } from './index.ts'
 import { judgement } from './judgement.ts'
+import { ENDS } from './links.ts'
 
 /** All checks at once, of one reading of the store: what to look at first. */
 export const allQuestion: Question = {
@@ -40,16 +42,17 @@ export const allQuestion: Question = {
       failed: failed.length,
       unknown: unknown.length,
     }))
-    // A network without OSPF is none of which something is unknown: all nodes have said that they have none.
+    const hasPorts = rows.some(({ check, judged }) => check === 'interfaces' && judged > 0)
     const absent = rows.filter(
-      ({ judged, unknown }, i) =>
-        judged + unknown === 0 && all[i]!.of === undefined && all[i]!.tests.length > 0,
+      ({ judged, unknown }, i) => judged + unknown === 0 && mayLack(all[i]!, hasPorts),
     )
     const counted = absent.some(({ check }) => check === 'agents') ? rows : without(rows, absent)
     const verdict =
       (['failed', 'unknown'] as const).find((one) => counted.some((row) => row.verdict === one)) ?? 'passed'
     const besides =
-      counted.length < rows.length ? 'Checks with nothing to judge do not count for the exit status.\n' : ''
+      counted.length < rows.length
+        ? `Not in this network, and not counted: ${absent.map(({ check }) => check).join(', ')}\n`
+        : ''
     const json = {
       ...notesJson(notes),
       verdict,
@@ -75,6 +78,13 @@ export const allQuestion: Question = {
     }
   },
 }
+
+/**
+ * Whether a network may have nothing that a check judges: where all nodes say that they have no OSPF, nothing
+ * of it is unknown. But ports on which LLDP hears nobody have cables all the same.
+ */
+const mayLack = ({ of, tests, columns }: Check, hasPorts: boolean) =>
+  of === undefined && tests.length > 0 && !(hasPorts && columns === ENDS)
 
 /** Whether it is asked of everything as it is now: of the servers no past is kept, and they are no hosts. */
 const asksAll = ({ hostname, args }: Asked) =>

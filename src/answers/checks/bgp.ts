@@ -5,6 +5,7 @@ import { bgpDetails } from '../../tables/bgp-details.ts'
 import { SHUT_DOWN } from '../../tables/bgp-sessions.ts'
 import { link } from '../../tables/link.ts'
 import type { Row, StoredRow, Table, Value } from '../../tables/table.ts'
+import { covers, parsePrefix } from '../../text/ip.ts'
 import { without } from '../../text/without.ts'
 import { type Check, judgeRows, SESSIONS_COUNTED, type Test } from './check.ts'
 import type { Evidence } from './evidence.ts'
@@ -68,13 +69,15 @@ function atBothEnds(
   }
 }
 
-/** Of the interface that a session is named after, or that has its address. That of a loopback is none. */
+/** Of the interface on which the peer of a session is; undefined where there are routers between them. */
 function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): Value | undefined {
-  const called = (name: Value | undefined) => evidence.rowsWith(link, hostname, 'interface', name)[0]?.row
+  const of = (name: Value | undefined) => evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.mtu
+  const peer = parsePrefix(String(row.peerName))
+  if (!peer) return of(row.peerName)
   const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, ADDRESSES)
-  const isOwn = (one: StoredRow) => String(one.row.address).startsWith(`${row.localAddress}/`)
-  const own = called(row.peerName) ?? called(addresses.find(isOwn)?.row.interface)
-  return ['loopback', 'dummy', 'vrf'].includes(String(own?.type)) ? undefined : own?.mtu
+  const own = addresses.find((one) => String(one.row.address).startsWith(`${row.localAddress}/`))?.row
+  const network = parsePrefix(String(own?.address))
+  return network && covers(network, peer) ? of(own?.interface) : undefined
 }
 
 /** Addresses that are looked through for each session: a host may tell 10,000 of both. */

@@ -21,7 +21,7 @@ const about = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?
 
 /**
  * With a bridge for each VLAN, a VNI has no number of a VLAN. That it is in a wrong bridge shows by the IP
- * network there; who differs from most has failed.
+ * network there; who differs from most has failed, and of two that differ, both.
  */
 const sameNetwork: Test = {
   name: 'Network Consistency',
@@ -34,13 +34,15 @@ const sameNetwork: Test = {
     const usualOf = (all: readonly StoredRow[]) => {
       const told = all.map(networks).filter((some) => some.length > 0)
       const alike = Map.groupBy(told, ([first = '']) => firstIn(parsePrefix(first)!))
-      return [...alike.values()].sort((a, b) => b.length - a.length)[0]?.[0] ?? []
+      const most = [...alike.values()].sort((a, b) => b.length - a.length).slice(0, 2)
+      return most.filter(({ length }) => length === most[0]!.length).map(([first = []]) => first)
     }
     const usual = new Map([...byVni(evidence)].map(([vni, all]) => [vni, usualOf(all)]))
     return (hostname) =>
       judgeRows(evidence.rows(table, hostname) ?? [], (stored) => {
-        const [ours, theirs] = [networks(stored), usual.get(String(stored.row.vni)) ?? []]
-        if (!areApart(ours, theirs)) return undefined
+        const ours = networks(stored)
+        const theirs = usual.get(String(stored.row.vni))?.find((one) => areApart(ours, one))
+        if (!theirs) return undefined
         const reason = `its bridge has ${fewOf(ours)}, elsewhere ${fewOf(theirs)}`
         return { verdict: 'failed', about: about(stored.row), reason }
       })
