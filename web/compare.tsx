@@ -1,7 +1,7 @@
 import { addressOf, go, lasting, useAddress, type Words } from './address.ts'
 import { useAnswer } from './ask.ts'
 import { Link, Notes, Waiting } from './parts.tsx'
-import { type Answer, headsOf, linesOf, notesOf, rowsIn } from './records.ts'
+import { type Answer, filledOf, linesOf, notesOf, rowsIn } from './records.ts'
 import { allQuestions, type Fields } from './registry.ts'
 import { Table } from './table.tsx'
 
@@ -43,7 +43,7 @@ export function Compare() {
     difference: KINDS[String(row.dbState)],
   }))
   const told: Fields = Object.fromEntries(TOLD.map((field) => [field, fields?.[field] ?? {}]))
-  const heads = headsOf(told, rows)
+  const heads = filledOf(told, rows)
   return (
     <section class="answered" aria-busy={waiting}>
       <h1>Compare two moments</h1>

@@ -65,12 +65,14 @@ export function tableOf(fields: Fields, rows: readonly Row[], now: number) {
   return { heads, rows: linesOf(fields, heads, rows, now) }
 }
 
-/** The fields that any of the rows has. A query declares none: its own order counts. */
+/** The fields that any of the rows has. */
+export const filledOf = (fields: Fields, rows: readonly Row[]) =>
+  Object.keys(fields).filter((field) => rows.some((row) => !isEmpty(row[field])))
+
+/** The same in the order of a table. A query declares none: its own order counts. */
 export function headsOf(fields: Fields, rows: readonly Row[]): string[] {
-  const declared = Object.keys(fields)
-  if (declared.length === 0) return Object.keys(rows[0] ?? {})
-  const filled = declared.filter((field) => rows.some((row) => !isEmpty(row[field])))
-  return tellingFirst(filled, rows)
+  if (Object.keys(fields).length === 0) return Object.keys(rows[0] ?? {})
+  return tellingFirst(filledOf(fields, rows), rows)
 }
 
 /** The same with those last that are the same in all rows, as they tell least. */
