@@ -1,10 +1,19 @@
 import { address } from '../../tables/address.ts'
 import { link } from '../../tables/link.ts'
-import type { Row, Value } from '../../tables/table.ts'
+import type { Row, StoredRow, Value } from '../../tables/table.ts'
 import { covers, parsePrefix } from '../../text/ip.ts'
 import type { Evidence } from './evidence.ts'
 
 const firstVlanOf = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
+
+const grouped = new WeakMap<readonly StoredRow[], ReadonlyMap<unknown, readonly StoredRow[]>>()
+
+/** The interfaces of VLANs among these. Made once: a host may tell 10,000, and as many ports that ask. */
+function byVlan(links: readonly StoredRow[]): ReadonlyMap<unknown, readonly StoredRow[]> {
+  const found = grouped.get(links) ?? Map.groupBy(links, ({ row }) => row.type === 'vlan' && firstVlanOf(row))
+  grouped.set(links, found)
+  return found
+}
 
 /** An interface with more addresses says nothing: each is compared with each at the other end. */
 const ADDRESSES = 16
@@ -22,8 +31,8 @@ export function networksOf(evidence: Evidence, hostname: string, port: Row, vers
   if (master?.type !== 'bridge') homes.add(port.interface)
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) homes.add(master.interface)
-    for (const { row } of linksWith('parent', master.interface))
-      if (row.type === 'vlan' && firstVlanOf(row) === String(port.pvid)) homes.add(row.interface)
+    const above = byVlan(linksWith('parent', master.interface)).get(String(port.pvid)) ?? []
+    for (const { row } of above.slice(0, ADDRESSES)) homes.add(row.interface)
   }
   const addresses = [...homes].flatMap((name) => evidence.rowsWith(address, hostname, 'interface', name))
   if (addresses.length > ADDRESSES) return []
