@@ -13,6 +13,7 @@ let rogue: string
 beforeAll(async () => {
   cluster = new TestCluster()
   await cluster.form()
+  await cluster.preferStores()
   await cluster.load(5)
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
 })

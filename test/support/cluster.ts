@@ -1,4 +1,5 @@
 import { mkdtempSync, readFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LabCluster } from '../../lab/cluster.ts'
@@ -81,6 +82,19 @@ export class TestCluster extends LabCluster {
     await this.start()
     await this.toldOfEachOther()
     await this.settled('ts01')
+  }
+
+  /**
+   * Puts its Redis and Sentinels before the other tests of the run, as on machines of their own. With a tenth
+   * of a core the first burst of an attack held a master up for 3 s, and it was replaced. Takes root.
+   */
+  async preferStores(): Promise<void> {
+    for (const { services } of this.servers)
+      for (const name of ['redis', 'sentinel'] as const) {
+        const running = await services.running(name)
+        // The kernel takes it of root only, and may have no such groups (test/setup/share.ts).
+        if (running) await writeFile(`/proc/${running.pid}/autogroup`, '-10').catch(() => {})
+      }
   }
 
   async settled(name: string): Promise<void> {
