@@ -48,6 +48,8 @@ export class Evidence {
   private readonly known: Known
   /** Rows by the value of a field, "<table> <host> <field>" -> value -> rows. */
   private readonly found = new Map<string, ReadonlyMap<Value | undefined, readonly StoredRow[]>>()
+  /** What `rows` has answered, by host: it is asked some ten times for each cable in each test. */
+  private readonly current = new Map<Table, Map<string, readonly StoredRow[] | undefined>>()
 
   private constructor(known: Known) {
     this.known = known
@@ -144,8 +146,15 @@ export class Evidence {
 
   /** The rows of a host as they are now; undefined: that is not known (`whyUnknown`). */
   rows(table: Table, hostname: string): readonly StoredRow[] | undefined {
-    const { agents, rows, health, at, onRead } = this.known
-    onRead?.(table, hostname)
+    this.known.onRead?.(table, hostname)
+    const ofTable = this.current.get(table) ?? new Map()
+    this.current.set(table, ofTable)
+    if (!ofTable.has(hostname)) ofTable.set(hostname, this.currentRows(table, hostname))
+    return ofTable.get(hostname)
+  }
+
+  private currentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
+    const { agents, rows, health, at } = this.known
     const agent = agents.get(hostname)
     if (!agent || !isCurrent(agent, shownAs(table.name), health, at)) return undefined
     if (health.past?.gap || this.leftOut(hostname)[shownAs(table.name)]) return undefined
