@@ -36,8 +36,9 @@ export class Clos {
   readonly leaves: readonly Node[]
   private readonly nodes: Node[] = []
 
-  constructor() {
-    const { pods, leaves, spines, supers } = SIZE
+  /** @param pods fewer of them, for a smaller one: each has 40 nodes, and 40 are above them */
+  constructor(pods: number = SIZE.pods) {
+    const { leaves, spines, supers } = SIZE
     const top = Array.from({ length: spines * supers }, (_, i) => this.node(`super${i + 1}`, 65000))
     this.leaves = Array.from({ length: pods }, (_, pod) => {
       const above = Array.from({ length: spines }, (_, i) =>

@@ -8,7 +8,7 @@ import { until } from '../lab/until.ts'
 import { CONSOLE_PORT } from '../src/model/console.ts'
 import { mac } from '../src/tables/mac.ts'
 import type { Row } from '../src/tables/table.ts'
-import type { Told } from './clos.ts'
+import { Clos, type Told } from './clos.ts'
 import { masterOf, settled, withCluster } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
 import { pushed } from './stored.ts'
@@ -16,13 +16,14 @@ import { pidOf, usageOf } from './usage.ts'
 
 const [HOSTS, MACS] = [50, 1000]
 const [VIEW, FRAME] = ['50,000 rows, until they are seen', '50,000 rows, a frame of scrolling']
+const DRAWN = '280 nodes, until they are seen'
 const RIGHT = 'master killed, until a console is right'
 /** Frames of a scroll, and how far each goes, in pixels: faster than anybody reads. */
 const [FRAMES, STEP] = [200, 300]
 
 export const consoles: Bench = {
-  usage: `  console [rows] [killed] [trials]
-                        in Chromium: a table of 50,000 rows, and the consoles while the master is killed`,
+  usage: `  console [rows] [nodes] [killed] [trials]
+                        in Chromium: 50,000 rows, a topology of 280 nodes, and the consoles while the master is killed`,
   async run({ parts, trials = 10 }, findings) {
     await withCluster(async (cluster) => {
       for (const server of cluster.servers) {
@@ -33,9 +34,10 @@ export const consoles: Bench = {
       try {
         const [server] = cluster.servers
         // One server is enough to be asked.
-        if (parts.length === 0 || parts.includes('rows')) {
+        for (const [part, measure] of Object.entries({ nodes, rows })) {
+          if (parts.length > 0 && !parts.includes(part)) continue
           await server!.start()
-          await rows(server!, browser, trials, findings)
+          await measure(server!, browser, trials, findings)
           await server!.stop()
         }
         if (parts.length === 0 || parts.includes('killed')) {
@@ -53,6 +55,7 @@ export const consoles: Bench = {
 
 async function visitor(browser: Browser, { address }: LabServer): Promise<Page> {
   const { page } = await visit(browser, `https://${address}:${CONSOLE_PORT}`)
+  page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('button', { name: 'Log out' }).waitFor()
   return page
@@ -72,7 +75,7 @@ async function rows(server: LabServer, browser: Browser, trials: number, finding
       ...(['netqd', 'netq-gui'] as const).map((name) => usageOf(pidOf(server, name)).cpuSeconds),
     ]
   }
-  await page.addInitScript(SEEN)
+  await page.addInitScript(seen('td'))
   for (let n = 0; n < trials; n++) {
     const before = await used()
     await page.goto(`https://${server.address}:${CONSOLE_PORT}/network/macs`)
@@ -96,6 +99,22 @@ async function rows(server: LabServer, browser: Browser, trials: number, finding
   findings.aim(`${FRAME}, median`, findings.at(FRAME, 0.5), 20, 'ms')
 }
 
+async function nodes(server: LabServer, browser: Browser, trials: number, findings: Findings): Promise<void> {
+  const isDrawn = ([table]: Told[number]) => ['link', 'lldp', 'bgp'].includes(table)
+  await pushed(
+    server,
+    Array.from(new Clos(6).told(), ([host, told]) => [host, told.filter(isDrawn)]),
+  )
+  const page = await visitor(browser, server)
+  await page.addInitScript(seen('[aria-label=Nodes] a'))
+  for (let n = 0; n < trials; n++) {
+    await page.goto(`https://${server.address}:${CONSOLE_PORT}/topology`)
+    findings.add(DRAWN, 'ms', (await page.evaluate('window.seen')) as number)
+  }
+  await page.close()
+  findings.aim(`${DRAWN}, median`, findings.at(DRAWN, 0.5), 1500, 'ms')
+}
+
 function* macs(): Generator<readonly [hostname: string, told: Told]> {
   for (let host = 1; host <= HOSTS; host++) {
     const all = Array.from({ length: MACS }, (_, i): Row => {
@@ -110,10 +129,11 @@ function* macs(): Generator<readonly [hostname: string, told: Told]> {
   }
 }
 
-/** In the page: how long it took until its first rows had been drawn. */
-const SEEN = `window.seen = new Promise((resolve) => {
+/** In the page: how long it took until the first of these had been drawn. */
+const seen = (selector: string) => `window.seen = new Promise((resolve, reject) => {
+  setTimeout(() => reject(new Error('Not drawn after 30 s: ' + document.body.innerText.slice(0, 500))), 30000)
   const look = () => {
-    if (!document.querySelector('td')) return requestAnimationFrame(look)
+    if (!document.querySelector('${selector}')) return requestAnimationFrame(look)
     requestAnimationFrame(() => setTimeout(() => resolve(performance.now())))
   }
   look()

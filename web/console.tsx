@@ -116,7 +116,7 @@ function Age() {
 
 /** A page, or that it has a fault: it would say for ever that it waits. */
 function Shown({ page }: { readonly page: (typeof PAGES)[number] }) {
-  const [fault] = useErrorBoundary(reportError)
+  const [fault] = useErrorBoundary((error) => reportError(error))
   if (fault === undefined) return <page.Page />
   const what = `This page has a fault (${fault}). What it shows can be asked for in the terminal: netq help`
   return <Notes notes={[what]} grade="bad" />

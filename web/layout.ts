@@ -56,9 +56,10 @@ type Levels = ReadonlyMap<string, number | undefined>
  * Where the nodes stand: what is furthest from the servers on top, then the leaves with their servers. Racks
  * go on below where there is no more room beside.
  * @param levels of all nodes to draw, in the order in which they are to stand
- * @param width of the drawing, in pixels
+ * @param room how wide the drawing may be, in pixels; 0 before it is on the page
  */
-export function layoutOf(levels: Levels, bundles: readonly Bundle[], width: number): Layout {
+export function layoutOf(levels: Levels, bundles: readonly Bundle[], room: number): Layout {
+  const width = Math.max(room, WIDTH.least + 2 * PAD)
   const lengths = [...levels.keys()].map((name) => name.length).sort((a, b) => b - a)
   const [longest = 0, usual = 0] = [lengths[0], lengths[Math.floor(lengths.length * FEW)]]
   const racks = racksOf(levels, bundles)

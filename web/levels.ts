@@ -25,7 +25,7 @@ export function levelsOf({ nodes, bundles }: Wiring): ReadonlyMap<string, number
   const wired = [...nodes.keys()].filter((name) => neighbours.has(name))
   const hosts = wired.filter(isHost)
   const levels =
-    hosts.length > 0 ? distances(neighbours, hosts, 0) : distances(neighbours, belowTheHub(neighbours), 1)
+    hosts.length > 0 ? distances(neighbours, hosts, 0) : distances(neighbours, leavesIn(neighbours), 1)
   // Switches that no server can reach.
   for (const name of wired) if (!levels.has(name)) levels.set(name, 1)
   return levelled(levels, neighbours)
@@ -61,10 +61,22 @@ function distances(neighbours: Neighbours, from: readonly string[], least: numbe
   return found
 }
 
-/** Where no server tells of itself: the node with the most neighbours is a spine, and these are leaves. */
-function belowTheHub(neighbours: Neighbours): string[] {
-  const [hub] = [...neighbours].sort(([, a], [, b]) => b.size - a.size)
-  return [...(hub?.[1] ?? [])]
+/**
+ * Where no server tells of itself: a fabric has more leaves than anything else, and they have as many
+ * neighbours each. One that has lost some is wired to no spine that such a leaf lacks.
+ */
+function leavesIn(neighbours: Neighbours): string[] {
+  const of = (name: string) => [...neighbours.get(name)!]
+  const byCount = Map.groupBy(neighbours.keys(), (name) => neighbours.get(name)!.size)
+  const [most] = [...byCount].sort(([few, a], [many, b]) => b.length - a.length || few - many)
+  const usual = new Set(most?.[1])
+  return [...neighbours.keys()].filter((name) => {
+    const spines = of(name).filter((one) => !usual.has(one))
+    const isAlike = (leaf: string) => usual.has(leaf) && spines.every((one) => neighbours.get(leaf)!.has(one))
+    // One of the usual ones may be its peer; a spine has more of them.
+    const isBelow = spines.length > 0 && of(name).length - spines.length < 2
+    return usual.has(name) || (isBelow && of(spines[0]!).some(isAlike))
+  })
 }
 
 /**

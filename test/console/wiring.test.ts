@@ -1,3 +1,4 @@
+import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { leafSpine, type Sizes } from '../../lab/fabric/topology.ts'
 import { BOX, layoutOf } from '../../web/layout.ts'
@@ -126,6 +127,39 @@ describe('the picture', () => {
     const y = (name: string) => places.get(name)!.y
     expect(y('spine01')).toBeLessThan(y('leaf01'))
     if (sizes.servers > 0) expect(y('leaf01')).toBeLessThan(y('server01'))
+  })
+
+  it('has superspines above the spines of pods without a server, also where a leaf has lost a cable', () => {
+    const [pods, planes, leaves] = [
+      [1, 2, 3],
+      [1, 2],
+      [1, 2, 3, 4],
+    ]
+    const lldp = pods.flatMap((pod) =>
+      planes.flatMap((plane) => [
+        heard(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
+        ...leaves.map((i) => heard(`spine${pod}${plane}`, `swp${i}`, `leaf${pod}${i}`, `swp5${plane}`)),
+      ]),
+    )
+    const { levels } = drawn({ ...nothing, lldp: lldp.slice(0, -1) }, 1232)
+    const roles = new Set([...levels].map(([name, level]) => `${name.replace(/\d+/, '')} ${level}`))
+    expect([...roles].sort()).toEqual(['leaf 1', 'spine 2', 'super 3'])
+  })
+
+  it('has a place for every node, however they are wired, and before its width is known', () => {
+    const [node, port] = [fc.nat(12).map((n) => `node${n}`), fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')]
+    const cables = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
+    fc.assert(
+      fc.property(cables, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
+        const { levels, places, height } = drawn(
+          { ...nothing, lldp: ends.map((end) => heard(...end)) },
+          width,
+        )
+        expect([...places.keys()].sort()).toEqual([...levels.keys()].sort())
+        for (const { x, y } of places.values()) expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
+      }),
+      { numRuns: 500, examples: [[[['node1', 'swp1', 'node2', 'swp1']], 0]] },
+    )
   })
 
   it('has no line of a spine go through the box of another', () => {
