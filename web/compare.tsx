@@ -51,7 +51,9 @@ export function Compare() {
       {refusal && !waiting && <Notes notes={[refusal.message]} grade="bad" />}
       {answer && <Notes notes={notesOf(answer, around)} />}
       {waiting && <Waiting />}
-      {answer && !refusal && tables.length === 0 && <p>Nothing is different.</p>}
+      {answer && !refusal && tables.length === 0 && (
+        <p>Nothing is different{answer.complete ? '' : ', as far as is known'}.</p>
+      )}
       {table !== '' && <Link to={addressOf(path, { from, to, hostname })}>All tables</Link>}
       <ul class="counts-of" aria-label="Tables">
         {tables.map((one) => (

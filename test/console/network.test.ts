@@ -74,6 +74,21 @@ it('shows who is wired to whom, what is broken between them, and of whom nothing
   expect(await obstaclesOn(page)).toEqual([])
 })
 
+it('draws switches to which no server is wired', async () => {
+  const page = await look('/topology?find=spine')
+  await expect.poll(() => page.getByRole('list', { name: 'Nodes' }).getByRole('link').count()).toBe(7)
+})
+
+it('says so where a page has a fault, and shows the others', async () => {
+  const { page } = await visit(browser, console_.address)
+  onTestFinished(() => page.context().close())
+  await page.addInitScript('delete window.ResizeObserver')
+  await page.goto('/topology')
+  await page.getByText('This page has a fault (ReferenceError').waitFor()
+  await page.getByRole('link', { name: 'Compare' }).click()
+  await page.getByRole('heading', { name: 'Compare two moments' }).waitFor()
+})
+
 it('shows the topology of another moment', async () => {
   const page = await look('/topology?around=30m')
   await page.getByText('PAST: this is how it was on 2026-11-23T14:30:00Z.').waitFor()
@@ -183,6 +198,13 @@ it('compares two moments, at an address that means the same to whoever opens it 
     ...{ from: '2026-11-23T09:00:00Z', to: '2026-11-23T15:00:00Z', table: 'lldp' },
   })
   expect(await obstaclesOn(page)).toEqual([])
+})
+
+it('does not call two moments the same while a host was silent', async () => {
+  const page = await look('/compare?from=5m&to=now')
+  await page.getByText('Nothing is different, as far as is known.').waitFor()
+  await page.goto('/compare?from=5m&to=now&hostname=leaf02')
+  await page.getByText('Nothing is different.').waitFor()
 })
 
 it('draws what an interface counted, where the statistics are on', async () => {

@@ -18,7 +18,7 @@ import {
   type Sources,
   unknownHost,
 } from '../question.ts'
-import { number, seconds, secondsOrNull, text } from '../schema.ts'
+import { flag, number, seconds, secondsOrNull, text } from '../schema.ts'
 import { Missing } from '../unreadable.ts'
 import { agentsNotes, type Changed, changedIn, MOST, notKept, timesOf } from './between.ts'
 import { summaryFields, summaryRecord, together } from './summary.ts'
@@ -48,6 +48,7 @@ export const diffQuestion: Question = {
       fields: { ...summaryFields, lastChanged: secondsOrNull },
       beside: {
         ...{ from: seconds, to: seconds },
+        complete: { ...flag, description: 'false: not all could be compared; the notes say what' },
         tables: {
           type: 'array',
           items: {
@@ -107,15 +108,16 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
     ...(await agentsNotes(known, tables, fits)),
     ...missing.notes,
   ]
+  const isKnown = hosts.length > 0 || asked.hostname === undefined
+  const isCertain = about.every(({ code }) => HARMLESS.includes(code))
   const json = {
     ...notesJson(about),
     ...{ from: range.from / 1000, to: range.to / 1000 },
+    complete: isKnown && isCertain,
     tables: tally,
     differences: found.map(changeRecord),
     truncatedResult: isCut,
   }
-  const isKnown = hosts.length > 0 || asked.hostname === undefined
-  const isCertain = about.every(({ code }) => HARMLESS.includes(code))
   const equal = !isKnown
     ? 'Nothing was compared.'
     : `Nothing is different${isCertain ? '' : ', as far as is known'}.`
