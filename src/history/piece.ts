@@ -27,6 +27,8 @@ export interface Piece {
 
 /** More than the rows of a host may have, and the longest text that there can be, in bytes. */
 const LONGEST = 2 ** 29 - 24
+/** Most pieces have fewer bytes, and are then decompressed in one call. */
+const USUAL = 2 ** 17
 
 /** With a checksum, which zstd looks at: a damaged piece is an error, and no wrong row. */
 const WHOLE = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
@@ -57,41 +59,77 @@ export function packed({ base, turns }: Piece): Buffer {
   return zstdCompressSync(text.join('\n'), WHOLE)
 }
 
-/** Throws a DamagedPiece if it is one. */
+/**
+ * Throws a DamagedPiece if it is one. A question about all hosts unpacks millions of changes, so no text is
+ * made of their numbers, and lines of one key share its text: a Map then finds it without reading it.
+ */
 export function unpacked(bytes: Uint8Array): Piece {
-  const lines = textIn(bytes).split('\n')
-  const [rows, more] = numbersIn(lines[0]!)
-  const count = rows + more
-  const distinct = lines.slice(1 + 2 * count).map((line) => {
+  const plain = new Reading(decompressed(bytes))
+  const [rows = 0, more = 0] = plain.numbers(2)
+  const times = plain.numbers(2 * (rows + more))
+  const places = plain.numbers(rows + more)
+  let key = ''
+  const distinct = plain.lines().map((line) => {
     const end = line.indexOf('\t')
-    return end < 0 ? { key: line } : { key: line.slice(0, end), row: line.slice(end + 1) }
+    const own = end < 0 ? line : line.slice(0, end)
+    if (own !== key) key = own
+    return { key, row: end < 0 ? undefined : line.slice(end + 1) }
   })
-  const all: Turn[] = []
-  let at = 0
-  for (let i = 1; i <= count; i++) {
-    const [step, before] = numbersIn(lines[i]!)
-    at += step
-    const { key, row } = distinct[Number(lines[count + i])]!
-    const changed = at - before
-    // Not by `...`, which takes as long as all else here.
-    all.push(row === undefined ? { at, changed, key } : { at, changed, key, row })
-  }
   const base: State = new Map()
-  for (const one of all.slice(0, rows)) turn(base, one)
-  return { base, turns: all.slice(rows) }
+  const turns: Turn[] = []
+  for (let i = 0, at = 0; i < places.length; i++) {
+    at += times[2 * i]!
+    const changed = at - times[2 * i + 1]!
+    const { key, row } = distinct[places[i]!]!
+    // Not by `...`, which takes as long as all else here.
+    const one = row === undefined ? { at, changed, key } : { at, changed, key, row }
+    if (i < rows) turn(base, one)
+    else turns.push(one)
+  }
+  return { base, turns }
 }
 
-/** Two numbers with a space between them. */
-function numbersIn(text: string): [number, number] {
-  const space = text.indexOf(' ')
-  return [Number(text.slice(0, space)), Number(text.slice(space + 1))]
+const [SPACE, ZERO] = [0x20, 0x30]
+const DAMAGED = 'a part of the past is damaged on this server; the other servers have their own'
+
+/** The text of a piece, from its beginning on. */
+class Reading {
+  private readonly bytes: Buffer
+  private at = 0
+
+  constructor(bytes: Buffer) {
+    this.bytes = bytes
+  }
+
+  /** After each is a space, or the end of a line. */
+  numbers(count: number): number[] {
+    const { bytes } = this
+    const found: number[] = []
+    while (found.length < count) {
+      if (this.at >= bytes.length) throw new DamagedPiece(DAMAGED)
+      let end = this.at
+      let value = 0
+      for (; end < bytes.length && bytes[end]! > SPACE; end++) {
+        const digit = bytes[end]! - ZERO
+        value = digit >= 0 && digit <= 9 ? 10 * value + digit : Number.NaN
+      }
+      found.push(Number.isSafeInteger(value) ? value : Number(bytes.toString('latin1', this.at, end)))
+      this.at = end + 1
+    }
+    return found
+  }
+
+  /** All that is left. */
+  lines(): string[] {
+    return this.bytes.toString('utf8', this.at).split('\n')
+  }
 }
 
-function textIn(bytes: Uint8Array): string {
+function decompressed(bytes: Uint8Array): Buffer {
   try {
-    return zstdDecompressSync(bytes, { maxOutputLength: LONGEST }).toString('utf8')
+    return zstdDecompressSync(bytes, { maxOutputLength: LONGEST, chunkSize: USUAL })
   } catch {
-    throw new DamagedPiece('a part of the past is damaged on this server; the other servers have their own')
+    throw new DamagedPiece(DAMAGED)
   }
 }
 

@@ -51,15 +51,22 @@ export const tables: readonly Table[] = [
   ...inventory,
 ]
 
+const byName = new Map(tables.map((table) => [table.name, table]))
+/** The first table whose rows each of these completes. */
+const completing = new Map(
+  tables
+    .flatMap(({ name, shows }) =>
+      shows.flatMap(({ completedBy = [] }) => completedBy.map((one) => [one.name, name] as const)),
+    )
+    .reverse(),
+)
+
 /**
  * The name by which operators know a table: its title, if it has one; one that only completes another table's
  * rows goes by that one's.
  */
 export function shownAs(name: string): string {
-  const shown = tables.find(({ shows }) =>
-    shows.some(({ completedBy }) => completedBy?.some((one) => one.name === name)),
-  )
-  return shown?.name ?? tableNamed(name)?.title ?? name
+  return completing.get(name) ?? tableNamed(name)?.title ?? name
 }
 
 /**
@@ -73,7 +80,7 @@ export const shownNames: readonly string[] = [...new Set(shownTables.map(({ name
 
 /** The table of this name, or undefined if there is none. */
 export function tableNamed(name: string): Table | undefined {
-  return tables.find((table) => table.name === name)
+  return byName.get(name)
 }
 
 /**

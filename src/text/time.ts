@@ -59,3 +59,15 @@ export function momentOf(word: string, now: number): number | undefined {
   const span = parseSpan(word)
   return span === undefined ? parseIso(word) : now - span
 }
+
+const lastDay = { begin: Number.NaN, text: '' }
+const padded = (number: number, digits = 2) => String(Math.floor(number)).padStart(digits, '0')
+
+/** As `toISOString` has it, which took a quarter of a query over a million changes. @param ms from 1970 on */
+export function isoMillisecond(ms: number): string {
+  const since = ms % 86_400_000
+  if (ms - since !== lastDay.begin)
+    Object.assign(lastDay, { begin: ms - since, text: new Date(ms).toISOString().split('T')[0] })
+  const time = `${padded(since / 3_600_000)}:${padded((since / 60_000) % 60)}:${padded((since / 1000) % 60)}`
+  return `${lastDay.text}T${time}.${padded(since % 1000, 3)}Z`
+}

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { HistoryFile } from '../../src/history/file.ts'
@@ -84,4 +85,14 @@ test('a damaged piece is an error, and no wrong row', () => {
   file.addPiece({ host: 'leaf01', table: 'link', ms: 1, bytes: new Uint8Array([40, 181, 47, 253, 4, 0, 1]) })
   expect(() => stateAt(file, 'leaf01', 'link', 2)).toThrow()
   file.close()
+})
+
+test('a piece keeps times that go back, and one that says it has more than it has is damaged', () => {
+  const turns = [
+    { at: 5000, changed: 2 ** 53 - 1, key: 'ü', row: '{}' },
+    { at: 10, changed: 0, key: '' },
+  ]
+  for (const some of [turns, []])
+    expect(unpacked(packed({ base: new Map(), turns: some })).turns).toEqual(some)
+  expect(() => unpacked(zstdCompressSync('1 9000000000000\n0 0'))).toThrow('is damaged')
 })

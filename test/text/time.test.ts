@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { momentOf, parseIso, parseSpan } from '../../src/text/time.ts'
+import { isoMillisecond, momentOf, parseIso, parseSpan } from '../../src/text/time.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
@@ -59,4 +59,9 @@ describe('a length of time', () => {
   it.each(['0s', '1h 30m', 'P1D', '1H', '999999999w', '5300w'])('%j is none', (text) => {
     expect(parseSpan(text)).toBeUndefined()
   })
+})
+
+it('writes a millisecond as Date does, whatever was written before', () => {
+  const times = fc.oneof(fc.integer({ min: 0, max: 8e15 }), fc.integer({ min: NOW, max: NOW + 2e8 }))
+  fc.assert(fc.property(times, (ms) => isoMillisecond(ms) === new Date(ms).toISOString()))
 })

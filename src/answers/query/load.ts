@@ -5,6 +5,7 @@ import { copyNotes } from '../../store/copy-notes.ts'
 import { storedRow } from '../../store/stored-row.ts'
 import { shownAs } from '../../tables/index.ts'
 import type { StoredRow } from '../../tables/table.ts'
+import { isoMillisecond } from '../../text/time.ts'
 import { changedIn, knownLately } from '../changes/between.ts'
 import { dbState } from '../changes/table.ts'
 import { statusOf } from '../freshness.ts'
@@ -121,7 +122,7 @@ export class Loading {
 
 /** A time as SQL computes with it; null: there was none, or what a host has sent is none. */
 function timeOf(ms: number): string | null {
-  return ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString() : null
+  return ms > 0 && ms < 8.64e15 ? isoMillisecond(ms) : null
 }
 
 function rowWith(fields: readonly string[]): (stored: StoredRow) => unknown[] {
@@ -140,8 +141,11 @@ function rowWith(fields: readonly string[]): (stored: StoredRow) => unknown[] {
 function readOnce(): typeof storedRow {
   const known = new Map<string, StoredRow | undefined>()
   return (hostname, stored) => {
-    if (!known.has(stored.row)) known.set(stored.row, storedRow(hostname, stored))
-    return known.get(stored.row)
+    const before = known.get(stored.row)
+    if (before) return before
+    const read = storedRow(hostname, stored)
+    known.set(stored.row, read)
+    return read
   }
 }
 
