@@ -54,9 +54,9 @@ const node = (name: keyof typeof import('./node-commands.ts')) =>
     return commands[name](args, context)
   }
 
-const stats = (name: keyof typeof import('./stats-commands.ts')) =>
+const setting = (name: keyof typeof import('./agent-settings.ts')) =>
   async function run(args: Arguments, context: Context): Promise<number> {
-    const commands = await import('./stats-commands.ts')
+    const commands = await import('./agent-settings.ts')
     return commands[name](args, context)
   }
 
@@ -101,31 +101,37 @@ const nodeCommands: readonly Command[] = [
     shown: ['config (add|del) agent stats', 'config (add|del) stats'],
     summary: "Turn the statistics of this node's interfaces on or off",
     where: 'node',
-    run: stats('setStats'),
+    run: setting('setStats'),
+  },
+  {
+    usage: 'config show agent [json]',
+    summary: "All that this node's agent is told",
+    where: 'node',
+    run: setting('showSettings'),
   },
   {
     usage: 'config show agent stats [json]',
     summary: "Whether this node's agent collects interface statistics",
     where: 'node',
-    run: stats('showStats'),
+    run: setting('showStats'),
   },
   {
     usage: 'config add agent loglevel [debug|info|warning|error]',
     summary: "From which level on this node's agent logs; info if none is said",
     where: 'node',
-    run: stats('setLogLevel'),
+    run: setting('setLogLevel'),
   },
   {
     usage: 'config del agent loglevel',
     summary: "Have this node's agent log as it does by default",
     where: 'node',
-    run: stats('setLogLevel'),
+    run: setting('setLogLevel'),
   },
   {
     usage: 'config show agent loglevel [json]',
     summary: "From which level on this node's agent logs",
     where: 'node',
-    run: stats('showLogLevel'),
+    run: setting('showLogLevel'),
   },
 ]
 

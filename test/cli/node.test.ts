@@ -198,6 +198,8 @@ it('netq config add|del|show agent loglevel', async () => {
     out: 'netq-agent logs from debug on; one that runs does so within 2 s\n',
   })
   expect((await loglevel('show')).out).toBe('Log level: debug\n')
+  expect((await netq('config', 'show', 'agent')).out).toMatch(/^heartbeat_seconds +30\nlog_level +debug$/m)
+  expect(JSON.parse((await netq('config', 'show', 'agent', 'json')).out).agent.logLevel).toBe('debug')
   expect((await loglevel('del')).status).toBe(0)
   expect(JSON.parse((await loglevel('show', 'json')).out)).toEqual({ loglevel: 'info' })
 })

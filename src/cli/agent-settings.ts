@@ -3,9 +3,28 @@ import { writeAgentLogLevel, writeAgentStats } from '../config/netq-yml-edit.ts'
 import { EXIT } from '../model/exit.ts'
 import { makeServices } from '../platform/services.ts'
 import type { Arguments } from '../tables/table.ts'
+import { textTable } from '../text/table.ts'
 import { readAgent } from './agent-status.ts'
 import type { Context } from './command.ts'
 import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './node-files.ts'
+
+/** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
+export async function showSettings(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  let agent: NetqConfig['agent']
+  try {
+    agent = await configuredAgent(pathsOf(context), 'config show agent')
+  } catch (error) {
+    return unusable(error, args, io)
+  }
+  const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
+  const always = 'Sensors and containers need no setting: they are collected where there are any.'
+  await io.out(
+    `${args.json ? JSON.stringify({ agent }, null, 4) : textTable(['Setting', 'Value'], rows) + always}\n`,
+  )
+  return EXIT.done
+}
 
 /** `netq config (add|del) [agent] stats` */
 export async function setStats(args: Arguments, context: Context): Promise<number> {
