@@ -49,7 +49,21 @@ done
 [ $# = 0 ] && exit
 ${bootTime}
 exec systemctl show --no-pager -p ${properties} "$@"`,
-  EVERY_OTHER,
+  {
+    ...EVERY_OTHER,
+    // What systemd itself logs of these units. Instances of templates cannot be named before they are there.
+    watch: {
+      argv: [
+        'journalctl',
+        '--follow',
+        '--lines=0',
+        '--output=cat',
+        '_PID=1',
+        ...units.map((name) => `UNIT=${name}.service`),
+      ],
+      socket: '/run/systemd/journal/socket',
+    },
+  },
 )
 
 /**

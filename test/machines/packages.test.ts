@@ -97,6 +97,21 @@ function story() {
     expect(out + err).toBe('hostname,status\nts01,Fresh\n')
   })
 
+  it('hear from systemd that a service starts and stops, before they would ask again', async () => {
+    const unit = '/etc/systemd/system/ptmd.service'
+    await machine.system('sh', '-c', `printf '[Service]\\nExecStart=sleep infinity\\n' > ${unit}`)
+    for (const verb of ['start', 'stop']) {
+      await machine.system('systemctl', verb, 'ptmd')
+      const isShown = async () => {
+        const { out } = await machine.system('netq', 'show', 'services', 'ptmd', 'json')
+        return JSON.parse(out).services[0]?.active === (verb === 'start')
+      }
+      // The agent asks every 30 s.
+      await until(`the ${verb} is shown`, isShown, 20_000)
+    }
+    await machine.system('rm', unit)
+  })
+
   it('keep the statistics from whoever is on the server without a log-in', async () => {
     const asked = async (user: string, password?: string) => {
       const script = `
