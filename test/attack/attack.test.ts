@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
-import { availableParallelism, loadavg } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../lab/attack/attacks.ts'
-import { attackOnce, MOST } from '../../lab/attack/trial.ts'
+import { attackOnce } from '../../lab/attack/trial.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { expectHarmless } from './harmless.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
 const ATTACK_MS = 3000
@@ -16,9 +16,6 @@ const ALL = { redis: 4096, sentinel: 384 }
 /** Where a huge command is refused as soon as it is announced, that is next to nothing. */
 const NOTHING = { redis: 256, sentinel: 64 }
 const programs = join(import.meta.dirname, '../../dist')
-
-/** How much longer things take because the machine has other work: at two processes a core, as long. */
-const howBusy = () => Math.max(1, loadavg()[0]! / availableParallelism() / 2)
 
 let cluster: TestCluster
 let rogue: string
@@ -57,17 +54,11 @@ test.each<[AttackName, typeof ALL]>([
     const { history } = cluster
     const before = history.acknowledged()
     const found = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
-    const { changes, gapMs, recoveredMs, redisBytes, sentinelBytes } = found
-    // "-": none was seen for a moment, as a machine that is busy with other tests may have it.
-    expect(changes.filter((ip) => ip !== '-' && ip !== cluster.addresses[0])).toEqual([])
+    const { redisBytes, sentinelBytes } = found
+    expectHarmless(found, cluster.addresses[0]!)
     expect(history.acknowledged()).toBeGreaterThan(before)
     expect(redisBytes / 2 ** 20).toBeLessThan(most.redis)
     expect(sentinelBytes / 2 ** 20).toBeLessThan(most.sentinel)
-    process.stdout.write(
-      `${name}: ${gapMs} ms without an acknowledged change, in order ${recoveredMs} ms after its end\n`,
-    )
-    expect(gapMs).toBeLessThanOrEqual(MOST.gapMs * howBusy())
-    expect(recoveredMs).toBeLessThanOrEqual(MOST.recoveredMs * howBusy())
   },
 )
 
