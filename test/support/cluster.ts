@@ -85,7 +85,7 @@ export class TestCluster extends LabCluster {
   }
 
   /**
-   * Puts its Redis and Sentinels before the other tests of the run, as on machines of their own. With a tenth
+   * Puts its Redis and Sentinels before the other tests of the run, as their units have it. With a tenth
    * of a core the first burst of an attack held a master up for 3 s, and it was replaced. Takes root.
    */
   async preferStores(): Promise<void> {
