@@ -5,6 +5,7 @@ import { link } from '../tables/link.ts'
 import { mac } from '../tables/mac.ts'
 import { hostMatcher } from '../text/host-name.ts'
 import { byNature } from '../text/natural.ts'
+import { continuations } from './query/continuations.ts'
 import { views } from './query/views.ts'
 import type { Asked, Question, Sources } from './question.ts'
 
@@ -35,6 +36,7 @@ async function names({ args, hostname }: Asked, { store: reader, moments }: Sour
   if (argument === MOMENT) return firstOf((await moments()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
   const of = word(args, 'of') ?? ''
+  if (of === ownLines.query.name) return prefix.includes(' ') ? firstOf(continuations(prefix)) : []
   if (of === ownLines['query-fields'].name) return firstOf(views.map(({ name }) => name).filter(beginning))
   const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
   const named = namedBy(table, argument)

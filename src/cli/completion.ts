@@ -21,6 +21,11 @@ _netq() {
   done
   begun=\${words[-1]%"\${words[-1]##*:}"}
   COMPREPLY=()
+  # Within quotes, as SQL is, bash replaces all after the first, and as it is.
+  if [[ \${words[-1]} == [\\'\\"]* ]]; then
+    mapfile -t COMPREPLY < <("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null)
+    return
+  fi
   for name in $("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null); do
     COMPREPLY+=("$(printf %q "\${name#"$begun"}")")
   done
@@ -52,7 +57,7 @@ export async function complete(
   words: readonly string[],
   places: Places,
 ): Promise<string[]> {
-  const typed = words.at(-1) ?? ''
+  const typed = (words.at(-1) ?? '').replace(/^['"]/, '')
   const before: string[] = []
   let [naming, on] = [false, '']
   for (const word of words.slice(0, -1)) {
@@ -90,7 +95,9 @@ export async function complete(
     }
   }
   const names = (await Promise.all(questions.values())).flat()
-  return starting([...keywords, ...names], typed)
+  // Within quotes bash takes them as they are, and any host may name an interface so that it ends the quote.
+  const isSafe = (name: string) => typed === words.at(-1) || !/['"\\$`!]/.test(name.slice(typed.length))
+  return starting([...keywords, ...names.filter(isSafe)], typed)
 }
 
 type Question =

@@ -16,6 +16,7 @@ const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01'
     ),
   ),
   services: [stored('leaf01', { service: 'frr', vrf: 'default' })],
+  lldp: ["xe'; reboot '", 'xe$(reboot)', 'xe1'].map((name) => stored('leaf01', { interface: name })),
   bgp: ['fe80::22', 'fe80::2f', 'fe80::33'].map((peerName) => stored('leaf01', { peerName })),
 })
 const known = {
@@ -47,6 +48,11 @@ afterAll(async () => {
 describe('what a word may become', () => {
   it.each([
     [['sp'], ['spine01']],
+    [['show', 'lldp', "'xe"], ['xe1']],
+    [
+      ['query', "'select * from ntp where ntpS"],
+      ['select * from ntp where ntpSync', 'select * from ntp where ntpSync '],
+    ],
     [['leaf'], ['leaf01', 'leaf02']],
     [
       ['show', 'interfaces', 'swp'],
@@ -140,13 +146,18 @@ describe('the shells complete with the scripts that it prints', () => {
 
   it('bash, at its prompt', async () => {
     const terminal = new Terminal('bash --norc --noprofile -i', environment())
-    const seen = (text: string) => until(text, () => terminal.shown.includes(text))
+    // Where there is more than one choice, it rings.
+    const seen = (text: string) => until(text, () => terminal.shown.replaceAll('\x07', '').includes(text))
     terminal.type(`PS1=; source <(netq completion bash); echo rea""dy\n`)
     await seen('ready')
     terminal.type('netq show bgp fe80::3\t')
     await seen('fe80::33 ')
     terminal.type('js\t')
     await seen('fe80::33 json')
+    terminal.type("\x15netq query 'select * from bgp_ch\t")
+    await seen('from bgp_changes')
+    terminal.type(' where stateA\t =')
+    await seen('where stateAfter =')
     terminal.type('\x15exit\n')
     expect(await terminal.ended).toBe(0)
   })
@@ -164,6 +175,8 @@ describe('the shells complete with the scripts that it prints', () => {
       zpty -w -n shell $'2 js\\t'
       zpty -r shell seen '*json*'
       print -r -- "$seen"
+      zpty -w -n shell $'\\x15'"netq query 'select * from bgp where peerHo"$'\\t'
+      zpty -r shell seen '*stname*'
       zpty -d shell`
     expect(await shell(['zsh', '-f', '-c', script])).toContain('json')
   })

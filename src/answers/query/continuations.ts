@@ -1,0 +1,19 @@
+import { views } from './views.ts'
+
+/**
+ * What a query that is being typed may become: with a table after `from` and `join`, else with a field of the
+ * tables that it names, or of any while it names none.
+ */
+export function continuations(sql: string): string[] {
+  const begun = /\w*$/.exec(sql)![0]
+  const before = sql.slice(0, sql.length - begun.length)
+  const words = before.toLowerCase().split(/\W+/).filter(Boolean)
+  const isTable = (at: number) => ['from', 'join'].includes(words[at - 1] ?? '')
+  const named = views.filter(({ name }) => words.some((word, at) => word === name && isTable(at)))
+  const names = isTable(words.length)
+    ? views.map(({ name }) => name)
+    : (named.length > 0 ? named : views.filter(({ ofChanges }) => !ofChanges)).flatMap(({ fields }) => fields)
+  const all = [...new Set(names)].filter((name) => name.startsWith(begun)).map((name) => before + name)
+  // Of a single one the shells would close the quote, though the query goes on.
+  return all.length === 1 ? [all[0]!, `${all[0]} `] : all
+}
