@@ -68,7 +68,9 @@ export const keptCommands: readonly Administering[] = [
     values: {
       name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
       check: { about: 'one of the checks', choices: checkNames },
-      text: { about: "what fails, or why, or a pattern, also of one column: swp51, 'peerName=swp5*'" },
+      text: {
+        about: "what fails, or why; a pattern or /regex/, also of one column: swp51, 'peerName=swp5*'",
+      },
     },
     examples: [
       'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',

@@ -1,3 +1,5 @@
+import { globMatcher } from '../text/glob.ts'
+
 /** Failures that checks are not to count for a while, as the store keeps it. */
 export interface Suppression {
   readonly name: string
@@ -11,11 +13,19 @@ export interface Suppression {
   readonly tests?: string
   /** A host, or a glob over hosts; absent: all. */
   readonly hostname?: string
-  /**
-   * A glob over what fails there (a peer, an interface), and over the reason, or, as `peerName=swp5*`, over
-   * one column alone; absent: everything.
-   */
+  /** What fails there (a peer, an interface), or the reason: see `aboutMatcher`; absent: everything. */
   readonly about?: string
   /** Until when, ms since the epoch; absent: until what failed has changed. */
   readonly until?: number
+}
+
+/**
+ * Whether a failure has it in one of its columns: a glob, `swp5*`, or a regular expression, `/^swp5[12]$/`;
+ * with `peerName=` before either, in that column. Throws a SyntaxError where the expression is none.
+ */
+export function aboutMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
+  const [, column, pattern = about] = /^(\w+)=(.*)$/s.exec(about) ?? []
+  const expression = /^\/.+\/$/s.test(pattern) ? new RegExp(pattern.slice(1, -1)) : undefined
+  const fits = expression ? (text: string) => expression.test(text) : globMatcher(pattern)
+  return (all) => (column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? ''))
 }

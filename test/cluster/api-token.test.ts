@@ -181,6 +181,7 @@ it('a suppression that is made on one server is known to all, until it is delete
     status: 1,
     err: expect.stringContaining('There is no check nothing'),
   })
+  expect((await add('bgp', 'about', 'reason=/(/')).err).toMatch(/regular expression.* Nothing was changed/)
   expect((await add('interfaces', 'about', 'swp3*', 'for', '2h')).out).toMatch(
     /^spare: check interfaces does not count these failures until .*Z\. Each answer that this changes says so\.\n$/,
   )

@@ -1,6 +1,5 @@
 import { type Note, notes } from '../../model/note.ts'
-import type { Suppression } from '../../model/suppression.ts'
-import { globMatcher } from '../../text/glob.ts'
+import { aboutMatcher, type Suppression } from '../../model/suppression.ts'
 import { hostMatcher } from '../../text/host-name.ts'
 import { has } from '../../text/ranges.ts'
 import type { Finding } from './check.ts'
@@ -65,15 +64,7 @@ function fitting({ tests, hostname, about }: Suppression): Fits {
   const isAbout = about === undefined ? () => true : aboutMatcher(about)
   const ranges = tests?.split(',')
   return (failed, test) =>
-    (ranges === undefined || has(ranges, test)) && isHost(failed.hostname) && isAbout(failed)
-}
-
-/** `swp5*`: whatever has it; `peerName=swp5*`: that column alone. */
-function aboutMatcher(about: string): (failed: At) => boolean {
-  const [, column, pattern] = /^(\w+)=(.*)$/s.exec(about) ?? []
-  const fits = globMatcher(pattern ?? about)
-  return (failed) => {
-    const all: Readonly<Record<string, string>> = { ...failed.about, reason: failed.reason }
-    return column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? '')
-  }
+    (ranges === undefined || has(ranges, test)) &&
+    isHost(failed.hostname) &&
+    isAbout({ ...failed.about, reason: failed.reason })
 }

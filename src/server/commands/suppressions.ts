@@ -4,10 +4,11 @@ import { checkNames } from '../../model/checks.ts'
 import { done, doneText } from '../../model/done.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import type { JsonRequest, SuppressionRequest } from '../../model/requests.ts'
-import type { Suppression } from '../../model/suppression.ts'
+import { aboutMatcher, type Suppression } from '../../model/suppression.ts'
+import { sentenceOf } from '../../platform/log.ts'
 import { suppressionsIn } from '../../store/suppressions.ts'
 import { ago } from '../../text/duration.ts'
-import { textTable } from '../../text/table.ts'
+import { printable, textTable } from '../../text/table.ts'
 import { isoSecond } from '../../text/time.ts'
 import { copyHere, type StoreParts, showCopy } from './kept.ts'
 import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './tokens.ts'
@@ -54,6 +55,13 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
     patterns.every((one) => typeof one === 'string' && one.length <= LONGEST) &&
     (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
   if (!isRight) throw new Declined(refusals.of('bad-suppression'))
+  try {
+    aboutMatcher(about ?? '')
+  } catch (error) {
+    throw new Declined(
+      refusals.of('bad-argument', { problem: `${printable(sentenceOf(error))}. Nothing was changed.` }),
+    )
+  }
   return {
     ...{ name, created, by, check },
     ...(tests === undefined ? {} : { tests }),
