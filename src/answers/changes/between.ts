@@ -10,7 +10,7 @@ import { byNature } from '../../text/natural.ts'
 import { isoSecond } from '../../text/time.ts'
 import { agentNotes } from '../notes.ts'
 import { rangeAsked } from '../past.ts'
-import { type Asked, fitting, type KnownSpan, type PastKept, type Sources, unknownHost } from '../question.ts'
+import { type Asked, fitting, hostNotes, type KnownSpan, type PastKept, type Sources } from '../question.ts'
 import { forgottenNotes, leftOutNotes, Missing, unreadableNotes, unreadableOf } from '../unreadable.ts'
 
 /** The range where none is given, in milliseconds. */
@@ -90,7 +90,7 @@ export async function foundBetween<T>(
   const about = [
     ...ofWhile,
     ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
-    ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
+    ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),
     ...(await agentsNotes(known, tables, fits)),
   ]
   return { found, count, isCut, known, notes: about }

@@ -10,14 +10,7 @@ import { byNature } from '../../text/natural.ts'
 import { textTable } from '../../text/table.ts'
 import { isoSecond } from '../../text/time.ts'
 import { rangeAsked } from '../past.ts'
-import {
-  type AnswerValue,
-  type Asked,
-  fitting,
-  type Question,
-  type Sources,
-  unknownHost,
-} from '../question.ts'
+import { type AnswerValue, type Asked, fitting, hostNotes, type Question, type Sources } from '../question.ts'
 import { flag, number, seconds, secondsOrNull, text } from '../schema.ts'
 import { Missing } from '../unreadable.ts'
 import { agentsNotes, type Changed, changedIn, MOST, notKept, timesOf } from './between.ts'
@@ -101,7 +94,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
     notes.of('differences', timesOf(range)),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...notKept(known, tables, fits),
-    ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
+    ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),
     ...ofThen
       .filter(({ code }) => !HARMLESS.includes(code))
       .map((note) => notes.of('of-earlier', { time: isoSecond(range.from), note: notes.words(note) })),
@@ -113,14 +106,15 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   const json = {
     ...notesJson(about),
     ...{ from: range.from / 1000, to: range.to / 1000 },
-    complete: isKnown && isCertain,
+    complete: isCertain,
     tables: tally,
     differences: found.map(changeRecord),
     truncatedResult: isCut,
   }
-  const equal = !isKnown
-    ? 'Nothing was compared.'
-    : `Nothing is different${isCertain ? '' : ', as far as is known'}.`
+  const equal =
+    hosts.length === 0
+      ? 'Nothing was compared.'
+      : `Nothing is different${isCertain ? '' : ', as far as is known'}.`
   return {
     ...(asked.args.json === true
       ? { json }
