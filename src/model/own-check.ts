@@ -1,7 +1,19 @@
 /** A check that operators have written: a file in checks.d, as the store keeps it. */
-export interface OwnCheck {
+export type OwnCheck = TableCheck | QueryCheck
+
+interface Written {
   /** That of its file. */
   readonly name: string
+  /** What an operator is told of a failure. */
+  readonly message: string
+}
+
+export interface QueryCheck extends Written {
+  /** SQL that selects what is wrong, with a column `hostname`. */
+  readonly query: string
+}
+
+export interface TableCheck extends Written {
   /** The table in the store. */
   readonly table: string
   /** A host, or a pattern. */
@@ -11,6 +23,4 @@ export interface OwnCheck {
   readonly must: Readonly<Record<string, readonly string[]>>
   /** Each of the hosts must have so many of these rows. */
   readonly atLeast: number
-  /** What an operator is told of a failure. */
-  readonly message: string
 }

@@ -5,7 +5,8 @@ import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { ChecksFolder } from '../../src/answers/checks/own-file.ts'
 import type { ConfigMistakes } from '../../src/config/yml-file.ts'
 import type { Row } from '../../src/tables/table.ts'
-import { agent, FakeReader, NOW, show, stored } from './fake-reader.ts'
+import { agent, FakeReader, HOUR, NOW, show, stored } from './fake-reader.ts'
+import { PastMade } from './past-kept.ts'
 
 let folder: string
 beforeEach(() => {
@@ -18,8 +19,10 @@ const link = (hostname: string, name: string, more: Row = {}) =>
   stored(hostname, { interface: name, state: 'up', mtu: 9216, ...more })
 
 /** What `netq check own` says, by the files in the folder. */
-async function check(rows: ReturnType<typeof link>[]) {
-  const hosts = [...new Set(rows.map(({ hostname }) => hostname))].map((name) => agent(name))
+async function check(rows: ReturnType<typeof link>[], silent: readonly string[] = []) {
+  const hosts = [...new Set(rows.map(({ hostname }) => hostname))].map((name) =>
+    agent(name, silent.includes(name) ? { seen: NOW - HOUR } : {}),
+  )
   const ownChecks = () => new ChecksFolder(folder).checks()
   const asked = { question: 'check-own', args: { json: true } } as const
   const reader = new FakeReader(hosts, { link: rows })
@@ -95,4 +98,57 @@ it('a file that was changed is read again', async () => {
 
 it('without a check of their own operators are told how to write one', async () => {
   expect(await check([link('leaf01', 'swp1')])).toMatchObject({ exit: 2, codes: ['no-own-checks'] })
+})
+
+const writeQuery = (sql: string) => write('sql.yml', `query: ${sql}\nmessage: it is wrong\n`)
+
+it('each row of a query is a failure of its host, and a silent host is not judged by its old rows', async () => {
+  writeQuery('select hostname, interface, mtu from link where mtu < (select max(mtu) from link)')
+  const [right, small] = [link('leaf01', 'swp1'), link('leaf02', 'swp2', { mtu: 1500 })]
+  expect(await check([right])).toMatchObject({ exit: 0, tests: [{ name: 'sql', judged: 1 }] })
+  expect(await check([right, small])).toMatchObject({
+    exit: 1,
+    failedNodes: [{ hostname: 'leaf02', what: 'swp2 1500', reason: 'it is wrong' }],
+  })
+  expect(await check([right, small], ['leaf02'])).toMatchObject({ exit: 2, failedNodes: [] })
+  expect(await check([right], ['leaf01'])).toMatchObject({ exit: 2 })
+})
+
+it.each([
+  ["select 'nobody' as hostname", 'its query names nobody, which has no agent'],
+  ['select hostname from link where json(state)', 'malformed JSON'],
+  ['select hostname from link_changes', 'keeps no past'],
+])('%s has not passed', async (sql, why) => {
+  writeQuery(sql)
+  const { exit, unknownNodes } = await check([link('leaf01', 'swp1')])
+  expect([exit, unknownNodes[0].reason]).toEqual([2, expect.stringContaining(why)])
+})
+
+it('a query judges the changes of the last hour, and passes only where all of it is known', async () => {
+  writeQuery("select hostname, interface from link_changes where stateAfter = 'down'")
+  const past = new PastMade(NOW - 3 * HOUR)
+  onTestFinished(() => past.close())
+  past.add(NOW - 3 * HOUR, 'leaf01', { link: link('leaf01', 'swp1').row })
+  past.add(NOW - HOUR / 2, 'leaf01', { link: link('leaf01', 'swp1', { state: 'down' }).row })
+  const ownChecks = () => new ChecksFolder(folder).checks()
+  const asked = (at: number, args = {}) =>
+    show({ question: 'check-own', args }, past.kept.at(at, NOW), at, past.kept, [], undefined, { ownChecks })
+  expect((await asked(NOW - 2.5 * HOUR)).exit).toBe(2)
+  expect((await asked(NOW - HOUR)).exit).toBe(0)
+  expect((await asked(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)
+  expect((await asked(NOW, { explain: true })).body).toContain('When that began is not known')
+
+  past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR / 4 })
+  const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
+  expect((await past.ask(query)).notes.map(({ code }) => code)).toContain('stale')
+})
+
+it.each([
+  ['select interface from link', 'must select a column `hostname`: where it is wrong'],
+  ['select hostname from lnk', 'cannot be answered: no such table: lnk'],
+  ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
+])('a file with %s is refused', async (sql, why) => {
+  writeQuery(sql)
+  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigMistakes) => error.mistakes)
+  expect(mistakes).toEqual([`${folder}/sql.yml, line 1: the query ${why}`])
 })

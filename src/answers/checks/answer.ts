@@ -1,3 +1,4 @@
+import { EPOCH_SECONDS } from '../../model/console.ts'
 import { EXIT } from '../../model/exit.ts'
 import { type Note, notesJson } from '../../model/note.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
@@ -112,7 +113,8 @@ function failingFor({ begun, reach }: Explanation, at: number): Last {
   return { head: 'Failing For', cell }
 }
 
-function whatChanged({ changes }: Explanation, at: number): string {
+function whatChanged({ begun, changes }: Explanation, at: number): string {
+  if (begun.size === 0) return 'When that began is not known, and so neither what changed before.\n'
   if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
   return `What changed on both ends in the minute before:\n${textTable(HEADS, cellsOf(changes, at))}`
 }
@@ -168,7 +170,10 @@ function recordsOf(check: Check): Records {
   const fields = { hostname: text, ...about, reason: text, test: text, lastChanged: secondsOrNull }
   const counted = { judged: number, failed: number, unknown: number }
   const tests = { number, name: text, verdict: oneOf(...VERDICTS, 'skipped'), ...counted }
-  const since = { ...secondsOrNull, description: 'only with explain; null: before all that is known' }
+  const since = {
+    ...secondsOrNull,
+    description: `${EPOCH_SECONDS}, only with explain; null: before all that is known`,
+  }
   const changes = { ...summaryFields, lastChanged: seconds }
   return {
     name: 'failedNodes',

@@ -39,6 +39,8 @@ export interface Test {
   readonly word?: string
   /** It judges what has been, and what follows from that: it has no earlier moment at which it began. */
   readonly isOfPast?: true
+  /** SQL whose rows it needs (`Evidence.selected`). */
+  readonly query?: string
   /**
    * Prepares what is the same for all nodes, and returns what judges one. Only nodes of which all that it
    * needs is known are given to that.

@@ -19,6 +19,16 @@ export interface LostLinks {
   readonly why?: string
 }
 
+/** What the query of a test has found. */
+export interface Selected {
+  /** Those that it reads. */
+  readonly tables: readonly Table[]
+  /** Each as one text, by their hosts. */
+  readonly rows: ReadonlyMap<string, readonly string[]>
+  /** Why there may be more. */
+  readonly why: string | undefined
+}
+
 interface Known {
   readonly agents: ReadonlyMap<string, AgentRecord>
   /** By table and host. */
@@ -31,6 +41,7 @@ interface Known {
   readonly onRead?: (table: Table, hostname: string) => void
   readonly servers?: ClusterView
   readonly flaps?: ReadonlyMap<string, LostLinks>
+  readonly selected?: ReadonlyMap<string, Selected>
 }
 
 /**
@@ -116,7 +127,7 @@ export class Evidence {
   }
 
   /** The same, with what is in no table: what the telemetry servers know of each other, and what has been. */
-  with(besides: Pick<Known, 'servers' | 'flaps'>): Evidence {
+  with(besides: Pick<Known, 'servers' | 'flaps' | 'selected'>): Evidence {
     return new Evidence({ ...this.known, ...besides })
   }
 
@@ -127,6 +138,11 @@ export class Evidence {
   /** What the past says of links, of the hosts where some changed lately. */
   get flaps(): ReadonlyMap<string, LostLinks> | undefined {
     return this.known.flaps
+  }
+
+  /** By the texts of the queries. */
+  get selected(): ReadonlyMap<string, Selected> | undefined {
+    return this.known.selected
   }
 
   /** The moment that is judged, ms since the epoch. */

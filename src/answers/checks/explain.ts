@@ -18,6 +18,7 @@ const BEFORE_MS = 60_000
 const [LATE_MS, SLACK_MS] = [15_000, 1000]
 /** Changes that are told of for one moment: a link that goes down may take thousands of routes along. */
 const MOST = 500
+const ALL_KEPT = 'this server keeps no more of the past'
 
 /** When something began to fail; ms since the epoch. */
 interface Beginning {
@@ -53,17 +54,16 @@ export async function explain(
 ): Promise<Explanation> {
   const end = performance.now() + WITHIN_MS
   const begun = new Map<Found, Beginning>()
-  let back: Back = { reach: known.from, isAll: true }
+  let back: Back = { reach: known.from, why: ALL_KEPT }
   for (const test of check.tests) {
     const own = failed.filter((found) => found.test === test.name)
     if (own.length === 0) continue
     const one = await lookBack(test, own, { evidence, known, end }, begun)
     if (one.reach > back.reach) back = one
   }
-  const { reach, isAll } = back
+  const { reach, why } = back
   const isOpen = failed.some((found) => !begun.has(found))
   const oldest = isOpen ? reach : Math.min(...[...begun.values()].map(({ at }) => at))
-  const why = isAll ? 'this server keeps no more of the past' : 'there is too much to look through'
   return {
     begun,
     reach,
@@ -84,10 +84,10 @@ interface Where {
   readonly end: number
 }
 
-/** How far back was looked for what is not found, and whether no more is kept. */
+/** How far back was looked for what is not found, and why no further. */
 interface Back {
   readonly reach: number
-  readonly isAll: boolean
+  readonly why: string
 }
 
 /** Finds when these began to fail by this test. */
@@ -97,6 +97,7 @@ async function lookBack(
   { evidence, known, end }: Where,
   begun: Map<Found, Beginning>,
 ): Promise<Back> {
+  if (test.query !== undefined) return { reach: known.to, why: 'a query is asked of one moment only' }
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
   const failing = (then: Evidence) => {
     const judgeNode = test.judge(then)
@@ -143,7 +144,10 @@ async function lookBack(
       if (open.length === 0) break
     }
   }
-  return { reach: open.length > 0 ? reach : known.from, isAll: reach <= from }
+  return {
+    reach: open.length > 0 ? reach : known.from,
+    why: reach <= from ? ALL_KEPT : 'there is too much to look through',
+  }
 }
 
 /** Since when all of these rows are kept. */

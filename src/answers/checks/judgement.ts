@@ -10,6 +10,7 @@ import type { Check } from './check.ts'
 import { Evidence } from './evidence.ts'
 import { flaps, lostLinks } from './flaps.ts'
 import { judge, type Result } from './judge.ts'
+import { selectedBy } from './own-query.ts'
 import { hostsAsked, notAskedNotes, testsAsked } from './scope.ts'
 import { Suppressing } from './suppressed.ts'
 
@@ -27,9 +28,10 @@ export interface Judgement {
 export async function judgement(
   checks: readonly Check[],
   asked: Asked,
-  { store, suppressions, servers, past }: Sources,
+  from: Sources,
   at: number,
 ): Promise<Judgement> {
+  const { store, suppressions, servers, past } = from
   const ofServers = checks.some(isOfServers)
   const unknown: Note[] = []
   const [agents, health, suppressed, view] = await Promise.all([
@@ -65,6 +67,7 @@ export async function judgement(
   const evidence = read.with({
     ...(view ? { servers: view } : {}),
     ...(tests.includes(flaps) ? { flaps: await lostLinks(read, past) } : {}),
+    selected: await selectedBy(tests, read.hostnames, from, at),
   })
   const { hostnames, strangers } = hostsAsked(agents, asked)
   const fits = fitting(asked.hostname)

@@ -14,9 +14,12 @@ import type { OwnCheck } from '../../model/own-check.ts'
 import { readIfThere } from '../../platform/files.ts'
 import { tableNamed, tables } from '../../tables/index.ts'
 import { conditionProblem, wordOf } from '../../text/condition.ts'
+import { viewFields } from '../query/views.ts'
 
 /** More checks than these nobody has written by hand. */
 const MOST = 100
+/** Of a query, at most: all checks of a server go to the others in one request. */
+const LETTERS = 4000
 
 /**
  * The checks that operators have written: a file each, `uplinks.yml` is the check uplinks. Without the folder
@@ -70,21 +73,23 @@ function filesIn(folder: string): string[] {
 async function ownCheckIn(path: string, text: string): Promise<OwnCheck> {
   const name = basename(path).replace(/\.ya?ml$/, '')
   const file = await parseFile(path, text)
-  const read = (await schema()).safeParse(file.value)
+  const isQuery = Object.hasOwn(file.value, 'query')
+  const read = (await schemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
   const mistakes = [
     ...(TOKEN_NAME.test(name)
       ? []
       : [{ path, what: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
     ...(read.success ? [] : read.error.issues.flatMap((issue) => mistakesOf(issue, file))),
     // Also where something else is wrong: all is said at once.
-    ...ofTable(file),
+    ...(isQuery ? await ofSql(file) : ofTable(file)),
   ]
   if (!read.success || mistakes.length > 0) throw new ConfigMistakes(mistakes)
+  if ('query' in read.data) return { name, ...read.data }
   const { table, hosts, where, must, at_least: atLeast, message } = read.data
   return { name, table, hosts, where, must, atLeast, message }
 }
 
-async function schema() {
+async function schemas() {
   const { z } = await import('zod')
   const word = z.union(
     [z.string(), z.number(), z.boolean()],
@@ -103,7 +108,11 @@ async function schema() {
   const conditions = (key: string) =>
     z.record(z.string(), condition, `\`${key}\` must be columns with conditions, such as state: up`)
   const sentence = '`message` must say what is wrong where it fails, in one line of 200 letters at most'
-  return section(
+  const message = z.string(sentence).regex(/^[^\0-\x1f\x7f]{1,200}$/, sentence)
+  const sql = `\`query\` must be SQL of ${LETTERS} letters at most`
+  const query = z.string(sql).max(LETTERS, sql)
+  const ofQuery = section(z, { query, message }, 'a check in SQL is a map of the keys query and message')
+  const ofRows = section(
     z,
     {
       table: z.string('`table` must name what is judged, such as link'),
@@ -114,12 +123,26 @@ async function schema() {
         .int('`at_least` must be a number from 0 on')
         .min(0, '`at_least` must be a number from 0 on')
         .default(0),
-      message: z.string(sentence).regex(/^[^\0-\x1f\x7f]{1,200}$/, sentence),
+      message,
     },
     'a check is a map of the keys table, hosts, where, must, at_least and message',
   ).refine(({ must, at_least: least }) => least > 0 || Object.keys(must).length > 0, {
     message: 'it has neither `must` nor `at_least`, and could not fail',
   })
+  return { ofQuery, ofRows }
+}
+
+/** What is wrong with the query of a file. It is read here, and not run. */
+async function ofSql(file: ParsedFile): Promise<Mistake[]> {
+  const { query: sql } = file.value
+  if (typeof sql !== 'string' || sql.length > LETTERS) return []
+  const { columnsSelected } = await import('../query/engine.ts')
+  try {
+    if (columnsSelected({ sql, views: viewFields }).includes('hostname')) return []
+    return [mistakeAt(file, ['query'], 'the query must select a column `hostname`: where it is wrong')]
+  } catch (error) {
+    return [mistakeAt(file, ['query'], `the query cannot be answered: ${(error as Error).message}`)]
+  }
 }
 
 /** What is wrong with the table that a file names, and the columns. */

@@ -1,11 +1,12 @@
 import { checkLines } from '../../model/checks.ts'
 import { notes } from '../../model/note.ts'
-import type { OwnCheck } from '../../model/own-check.ts'
+import type { TableCheck } from '../../model/own-check.ts'
 import { tableNamed } from '../../tables/index.ts'
 import { keyOf, type Row, type StoredRow, type Table } from '../../tables/table.ts'
 import { conditionOf, wordOf } from '../../text/condition.ts'
 import { hostMatcher } from '../../text/host-name.ts'
 import type { Check, Finding, Test } from './check.ts'
+import { queryTest } from './own-query.ts'
 
 /** The checks that operators have written: each is a test of this one. */
 export const own: Check = {
@@ -20,21 +21,22 @@ export const own: Check = {
   apart: true,
   tests: [],
   async prepared({ ownChecks }) {
-    // One of another version may judge a table that is not known here.
     const known = (await ownChecks()).flatMap((one) => {
+      if ('query' in one) return { test: queryTest(one), reads: [] }
+      // One of another version may judge a table that is not known here.
       const table = tableNamed(one.table)
-      return table ? [{ one, table }] : []
+      return table ? { test: testOf(one, table), reads: [table] } : []
     })
     return {
       ...own,
-      reads: known.map(({ table }) => table),
-      tests: known.map(({ one, table }) => testOf(one, table)),
+      reads: known.flatMap(({ reads }) => reads),
+      tests: known.map(({ test }) => test),
       ...(known.length > 0 ? {} : { lacks: notes.of('no-own-checks') }),
     }
   },
 }
 
-function testOf({ name, hosts, where, must, atLeast, message }: OwnCheck, table: Table): Test {
+function testOf({ name, hosts, where, must, atLeast, message }: TableCheck, table: Table): Test {
   const isHost = hostMatcher(hosts)
   const [fits, holds] = [fitting(where), fitting(must)]
   return {
@@ -82,7 +84,7 @@ interface Judged {
 }
 
 /** One column is right where one of its conditions holds. */
-function fitting(conditions: OwnCheck['where']): (row: Row) => Judged {
+function fitting(conditions: TableCheck['where']): (row: Row) => Judged {
   const columns = Object.entries(conditions).map(([field, all]) => ({ field, all: all.map(conditionOf) }))
   return (row) => {
     const judged = columns.map(({ field, all }): Judged => {

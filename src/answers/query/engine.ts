@@ -68,6 +68,12 @@ export function answerQuery(next: () => string | undefined, tell: (line: string)
   }
 }
 
+/** The columns that a query would answer with. Throws what is wrong with it. */
+export function columnsSelected({ sql, views }: Query): string[] {
+  const columns = new Engine(views).prepared(sql).columns()
+  return columns.map(({ name }) => name)
+}
+
 function problemOf(error: unknown): Said {
   const { message, errcode } = error as Error & { errcode?: number }
   const lacks = errcode === DENIED ? 'rights' : errcode === NO_MEMORY ? 'memory' : undefined

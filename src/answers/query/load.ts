@@ -90,7 +90,9 @@ export class Loading {
   ): Promise<void> {
     const tables = all.map(({ table }) => table!)
     const { known, notes } = knownLately(this.asked, tables, this.from.past, this.at)
-    this.notes.push(...notes)
+    // Where netq-history is behind, the rows of now may be fresh all the same.
+    const { markerTime } = await known.store.health()
+    this.notes.push(...notes, ...(this.asked.args.around === true ? [] : copyNotes({ markerTime }, known.to)))
     const hosts = known.hosts.filter(fitting(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)

@@ -120,6 +120,10 @@ function checksText(checks: readonly OwnCheck[]): string {
   if (checks.length === 0) return 'No operator has written a check: they are files in /etc/netq/checks.d.\n'
   return textTable(
     ['Name', 'Table', 'Hosts', 'Message'],
-    checks.map(({ name, table, hosts, message }) => [name, table, hosts, message]),
+    checks.map((one) => [
+      one.name,
+      ...('query' in one ? ['(SQL)', '*'] : [one.table, one.hosts]),
+      one.message,
+    ]),
   )
 }
