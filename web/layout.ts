@@ -20,6 +20,8 @@ const FEW = 0.1
 const ROWS = 8
 /** Leaves that share servers, and are drawn together. */
 const TOGETHER = 4
+/** More lines are a tangle in which nobody follows one. */
+export const LINES = 300
 
 interface Place {
   readonly x: number
@@ -168,7 +170,18 @@ function racksOf(levels: Levels, bundles: readonly Bundle[]): Rack[] {
   const alone: Rack = { leaves: [], hosts: [] }
   for (const name of names)
     if (!((levels.get(name) ?? -1) > 0)) (rackOf.get(leavesOf(name)[0] ?? '') ?? alone).hosts.push(name)
-  return [...new Set(rackOf.values()), ...(alone.hosts.length > 0 ? [alone] : [])]
+  const racks = [...new Set(rackOf.values())]
+  // Where no lines say it, leaves without servers stand with those that have the same spines.
+  const podOf = ({ leaves: [leaf = ''] }: Rack) =>
+    [...(neighbours.get(leaf) ?? [])]
+      .filter((one) => levels.get(one) === 2)
+      .sort()
+      .join(' ')
+  const pods = Map.groupBy(racks, (rack) =>
+    bundles.length > LINES && rack.hosts.length === 0 ? podOf(rack) : rack,
+  )
+  const joined = [...pods.values()].map((all) => ({ ...all[0]!, leaves: all.flatMap((one) => one.leaves) }))
+  return [...joined, ...(alone.hosts.length > 0 ? [alone] : [])]
 }
 
 /** As many as fit beside each other, and the next ones below. */

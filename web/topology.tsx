@@ -2,7 +2,7 @@ import { useMemo, useRef } from 'preact/hooks'
 import { ago } from '../src/text/duration.ts'
 import { addressOf, go, useAddress } from './address.ts'
 import { Cables, LINK_GRADES, LINK_WORDS } from './cables.tsx'
-import { BOX, type Layout, layoutOf } from './layout.ts'
+import { BOX, type Layout, LINES, layoutOf } from './layout.ts'
 import { levelsOf } from './levels.ts'
 import { type Grade, HostLink, Link, Mark, Notes, Waiting } from './parts.tsx'
 import { useWidth } from './width.ts'
@@ -52,6 +52,9 @@ export function Topology() {
         />
         <Legend bundles={seen.bundles} />
         {find !== '' && <Link to={path}>All nodes</Link>}
+        {seen.bundles.length > LINES && (
+          <span class="quiet">Links that are up are drawn once you choose a node.</span>
+        )}
       </div>
       {find === '' && <Cables title="What is wrong" bundles={seen.bundles} areWrong />}
       {nodes.size === 0 ? (
@@ -120,7 +123,7 @@ function Picture({ nodes, bundles, found, all }: Part & { readonly all: Wiring }
     const shown = [...nodes.keys()].filter((name) => names.has(name))
     const between = bundles.filter((bundle) => bundle.between.every((name) => names.has(name)))
     return {
-      bundles: between,
+      bundles: between.length > LINES ? between.filter(({ state }) => state !== 'up') : between,
       nodes: shown.map((name) => nodes.get(name)!),
       layout: layoutOf(new Map(shown.map((name) => [name, levels.get(name)])), between, width),
     }

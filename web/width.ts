@@ -1,10 +1,10 @@
 import type { RefObject } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useLayoutEffect, useState } from 'preact/hooks'
 
 /** How wide an element is now, in pixels; 0 before it is there. */
 export function useWidth(element: RefObject<HTMLElement | null>): number {
   const [width, setWidth] = useState(0)
-  useEffect(() => {
+  useLayoutEffect(() => {
     const look = () => setWidth(element.current!.clientWidth)
     const observer = new ResizeObserver(look)
     observer.observe(element.current!)

@@ -146,6 +146,12 @@ describe('the picture', () => {
     expect([...roles].sort()).toEqual(['leaf 1', 'spine 2', 'super 3'])
   })
 
+  it('has many leaves without servers stand together, where they have the same spines', () => {
+    const { racks, height } = drawn(fabric({ spines: 4, leaves: 200, servers: 0, exits: 0 }), 1232)
+    expect(racks).toHaveLength(1)
+    expect(height).toBeLessThan(900)
+  })
+
   it('has a place for every node, however they are wired, and before its width is known', () => {
     const [node, port] = [fc.nat(12).map((n) => `node${n}`), fc.constantFrom('swp1', 'swp2', 'eth0', 'eth1')]
     const cables = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
