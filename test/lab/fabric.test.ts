@@ -152,11 +152,11 @@ function story() {
   it('has packets go where netq trace says, and lost where it says so', { timeout: 600_000 }, async () => {
     const addresses = fabric.configured.flatMap(({ configuration }) =>
       configuration.ip.flatMap(
-        (line) => /^addr add ([\da-f.:]+)\/\d+ dev (?:lo|eth1)$/.exec(line)?.[1] ?? [],
+        (line) => /^addr add ([\da-f.:]+)\/\d+ dev (?:lo|eth1|br\d+)$/.exec(line)?.[1] ?? [],
       ),
     )
     const pairs = fabric.nodes.flatMap(({ name }) => addresses.map((ip) => ({ from: name, ip })))
-    expect(pairs.length).toBeGreaterThan(50)
+    expect(pairs.length).toBeGreaterThanOrEqual(100)
     process.stdout.write(`${pairs.length} pairs, without faults and with them\n`)
     const trace = ({ from: source, ip }: Pair) =>
       ask<ThereAndBack>(server.paths.netqdSocket, '/v1/show', {
