@@ -173,3 +173,52 @@ it('has a terminal that runs netq, with completion, and nothing else', async () 
   expect(await line.inputValue()).toBe('netq config ts show server')
   expect(wrong).toEqual([])
 })
+
+/** Fills in an action of the cluster's page, and has it done. @returns what it said */
+async function press(page: Page, title: string, fields: Record<string, string> = {}, isPlanned = false) {
+  await page.getByRole('button', { name: title }).click()
+  const action = page.getByRole('region', { name: title })
+  for (const [label, value] of Object.entries(fields)) await action.getByLabel(label).fill(value)
+  if (isPlanned) await action.getByRole('button', { name: 'What would it do?' }).click()
+  await action.getByRole('button', { name: title }).click()
+  await action.locator('.state').waitFor()
+  const said = (await action.locator('li, .state').allTextContents()).join('\n').trim()
+  await action.getByRole('button', { name: 'Close' }).click()
+  return said
+}
+
+it('silences a host and tests a channel by their buttons', async () => {
+  const [master] = await roles()
+  await master.services.start('netq-notifier')
+  const { page, wrong } = await consoles.visitor(master)
+  expect(await press(page, 'Silence a host', { Host: 'leaf07' })).toMatch(/\bDone$/)
+  expect((await consoles.cluster.netq(master.name, 'config', 'ts', 'show', 'notifier')).out).toContain(
+    'leaf07',
+  )
+  expect(await press(page, 'Test a channel', { Channel: 'nowhere' })).toMatch(/Not done$/)
+  expect(await press(page, 'Test a channel', { Channel: 'syslog' })).toMatch(/\bDone$/)
+  expect(wrong).toEqual([])
+})
+
+it('makes a backup and restores it by their buttons', async () => {
+  const [, replica] = await roles()
+  const { page, wrong } = await consoles.visitor(replica)
+  const [file = ''] = /\S+\.gz/.exec(await press(page, 'Back up now')) ?? []
+  expect(await press(page, 'Restore a backup', { Backup: file }, true)).toMatch(/\bDone$/)
+  expect(wrong).toEqual([])
+})
+
+it('replaces a server that is lost by the button on its card', async () => {
+  const [master, replica, lost] = await roles()
+  const { page, wrong } = await consoles.visitor(replica)
+  const fresh = await consoles.cluster.newServer('ts04')
+  await lost.kill()
+  const list = [master, replica, fresh].map(({ address }) => address)
+  const typedThere = consoles.cluster.netq('ts04', 'config', 'ts', 'add', 'server', ...list)
+  expect(await press(page, `Replace ${lost.address}`, { 'New server': fresh.address }, true)).toMatch(
+    /\bDone$/,
+  )
+  await typedThere
+  await until('the page has it', async () => (await serversOn(page)).includes(`${fresh.address} replica ok`))
+  expect(wrong).toEqual([])
+})

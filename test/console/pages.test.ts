@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path'
 import type { Browser } from 'playwright-core'
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, visit } from '../../lab/browser.ts'
 import { withBuiltIn } from '../../src/model/validation.ts'
 import { HOUR, NOW, SECOND } from '../answers/fake-reader.ts'
@@ -54,6 +54,20 @@ afterAll(async () => {
   console_?.close()
 })
 
+it('says on each page of the network that no agent has reported yet', async () => {
+  const empty = new MadeUpConsole()
+  await empty.start()
+  onTestFinished(() => empty.close())
+  const { page, wrong } = await visit(browser, empty.address)
+  onTestFinished(() => page.context().close())
+  const { cluster, node, terminal, ...others } = PAGES
+  for (const [path] of Object.values(others)) {
+    await page.goto(path)
+    await page.getByText(/^NO AGENTS/).waitFor()
+  }
+  expect(wrong).toEqual([])
+})
+
 it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 1] as const))(
   '%s is for everybody, at a desk and on a phone',
   async ([name, path, text, isOdd]) => {
@@ -69,6 +83,7 @@ it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 
       await shown.waitFor()
       expect(await obstaclesOn(page), look).toEqual([])
       expect(await shown.isVisible(), 'it stays').toBe(true)
+      expect(await page.getByText(/^17\d{8}/).count(), 'times in seconds since 1970').toBe(0)
       const beyond = 'document.documentElement.scrollWidth - document.documentElement.clientWidth'
       expect(await page.evaluate(beyond), 'scrolls to the side').toBe(0)
       if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}${look}.png`), fullPage: true })
