@@ -144,7 +144,7 @@ function layoutWith(box: number, levels: Levels, racks: readonly Rack[], width: 
     })
     y = Math.max(...ends) + 2 * RACKS
   }
-  const isFlat = bands.length < 2 && !isDense
+  const isFlat = bands.length < 2 && !isDense && sized.every((rack) => rack.leaves.length <= rack.columns)
   return { places, turns, box, racks: areas, isDense, isFlat, height: Math.max(0, y - 2 * RACKS) }
 }
 

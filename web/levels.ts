@@ -4,9 +4,10 @@ import type { Bundle, Wiring } from './wiring.ts'
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
 /** By which a switch is managed. */
 const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
+const LEAF = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /**
- * How far each node is from the servers, found from the wiring alone: servers are 0, leaves 1, spines 2, and
+ * How far each node is from the servers, found from the wiring: servers are 0, leaves 1, spines 2, and
  * so on. Undefined: it is wired to nobody, or is the network by which switches are managed.
  */
 export function levelsOf({ nodes, bundles }: Wiring): ReadonlyMap<string, number | undefined> {
@@ -62,10 +63,15 @@ function distances(neighbours: Neighbours, from: readonly string[], least: numbe
 }
 
 /**
- * Where no server tells of itself: a fabric has more leaves than anything else, and they have as many
- * neighbours each. One that has lost some is wired to no spine that such a leaf lacks.
+ * Where no server tells of itself. Two spines and two leaves look the same upside down, so names come first.
+ * Then: who is wired to half of all is a spine. In pods there are more leaves than anything else, with as
+ * many neighbours each; one that has lost some is wired to no spine that such a leaf lacks.
  */
 function leavesIn(neighbours: Neighbours): string[] {
+  const named = [...neighbours.keys()].filter((name) => LEAF.test(name))
+  if (named.length > 0) return named
+  const [ofHub = new Set<string>()] = [...neighbours.values()].sort((a, b) => b.size - a.size)
+  if (2 * ofHub.size >= neighbours.size) return [...ofHub]
   const of = (name: string) => [...neighbours.get(name)!]
   const byCount = Map.groupBy(neighbours.keys(), (name) => neighbours.get(name)!.size)
   const [most] = [...byCount].sort(([few, a], [many, b]) => b.length - a.length || few - many)

@@ -107,6 +107,7 @@ describe('the picture', () => {
     ['10 nodes on a phone', { spines: 2, leaves: 4, servers: 4, exits: 0 }, 358],
     ['250 nodes', { spines: 4, leaves: 40, servers: 205, exits: 1 }, 1232],
     ['250 nodes on a phone', { spines: 4, leaves: 40, servers: 205, exits: 1 }, 358],
+    ['two pairs of switches', { spines: 2, leaves: 2, servers: 0, exits: 0 }, 1232],
     ['switches without a server', { spines: 2, leaves: 6, servers: 0, exits: 0 }, 1232],
   ])('of %s has spines above leaves above servers, and no box on another', (_, sizes, width) => {
     const { levels, places, box, height } = drawn(fabric(sizes), width)
@@ -138,12 +139,12 @@ describe('the picture', () => {
     const lldp = pods.flatMap((pod) =>
       planes.flatMap((plane) => [
         heard(`spine${pod}${plane}`, 'swp51', `super${plane}`, `swp${pod}`),
-        ...leaves.map((i) => heard(`spine${pod}${plane}`, `swp${i}`, `leaf${pod}${i}`, `swp5${plane}`)),
+        ...leaves.map((i) => heard(`spine${pod}${plane}`, `swp${i}`, `rack${pod}${i}`, `swp5${plane}`)),
       ]),
     )
     const { levels } = drawn({ ...nothing, lldp: lldp.slice(0, -1) }, 1232)
     const roles = new Set([...levels].map(([name, level]) => `${name.replace(/\d+/, '')} ${level}`))
-    expect([...roles].sort()).toEqual(['leaf 1', 'spine 2', 'super 3'])
+    expect([...roles].sort()).toEqual(['rack 1', 'spine 2', 'super 3'])
   })
 
   it('has many leaves without servers stand together, where they have the same spines', () => {
