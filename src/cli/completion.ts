@@ -57,7 +57,8 @@ export async function complete(
   words: readonly string[],
   places: Places,
 ): Promise<string[]> {
-  const typed = (words.at(-1) ?? '').replace(/^['"]/, '')
+  const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
+  if (quote && typed.includes(quote)) return []
   const before: string[] = []
   let [naming, on] = [false, '']
   for (const word of words.slice(0, -1)) {
@@ -96,7 +97,7 @@ export async function complete(
   }
   const names = (await Promise.all(questions.values())).flat()
   // Within quotes bash takes them as they are, and any host may name an interface so that it ends the quote.
-  const isSafe = (name: string) => typed === words.at(-1) || !/['"\\$`!]/.test(name.slice(typed.length))
+  const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
   return starting([...keywords, ...names.filter(isSafe)], typed)
 }
 

@@ -49,6 +49,7 @@ describe('what a word may become', () => {
   it.each([
     [['sp'], ['spine01']],
     [['show', 'lldp', "'xe"], ['xe1']],
+    [['show', 'lldp', "'xe'"], []],
     [
       ['query', "'select * from ntp where ntpS"],
       ['select * from ntp where ntpSync', 'select * from ntp where ntpSync '],
