@@ -26,10 +26,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
   'src/notifier/channels/answer.ts': { why: 'answers of receivers', literals: ['*'] },
-  'src/notifier/patterns.ts': {
-    why: 'the library of regular expressions',
-    literals: ['/^error parsing regexp: /'],
-  },
   'src/server/backup/aof.ts': {
     why: "Redis' manifest",
     literals: ['/^file ([^\\s/]+) seq \\d+ type ([bi])$/gm'],

@@ -1,4 +1,5 @@
 import { globMatcher } from '../text/glob.ts'
+import { matchesWhole, patternProblem } from '../text/patterns.ts'
 
 /** Failures that checks are not to count for a while, as the store keeps it. */
 export interface Suppression {
@@ -20,12 +21,14 @@ export interface Suppression {
 }
 
 /**
- * Whether a failure has it in one of its columns: a glob, `swp5*`, or a regular expression, `/^swp5[12]$/`;
- * with `peerName=` before either, in that column. Throws a SyntaxError where the expression is none.
+ * Whether a failure has it in one of its columns: a glob, `swp5*`, or a regular expression, `/swp5[12]/`;
+ * with `peerName=` before either, in that column. Throws a sentence where the expression is none.
  */
 export function aboutMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
   const [, column, pattern = about] = /^(\w+)=(.*)$/s.exec(about) ?? []
-  const expression = /^\/.+\/$/s.test(pattern) ? new RegExp(pattern.slice(1, -1)) : undefined
-  const fits = expression ? (text: string) => expression.test(text) : globMatcher(pattern)
+  const [, expression] = /^\/(.+)\/$/s.exec(pattern) ?? []
+  const problem = expression && patternProblem(expression)
+  if (problem) throw new Error(`${pattern} ${problem}`)
+  const fits = expression ? (text: string) => matchesWhole(expression, text) : globMatcher(pattern)
   return (all) => (column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? ''))
 }

@@ -1,7 +1,7 @@
 import type { RuleKey } from '../model/notifications.ts'
+import { matchesWhole } from '../text/patterns.ts'
 import { isSevereEnough } from './channels/index.ts'
 import type { Filter, NotifierSettings } from './config.ts'
-import { matchesWhole } from './patterns.ts'
 import type { Rule } from './schema.ts'
 import { type Event, SEVERITIES, type Severity } from './types.ts'
 

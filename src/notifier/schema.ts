@@ -2,11 +2,11 @@ import type { z } from 'zod'
 import { wholeFile } from '../config/sections.ts'
 import { section } from '../config/yml-file.ts'
 import { RULE_KEYS, type RuleKey } from '../model/notifications.ts'
+import { patternProblem } from '../text/patterns.ts'
 import { parseIso } from '../text/time.ts'
 import { integrationSchema } from './channels/index.ts'
 import { proxySetting } from './channels/proxy.ts'
 import { syslogServerSchema } from './channels/syslog/server.ts'
-import { patternProblem } from './patterns.ts'
 import { SEVERITIES } from './types.ts'
 
 /**

@@ -51,7 +51,7 @@ it.each<[string, Partial<Suppression>, number]>([
   ['only what has it in that column', { about: 'peerName=*52' }, 1],
   ['nothing that has it in another column', { about: 'vrf=swp52' }, 2],
   ['what a regular expression finds in a column', { about: 'peerName=/^swp(49|52)$/' }, 1],
-  ['or in any', { about: '/p5\\d/' }, 0],
+  ['or in any', { about: '/.*p5\\d/' }, 0],
   ['only its check', { check: 'ospf' }, 2],
   ['not after its end', { until: NOW - SECOND }, 2],
   ['until its end, whatever changes', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],

@@ -22,7 +22,7 @@ export function patternProblem(source: string): string | undefined {
 
 /**
  * Whether the pattern matches the text from its first to its last character, in a time that grows with the
- * length of the text and no faster (RE2's algorithm): no pattern can stop the notifier.
+ * length of the text and no faster (RE2's algorithm): no pattern can stop who matches.
  */
 export function matchesWhole(source: string, text: string): boolean {
   let pattern = patterns.get(source)
