@@ -102,7 +102,7 @@ it('without a check of their own operators are told how to write one', async () 
 
 const writeQuery = (sql: string) => write('sql.yml', `query: ${sql}\nmessage: it is wrong\n`)
 
-it('each row of a query is a failure of its host, and a silent host is not judged by its old rows', async () => {
+it('each row of a query is a failure of its host, and nobody is judged by the old rows of a silent one', async () => {
   writeQuery('select hostname, interface, mtu from link where mtu < (select max(mtu) from link)')
   const [right, small] = [link('leaf01', 'swp1'), link('leaf02', 'swp2', { mtu: 1500 })]
   expect(await check([right])).toMatchObject({ exit: 0, tests: [{ name: 'sql', judged: 1 }] })
@@ -111,7 +111,13 @@ it('each row of a query is a failure of its host, and a silent host is not judge
     failedNodes: [{ hostname: 'leaf02', what: 'swp2 1500', reason: 'it is wrong' }],
   })
   expect(await check([right, small], ['leaf02'])).toMatchObject({ exit: 2, failedNodes: [] })
-  expect(await check([right], ['leaf01'])).toMatchObject({ exit: 2 })
+  expect(await check([right, small], ['leaf01'])).toMatchObject({ exit: 2, failedNodes: [] })
+
+  writeQuery('select hostname, count(*) from link where mtu < 9000 group by 1')
+  expect(await check([right, small], ['leaf01'])).toMatchObject({
+    failedNodes: [{ hostname: 'leaf02' }],
+    unknownNodes: [{ hostname: 'leaf01' }],
+  })
 })
 
 it.each([
@@ -145,7 +151,7 @@ it('a query judges the changes of the last hour, and passes only where all of it
 
 it.each([
   ['select interface from link', 'must select a column `hostname`: where it is wrong'],
-  ['select hostname from lnk', 'cannot be answered: no such table: lnk'],
+  ['select hostname from interface_stats', 'cannot be answered: no such table: interface_stats'],
   ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
 ])('a file with %s is refused', async (sql, why) => {
   writeQuery(sql)

@@ -67,7 +67,7 @@ export async function judgement(
   const evidence = read.with({
     ...(view ? { servers: view } : {}),
     ...(tests.includes(flaps) ? { flaps: await lostLinks(read, past) } : {}),
-    selected: await selectedBy(tests, read.hostnames, from, at),
+    selected: await selectedBy(tests, read, from),
   })
   const { hostnames, strangers } = hostsAsked(agents, asked)
   const fits = fitting(asked.hostname)

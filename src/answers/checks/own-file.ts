@@ -14,7 +14,7 @@ import type { OwnCheck } from '../../model/own-check.ts'
 import { readIfThere } from '../../platform/files.ts'
 import { tableNamed, tables } from '../../tables/index.ts'
 import { conditionProblem, wordOf } from '../../text/condition.ts'
-import { viewFields } from '../query/views.ts'
+import { judgedFields } from '../query/views.ts'
 
 /** More checks than these nobody has written by hand. */
 const MOST = 100
@@ -138,7 +138,7 @@ async function ofSql(file: ParsedFile): Promise<Mistake[]> {
   if (typeof sql !== 'string' || sql.length > LETTERS) return []
   const { columnsSelected } = await import('../query/engine.ts')
   try {
-    if (columnsSelected({ sql, views: viewFields }).includes('hostname')) return []
+    if (columnsSelected({ sql, views: judgedFields }).includes('hostname')) return []
     return [mistakeAt(file, ['query'], 'the query must select a column `hostname`: where it is wrong')]
   } catch (error) {
     return [mistakeAt(file, ['query'], `the query cannot be answered: ${(error as Error).message}`)]

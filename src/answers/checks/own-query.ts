@@ -6,13 +6,13 @@ import { clipped } from '../../text/table.ts'
 import { without } from '../../text/without.ts'
 import { type Found, queried } from '../query/engine-child.ts'
 import { type About, Loading } from '../query/load.ts'
-import { viewFields, views } from '../query/views.ts'
+import { judgedFields, views } from '../query/views.ts'
 import type { Sources } from '../question.ts'
 import type { Finding, Test } from './check.ts'
-import type { Selected } from './evidence.ts'
+import type { Evidence, Selected } from './evidence.ts'
 
 /** What all queries of one judgement may take together, and each of memory, in MiB. */
-const LIMITS = { seconds: 12, memory: 512 }
+const LIMITS = { seconds: 20, memory: 512 }
 /** Letters of what a failure is about. */
 const LONGEST = 200
 
@@ -37,37 +37,54 @@ export function queryTest({ name, query, message }: QueryCheck): Test {
 }
 
 /**
- * What the queries of these tests select at a moment, by their texts. Never rejects: one that cannot be
- * answered says why.
- * @param hostnames all that have an agent
- * @param at ms since the epoch
+ * What the queries of these tests select at the moment of the evidence, by their texts. Never rejects: one
+ * that cannot be answered says why.
  */
 export async function selectedBy(
   tests: readonly Test[],
-  hostnames: readonly string[],
+  evidence: Evidence,
   from: Sources,
-  at: number,
 ): Promise<ReadonlyMap<string, Selected>> {
   const all = new Map<string, Selected>()
   const end = performance.now() + 1000 * LIMITS.seconds
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
-    const seconds = Math.max(0, Math.round((end - performance.now()) / 1000))
-    let tables: readonly Table[] = []
-    let about: About | undefined
-    const load: Parameters<typeof queried>[1] = async (reads, put) => {
-      tables = views.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
-      about = await new Loading({ args: {} }, from, at).load(reads, put)
-    }
-    try {
-      const found = await queried({ sql, views: viewFields }, load, { ...LIMITS, seconds })
-      const rows = rowsByHost(found)
-      const why = whyNotAll(found, about!, without([...rows.keys()], hostnames))
-      all.set(sql, { tables, rows, why })
-    } catch (error) {
-      all.set(sql, { tables, rows: new Map(), why: `its query has no answer: ${sentenceOf(error)}` })
-    }
+    // One that is slow leaves the others as much.
+    const seconds = Math.round((end - performance.now()) / 2000)
+    const failed = (error: unknown) => notSelected(`its query has no answer: ${sentenceOf(error)}`)
+    if (seconds < 1) all.set(sql, notSelected('other queries have taken all the time'))
+    else all.set(sql, await selectedOnce(sql, seconds, evidence, from).catch(failed))
   }
   return all
+}
+
+const notSelected = (why: string): Selected => ({ tables: [], rows: new Map(), why })
+
+/** That changes are missing. */
+const LACKING: readonly Note['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+
+async function selectedOnce(
+  sql: string,
+  seconds: number,
+  evidence: Evidence,
+  from: Sources,
+): Promise<Selected> {
+  let tables: readonly Table[] = []
+  let about!: About
+  const load: Parameters<typeof queried>[1] = async (reads, put) => {
+    tables = views.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
+    about = await new Loading({ args: {} }, from, evidence.at).load(reads, put)
+  }
+  const found = await queried({ sql, views: judgedFields }, load, { ...LIMITS, seconds })
+  if (found.isCut || about.isCut) return notSelected('its query has more rows than there is room for')
+  const lacking = about.notes.find(({ code }) => LACKING.includes(code))
+  const unknown = evidence.hostnames.find((one) => tables.some((table) => !evidence.rows(table, one)))
+  if (found.compares && lacking) return notSelected(notes.words(lacking))
+  if (found.compares && unknown)
+    return notSelected(`its query compares rows, and those of ${unknown} are not known`)
+  const rows = rowsByHost(found)
+  const [stranger] = without([...rows.keys()], about.hosts)
+  if (stranger === undefined) return { tables, rows, why: lacking && notes.words(lacking) }
+  return { tables, rows, why: `its query names ${clipped(stranger, LONGEST)}, which has no agent` }
 }
 
 function rowsByHost({ columns, rows }: Found): Selected['rows'] {
@@ -75,15 +92,4 @@ function rowsByHost({ columns, rows }: Found): Selected['rows'] {
   const what = (row: Found['rows'][number]) => clipped(row.toSpliced(at, 1).join(' '), LONGEST)
   const byHost = Map.groupBy(rows, (row) => String(row[at]))
   return new Map([...byHost].map(([hostname, its]) => [hostname, its.map(what)]))
-}
-
-/** That changes are missing. What is missing of the rows of one host, the evidence knows. */
-const LACKING: readonly Note['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
-
-/** @param strangers what its rows call hosts, though no agent has these names */
-function whyNotAll(found: Found, about: About, [stranger]: readonly string[]): string | undefined {
-  if (found.isCut || about.isCut) return 'its query has more rows than there is room for'
-  if (stranger !== undefined) return `its query names ${clipped(stranger, LONGEST)}, which has no agent`
-  const lacking = about.notes.find(({ code }) => LACKING.includes(code))
-  return lacking && notes.words(lacking)
 }

@@ -16,6 +16,8 @@ export interface Found {
   readonly rows: readonly (readonly Value[])[]
   /** Whether there are more. */
   readonly isCut: boolean
+  /** Whether one row may follow from those of several hosts. */
+  readonly compares: boolean
 }
 
 /** Sends rows of a view. Rejects if nobody takes them any more. */
@@ -73,7 +75,7 @@ export async function queried(
   }
   try {
     await send(`${JSON.stringify(query)}\n`)
-    const { reads = {} } = await heard()
+    const { reads = {}, compares = false } = await heard()
     await load(reads, async (view, rows) => {
       for (let at = 0; at < rows.length; at += TOGETHER)
         await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies Loaded)}\n`)
@@ -83,7 +85,7 @@ export async function queried(
     const rows: (readonly Value[])[] = []
     for (;;) {
       const { rows: more = [], isCut } = await heard()
-      if (isCut !== undefined) return { columns, rows, isCut }
+      if (isCut !== undefined) return { columns, rows, isCut, compares }
       for (const row of more) rows.push(row)
     }
   } finally {

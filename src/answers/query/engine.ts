@@ -13,6 +13,8 @@ export interface Said {
    * The fields that the query reads. Rows of these are sent to it then: a Loaded a line, and an empty line.
    */
   readonly reads?: Readonly<Record<string, readonly string[]>>
+  /** With `reads`: whether it goes through rows more than once, as a join, a subquery and a window do. */
+  readonly compares?: boolean
   readonly columns?: readonly string[]
   readonly rows?: readonly (readonly Value[])[]
   /** The end. Whether there are more rows. */
@@ -56,7 +58,7 @@ export function answerQuery(next: () => string | undefined, tell: (line: string)
     const { sql, views } = JSON.parse(first) as Query
     const engine = new Engine(views)
     const statement = engine.prepared(sql)
-    say({ reads: engine.reads })
+    say({ reads: engine.reads, compares: engine.compares })
     for (let line = next(); line !== ''; line = next()) {
       // Nobody waits for the answer any more.
       if (line === undefined) return
@@ -82,6 +84,7 @@ function problemOf(error: unknown): Said {
 
 class Engine {
   readonly reads: Record<string, string[]> = {}
+  compares = false
   private readonly database: DatabaseSync
   private readonly inserts = new Map<string, StatementSync>()
   private readonly views: Query['views']
@@ -138,6 +141,7 @@ class Engine {
     const schema = this.database.prepare('select rootpage, name from sqlite_schema').all()
     const names = new Map(schema.map(({ rootpage, name }) => [rootpage, String(name)]))
     const program = this.database.prepare(`explain ${sql}`).all()
+    this.compares = program.filter(({ opcode }) => opcode === 'OpenRead' || opcode === 'OpenDup').length > 1
     const columns = Map.groupBy(
       program.filter(({ opcode }) => opcode === 'Column'),
       ({ p1: cursor }) => cursor,

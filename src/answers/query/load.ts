@@ -23,6 +23,8 @@ export interface About {
   readonly unreadable: readonly UnreadableTable[]
   /** Whether rows are missing for which there was no room. */
   readonly isCut: boolean
+  /** Whose rows or changes were read. */
+  readonly hosts: readonly string[]
 }
 
 /** Reads what a query needs, and nothing else. */
@@ -32,6 +34,7 @@ export class Loading {
   private readonly at: number
   private readonly missing = new Missing()
   private readonly notes: Note[] = []
+  private changed: readonly string[] = []
 
   /** @param at ms since the epoch */
   constructor(asked: Asked, from: Sources, at: number) {
@@ -79,7 +82,8 @@ export class Loading {
       ...this.notes,
       ...this.missing.notes,
     ]
-    return { notes, health, unreadable, isCut: this.missing.isCut }
+    const hosts = [...agents.map(({ hostname }) => hostname), ...this.changed]
+    return { notes, health, unreadable, isCut: this.missing.isCut, hosts }
   }
 
   /** They may be many: those of one host and table are in memory at a time. */
@@ -93,10 +97,10 @@ export class Loading {
     // Where netq-history is behind, the rows of now may be fresh all the same.
     const { markerTime } = await known.store.health()
     this.notes.push(...notes, ...(this.asked.args.around === true ? [] : copyNotes({ markerTime }, known.to)))
-    const hosts = known.hosts.filter(fitting(this.asked.hostname))
+    this.changed = known.hosts.filter(fitting(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)
-      for (const host of hosts) {
+      for (const host of this.changed) {
         const rows: unknown[][] = []
         const read = readOnce()
         eachTransition(known.file, host, [table!.name], known, (transition) => {

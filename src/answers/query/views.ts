@@ -74,3 +74,8 @@ export const views: readonly View[] = [
 
 /** What a query can name, with its fields. */
 export const viewFields = Object.fromEntries(views.map(({ name, fields }) => [name, fields]))
+
+/** The same for a check: of a host without statistics it would say that nothing is wrong. */
+export const judgedFields = Object.fromEntries(
+  Object.entries(viewFields).filter(([name]) => name !== STATISTICS.name),
+)
