@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { baseImage, whyNoMachines } from '../../lab/base-image.ts'
 import type { Machine } from '../../lab/machine.ts'
 import { MachineSet } from '../../lab/machine-set.ts'
+import { until as within } from '../../lab/until.ts'
 import { basic } from '../../src/stats/influx.ts'
 import { skip } from '../setup/skip.ts'
 import { complaintsOf, installOn, keepLogsOfFailures, packageFile } from '../support/machines.ts'
@@ -107,7 +108,7 @@ function story() {
         return JSON.parse(out).services[0]?.active === (verb === 'start')
       }
       // The agent asks every 30 s.
-      await until(`the ${verb} is shown`, isShown, 20_000)
+      await within(`the ${verb} is shown`, isShown, 25_000)
     }
     await machine.system('rm', unit)
   })

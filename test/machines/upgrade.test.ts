@@ -142,6 +142,8 @@ function story() {
       expect((await on(name).system('grep', '-c', 'tcp-keepalive 31', CONF)).out).toBe('1\n')
       expect((await on(name).system('cat', '/etc/app-release')).out).toContain(NEW)
       await shows(name, 'netq switch show past', /^switch +20\d\d-/m)
+      const before = await on(name).type('cumulus', 'netq show agents around 1h')
+      expect(before.out + before.err).toMatch(/The past is kept since .* so nothing is known of /)
     }
     await inOrder()
   }, 240_000)
