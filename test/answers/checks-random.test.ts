@@ -16,6 +16,8 @@ const vtepOf = (node: number) => `10.0.0.${node}`
 const end = fc.record({
   mtu: fc.constantFrom(1500, 1500, 1500, 9216),
   vlans: fc.constantFrom('10', '10', '20'),
+  speed: fc.constantFrom('100G', '100G', '40G'),
+  area: fc.constantFrom('0.0.0.0', '0.0.0.0', '0.0.0.1'),
 })
 /** What a node has towards each other one, if there is a cable: those of both ends, by the lower of them. */
 const model = fc.record({
@@ -54,6 +56,8 @@ function networkOf(random: Model): MadeUp {
     const own = endOf(random, a, b)
     if (!own) continue
     network.link(called(a), `swp${b}`, { mtu: own.mtu, vlans: [own.vlans], pvid: 1 })
+    network.put('port', called(a), { interface: `swp${b}`, state: 'up', speed: own.speed })
+    network.put('ospf', called(a), { interface: `swp${b}`, daemon: 'ospfd', area: own.area })
     network.put('lldp', called(a), {
       ...{ interface: `swp${b}`, peerHostname: called(b), peerInterface: `swp${a}` },
     })
@@ -88,13 +92,15 @@ const believedBy = ({ at, believed }: Model['hosts'][number], node: number) =>
 /** What is wrong between two nodes, seen from the first. */
 type Wrong = (random: Model, here: number, there: number) => boolean
 const differs =
-  (field: 'mtu' | 'vlans'): Wrong =>
+  (field: 'mtu' | 'vlans' | 'speed' | 'area'): Wrong =>
   (random, a, b) =>
     endOf(random, a, b)?.[field] !== endOf(random, b, a)?.[field]
 
 it.each<[check: string, tests: string, wrong: Wrong]>([
   ['mtu', '0', differs('mtu')],
   ['vlan', '0', differs('vlans')],
+  ['interfaces', '2', differs('speed')],
+  ['ospf', '4', differs('area')],
   // What several have with the same hardware address is a gateway that they share.
   [
     'addresses',

@@ -222,10 +222,25 @@ function story() {
       )
     await strike('begin')
     for (const one of possible()) await answers(one, 1)
+    expect(await netq('check', 'coverage')).toMatchObject({
+      status: 1,
+      out: expect.stringMatching(/^spine02 /m),
+    })
     await strike('heal')
     await fabric.settled()
     for (const one of possible()) await answers(one, 0)
+    await expect.poll(() => netq('check', 'coverage')).toMatchObject({ status: 0 })
     await expectSame(fabric, netq)
+  })
+
+  it('has a port found that has lost its link, and not once that is back', async () => {
+    const { begin, heal } = faultNamed('link-down')
+    const check = () => netq('check', 'interfaces')
+    await fabric.named('leaf02').script(begin('swp52'))
+    await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(/^spine02 +swp2 /m) })
+    await fabric.named('leaf02').script(heal('swp52'))
+    await expect.poll(async () => (await check()).out).toContain('Failed Nodes: 0')
+    await fabric.settled()
   })
 
   // By itself: it takes away what two of the others have struck.
