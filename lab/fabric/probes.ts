@@ -88,7 +88,9 @@ function scriptFor({ ip, there, answer, passes }: Traced): string {
   const flows = Array.from({ length: FLOWS }, (_, flow) => PORTS + flow)
   // One hop more than the ways have: who goes further is seen there.
   const hops = Math.max(1, ...there.paths.map((path) => path.hops.length))
-  const follow = (port: number) => `traceroute -n -q1 -w1 -m${hops} -U -p${port} --sport=${port} ${ip} 2>&1`
+  // From another port than they go to: two nodes that probe each other would take a probe for an answer.
+  const follow = (port: number) =>
+    `traceroute -n -q1 -w1 -m${hops} -U -p${port} --sport=${port + FLOWS} ${ip} 2>&1`
   return [
     ping('answered'),
     ...(passes === undefined ? [] : [ping('whole', passes), `${ping('larger', passes + BEYOND)}`]),

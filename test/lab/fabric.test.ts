@@ -89,8 +89,8 @@ function story() {
   it('fails no check while networks, addresses and neighbours come and go', {
     timeout: 1_800_000,
   }, async () => {
-    // Ten minutes of them.
-    const all = Array.from({ length: 900 }, (_, i) => i)
+    // Ten minutes of them, or more.
+    const all = Array.from({ length: 2000 }, (_, i) => i)
     const [exit, host] = [fabric.named('exit01'), fabric.named('server01')]
     for (const i of sample('looks while much changes', all, 4)) {
       const [loopback, address] = [`10.0.0.${50 + (i % 200)}/32`, `172.16.10.${150 + (i % 100)}`]
