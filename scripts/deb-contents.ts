@@ -121,7 +121,7 @@ function agent(place: string, { root, version, cpu, cache, time }: Build): void 
   put(place, `${LIB}/package.json`, `${JSON.stringify({ name: 'netq', version, type: 'module' })}\n`)
   put(place, 'usr/bin/netq', from('netq'), 0o755)
   put(place, 'usr/share/doc/netq-agent/node-license.gz', zipped(readFileSync(join(node, 'LICENSE'))))
-  put(place, 'etc/netq/netq.yml', from('netq.yml'))
+  put(place, 'usr/share/netq/netq.yml', from('netq.yml'))
   put(place, 'etc/sudoers.d/netq-agent', from('sudoers'))
   mkdirSync(join(place, 'etc/netq/config.d'), { recursive: true })
   const completion = (shell: string) =>

@@ -230,6 +230,7 @@ function story() {
     const [auth, agent] = [await pidOf('cts-auth'), await pidOf('netq-agent')]
     await machine.install([packageFile('netq-agent'), packageFile('netq-ts')])
     expect(await text('/etc/netq/netq.yml')).toBe(config)
+    expect(await text('/var/lib/dpkg/info/netq-agent.conffiles'), 'dpkg would ask').not.toContain('netq.yml')
     expect(await pidOf('netq-redis')).toBe(redis)
     expect(await pidOf('cts-auth')).not.toBe(auth)
     expect(await pidOf('netq-agent')).not.toBe(agent)

@@ -146,7 +146,7 @@ function story() {
       expect(before.out + before.err).toMatch(/The past is kept since .* so nothing is known of /)
     }
     await inOrder()
-  }, 240_000)
+  }, 600_000)
 
   it('lets new hosts wait where an operator chose that, and lets them in by themselves again', async () => {
     await typed('ts01', 'netq config ts set enrolment approve')

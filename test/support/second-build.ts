@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '../..')
 const LEFT = ['.git', 'dist', 'node_modules']
 
 /**
- * Builds the packages of another version, whose Redis has another setting, from a copy of the sources.
+ * Builds the packages of another version, with other settings of Redis and netq.yml, from a copy of the sources.
  * @param folder a new one for the copy
  * @returns the files of netq-agent and netq-ts
  */
@@ -17,6 +17,7 @@ export function secondBuild(folder: string, version: string): string[] {
   change(join(folder, 'package.json'), /"version": "[^"]+"/, `"version": "${version}"`)
   change(join(folder, 'src/version.ts'), /VERSION = '[^']+'/, `VERSION = '${version}'`)
   change(join(folder, 'src/server/engine/redis-conf.ts'), /tcp-keepalive 30/, 'tcp-keepalive 31')
+  change(join(folder, 'packaging/netq-agent/netq.yml'), /$/, '# One more line.\n')
   const build = "import('./scripts/build.mjs').then(({ build }) => build(process.cwd()))"
   for (const argv of [['--eval', build], ['scripts/deb.ts']])
     execFileSync(process.execPath, argv, { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
