@@ -54,11 +54,8 @@ exec systemctl show --no-pager -p ${properties} "$@"`,
     // What systemd itself logs of these units. Instances of templates cannot be named before they are there.
     watch: {
       argv: [
-        'journalctl',
-        '--follow',
-        '--lines=0',
-        '--output=cat',
-        '_PID=1',
+        // Without --merge it follows this boot only, which has another id in the sandbox of a container.
+        ...['journalctl', '--follow', '--merge', '--lines=0', '--output=cat', '_PID=1'],
         ...units.map((name) => `UNIT=${name}.service`),
       ],
       socket: '/run/systemd/journal/socket',
