@@ -123,7 +123,12 @@ function agent(place: string, { root, version, cpu, cache, time }: Build): void 
   put(place, 'usr/share/doc/netq-agent/node-license.gz', zipped(readFileSync(join(node, 'LICENSE'))))
   put(place, 'usr/share/netq/netq.yml', from('netq.yml'))
   put(place, 'etc/sudoers.d/netq-agent', from('sudoers'))
-  mkdirSync(join(place, 'etc/netq/config.d'), { recursive: true })
+  // By a conffile in it, dpkg leaves etc/netq to this package until it is purged.
+  put(
+    place,
+    'etc/netq/config.d/README',
+    'Files here that end with .yml override ../netq.yml, in the order of their names.\n',
+  )
   const completion = (shell: string) =>
     spawnSync(node24(root), [join(root, 'dist/netq.cjs'), 'completion', shell]).stdout
   put(place, 'usr/share/bash-completion/completions/netq', completion('bash'))
