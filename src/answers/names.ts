@@ -36,7 +36,7 @@ async function names({ args, hostname }: Asked, { store: reader, moments }: Sour
   if (argument === MOMENT) return firstOf((await moments()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
   const of = word(args, 'of') ?? ''
-  if (of === ownLines.query.name) return prefix.includes(' ') ? firstOf(continuations(prefix)) : []
+  if (of === ownLines.query.name) return firstOf(continuations(prefix))
   if (of === ownLines['query-fields'].name) return firstOf(views.map(({ name }) => name).filter(beginning))
   const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
   const named = namedBy(table, argument)

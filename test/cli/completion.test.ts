@@ -48,6 +48,7 @@ afterAll(async () => {
 describe('what a word may become', () => {
   it.each([
     [['sp'], ['spine01']],
+    [['query', `'select ${'1, '.repeat(400)}`], []],
     [['show', 'lldp', "'xe"], ['xe1']],
     [['show', 'lldp', "'xe'"], []],
     [

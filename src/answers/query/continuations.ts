@@ -1,11 +1,15 @@
 import { views } from './views.ts'
 
+/** Letters of a query that is completed: each of hundreds of choices has all of them, and anybody may ask. */
+const LONGEST = 1000
+
 /**
  * What a query that is being typed may become: with a table after `from` and `join`, else with a field of the
  * tables that it names, or of any while it names none.
  */
 export function continuations(sql: string): string[] {
-  const begun = /\w*$/.exec(sql)![0]
+  if (!sql.includes(' ') || sql.length > LONGEST) return []
+  const begun = sql.split(/\W/).at(-1)!
   const before = sql.slice(0, sql.length - begun.length)
   const words = before.toLowerCase().split(/\W+/).filter(Boolean)
   const isTable = (at: number) => ['from', 'join'].includes(words[at - 1] ?? '')
