@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { MOST_HELD } from './connections.ts'
 import type { ClusterView } from './requests.ts'
 import { statusIn } from './status.ts'
 
@@ -44,7 +43,6 @@ export const clusterViewSchema = z.object({
           clock: z.exactOptional(time),
           certificateEnd: z.exactOptional(time),
           backups: z.exactOptional(backupsSchema),
-          held: z.exactOptional(z.array(word).max(MOST_HELD)),
           notifierSilentSeconds: z.exactOptional(z.number()),
         })
         .transform(({ status, state, ...rest }) => ({ ...rest, status: statusIn({ status, state }) })),

@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../lab/attack/attacks.ts'
 import { attackOnce } from '../../lab/attack/trial.ts'
 import { TestCluster } from '../support/cluster.ts'
-import { until } from '../support/until.ts'
 import { expectHarmless } from './harmless.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
@@ -41,15 +39,10 @@ test('hosts that fill the memory with rows stop themselves', async () => {
 })
 
 test('made-up hosts come at the rate of all, and are told of', async () => {
-  const { services, paths } = cluster.named('ts01')
-  await services.start('netq-notifier')
   const { hosts } = await attacked('made-up-hosts')
   expect(hosts).toBeLessThan(300)
   const { err } = await cluster.netq('ts02', 'show', 'agents')
   expect(err).toMatch(/^LIMITED: \d+ hellos of new hosts had to come later, the last \d+s ago/m)
-  await until('the address that is held back is an event', () =>
-    readFileSync(paths.logs['netq-notifier'], 'utf8').includes(`holds back what sends too much: ${rogue}`),
-  )
 })
 
 test('and everything that was acknowledged meanwhile is on every server', async () => {
