@@ -78,7 +78,7 @@ function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined 
   }
 }
 
-export const isTime = ({ description = '' }: Schema) => description.startsWith(EPOCH_SECONDS)
+export const isTime = ({ description = '' }: Schema) => description.includes(EPOCH_SECONDS)
 
 /** An hour, as where no time is given in a command. */
 const SPAN_MS = 3_600_000

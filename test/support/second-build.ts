@@ -7,7 +7,7 @@ const root = join(import.meta.dirname, '../..')
 const LEFT = ['.git', 'dist', 'node_modules']
 
 /**
- * Builds the packages of another version, with other settings of Redis and netq.yml, from a copy of the sources.
+ * Builds the packages of another version, with other settings, from a copy of the sources.
  * @param folder a new one for the copy
  * @returns the files of netq-agent and netq-ts
  */

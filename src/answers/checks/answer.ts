@@ -172,7 +172,7 @@ function recordsOf(check: Check): Records {
   const tests = { number, name: text, verdict: oneOf(...VERDICTS, 'skipped'), ...counted }
   const since = {
     ...secondsOrNull,
-    description: `${EPOCH_SECONDS}, only with explain; null: before all that is known`,
+    description: `only with explain: ${EPOCH_SECONDS}; null: before all that is known`,
   }
   const changes = { ...summaryFields, lastChanged: seconds }
   return {
