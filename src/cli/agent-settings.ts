@@ -3,6 +3,7 @@ import { writeAgentLogLevel, writeAgentStats } from '../config/netq-yml-edit.ts'
 import { EXIT } from '../model/exit.ts'
 import { makeServices } from '../platform/services.ts'
 import type { Arguments } from '../tables/table.ts'
+import { jsonText } from '../text/json-text.ts'
 import { textTable } from '../text/table.ts'
 import { readAgent } from './agent-status.ts'
 import type { Context } from './command.ts'
@@ -20,9 +21,7 @@ export async function showSettings(args: Arguments, context: Context): Promise<n
   const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
   const always = 'Sensors and containers need no setting: they are collected where there are any.'
-  await io.out(
-    `${args.json ? JSON.stringify({ agent }, null, 4) : textTable(['Setting', 'Value'], rows) + always}\n`,
-  )
+  await io.out(`${args.json ? jsonText({ agent }, 4) : textTable(['Setting', 'Value'], rows) + always}\n`)
   return EXIT.done
 }
 

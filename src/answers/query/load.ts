@@ -148,7 +148,7 @@ function readOnce(): typeof storedRow {
   const known = new Map<string, StoredRow | undefined>()
   return (hostname, stored) => {
     const before = known.get(stored.row)
-    if (before) return before
+    if (before || known.has(stored.row)) return before
     const read = storedRow(hostname, stored)
     known.set(stored.row, read)
     return read
