@@ -59,7 +59,12 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
   },
   'src/store/connection.ts': {
     why: 'Node and ioredis',
-    literals: ['/timeout|timed out/i', 'Command timed out', 'Unknown RESP type', 'Connection is closed.'],
+    literals: [
+      '/timeout|timed out/i',
+      'Command timed out',
+      'Unknown RESP type',
+      "/^Connection is closed|^Stream isn't/",
+    ],
   },
   'src/store/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
   'src/support/collect.ts': { why: 'names of files', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },

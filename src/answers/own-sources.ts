@@ -11,7 +11,7 @@ import { tokenIn } from '../store/api-tokens.ts'
 import { blueprintIn, operatorsChecksIn } from '../store/checks.ts'
 import { NotConnected } from '../store/connection.ts'
 import { momentIn, momentsIn } from '../store/moments.ts'
-import { type Opened, type OwnRedis, redisForReader } from '../store/own-redis.ts'
+import { type Opened, type OwnRedis, readThrough, redisForReader } from '../store/own-redis.ts'
 import { LocalReader } from '../store/reader.ts'
 import { suppressionsIn } from '../store/suppressions.ts'
 import { ended } from '../text/sentence.ts'
@@ -51,7 +51,11 @@ export class OwnSources {
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  async answer({ request, at, now }: DatedQuestion): Promise<Answer> {
+  answer(question: DatedQuestion): Promise<Answer> {
+    return readable(readThrough(() => this.answerOnce(question)))
+  }
+
+  private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {
     const isPast = at !== now || laneOf(request) === 'past'
     const store = isPast ? this.past.at(at, now) : new LocalReader(this.own)
     const { past, statistics, servers } = this
@@ -63,7 +67,7 @@ export class OwnSources {
       ownChecks: () => this.read(operatorsChecksIn),
     }
     // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
-    return readable(answer(request, from, isPast ? at : Date.now()))
+    return answer(request, from, isPast ? at : Date.now())
   }
 
   /** The question with times in the place of the names that moments have: nobody else has to know them. */
@@ -89,7 +93,7 @@ export class OwnSources {
   }
 
   private read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
-    return readable(this.own.get().then(reading))
+    return readable(this.own.read(reading))
   }
 }
 

@@ -57,6 +57,7 @@ export async function connect(target: Target): Promise<Redis> {
     noDelay: true,
   })
   inWords(redis, {
+    gone: `${place} hung up`,
     late: `${place} did not answer within ${commandMs / 1000} s`,
     other: `${place} answers, and not as Redis does: another program is there, or a proxy`,
   })
@@ -76,15 +77,19 @@ export async function connect(target: Target): Promise<Redis> {
 }
 
 /**
- * A command that is not answered in time, or by something else than Redis, ends with a sentence of ours.
+ * A command that is answered late, never, or by something else than Redis ends with a sentence of ours.
  * "Command timed out." and "Unknown RESP type 72" were all that `netq` and the logs had to say of it.
  */
-function inWords(redis: Redis, { late, other }: Readonly<Record<'late' | 'other', string>>): void {
+function inWords(
+  redis: Redis,
+  { gone, late, other }: Readonly<Record<'gone' | 'late' | 'other', string>>,
+): void {
   const send = redis.sendCommand.bind(redis)
   redis.sendCommand = (command, stream) => {
     const { reject } = command
     command.reject = (error) => {
       if (error.message === 'Command timed out') reject(Object.assign(new Error(late), { code: 'ETIMEDOUT' }))
+      else if (isHungUp(error)) reject(Object.assign(new Error(gone), { code: 'ECONNRESET' }))
       else reject(error.message.startsWith('Unknown RESP type') ? new Error(other) : error)
     }
     return send(command, stream)
@@ -146,11 +151,18 @@ export class NotConnected extends Error {
 
 const isRefused = ({ code }: Error & { code?: string }) => code === 'ECONNREFUSED' || code === 'ENOENT'
 
+/** Whether a command, or the log-in, failed because its connection ended. */
+export function isHungUp(error: Error & { code?: string }): boolean {
+  if (error instanceof NotConnected) return isHungUp(error.cause as Error)
+  const { code, message } = error
+  return code === 'ECONNRESET' || code === 'EPIPE' || /^Connection is closed|^Stream isn't/.test(message)
+}
+
 /** What went wrong with a connection, in an operator's words. */
 function connectionProblem(error: Error & { code?: string }): string {
   if (isRefused(error)) return 'refused the connection (not running)'
   if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH') return 'cannot be reached (no route)'
-  if (error.code === 'ECONNRESET' || error.message === 'Connection is closed.') return 'hung up'
+  if (isHungUp(error)) return 'hung up'
   if (error.code === 'ETIMEDOUT' || /timeout|timed out/i.test(error.message)) return 'did not answer in time'
   if (/WRONGPASS|NOAUTH/.test(error.message))
     return 'refused the log-in (another cluster, or changed secrets)'

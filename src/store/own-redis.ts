@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis'
 import type { ServiceSecrets } from '../config/secrets.ts'
 import type { Paths } from '../platform/paths.ts'
 import { speaksOnlyTls } from './administrator.ts'
-import { connect } from './connection.ts'
+import { connect, isHungUp } from './connection.ts'
 import { keysUnder } from './keys.ts'
 import { NOTIFIER, READER, REDIS_PORT } from './names.ts'
 
@@ -45,6 +45,11 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
     return this.attempt.opened
   }
 
+  /** What `reading` finds, also through a change of role: see `readThrough`. */
+  read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
+    return readThrough(() => this.get().then(reading))
+  }
+
   /**
    * Closes what is open or being opened, for one on which nothing comes any more: who asks next gets another.
    */
@@ -57,6 +62,27 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
   close(): void {
     this.closed = true
     this.drop()
+  }
+}
+
+/** ioredis calls it ready for a moment longer than its socket can be written to. */
+const isOpen = ({ status, stream }: Redis) => status === 'ready' && stream.writable
+
+/** In one failover the Sentinel that leads it, and another, may each tell a Redis its role. */
+const HANG_UPS = 2
+
+/**
+ * Reads once more, from its beginning, what Redis hung up on. A Sentinel that gives a Redis its role ends all
+ * of its connections (CLIENT KILL TYPE normal), and that Redis answers again at once.
+ * @param reading changes nothing, and gets its connection from an OwnRedis
+ */
+export async function readThrough<T>(reading: () => Promise<T>): Promise<T> {
+  for (let hangUps = 0; ; hangUps++) {
+    try {
+      return await reading()
+    } catch (error) {
+      if (hangUps === HANG_UPS || !isHungUp(error as Error)) throw error
+    }
   }
 }
 
@@ -78,7 +104,7 @@ class Attempt {
 
   /** Whether nothing comes of it, or what came of it has ended. */
   get over(): boolean {
-    return this.failed || (this.redis !== undefined && this.redis.status !== 'ready')
+    return this.failed || (this.redis !== undefined && !isOpen(this.redis))
   }
 
   giveUp(): void {

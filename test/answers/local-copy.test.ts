@@ -1,11 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { LocalCopy } from '../../src/answers/local-copy.ts'
-import { ensureSecrets } from '../../src/config/secrets.ts'
+import { ensureSecrets, writeSecrets } from '../../src/config/secrets.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
+import { ADMIN } from '../../src/store/names.ts'
 import { freshAddresses } from '../support/addresses.ts'
+import { startStore } from '../support/redis.ts'
 
 test('what cannot be answered is told from a no, and a Redis that is not running is named', async () => {
   const root = mkdtempSync(join(tmpdir(), 'l-'))
@@ -24,5 +27,27 @@ test('what cannot be answered is told from a no, and a Redis that is not running
   } finally {
     copy.close()
     rmSync(root, { recursive: true })
+  }
+})
+
+test('a question is answered though Redis hangs up on it, as it does when it gets another role', async () => {
+  const store = await startStore()
+  const root = mkdtempSync(join(tmpdir(), 'l-'))
+  const paths = pathsUnder(root)
+  mkdirSync(dirname(paths.secrets), { recursive: true })
+  writeSecrets(paths, store.secrets.key)
+  const copy = new LocalCopy(paths, store.address)
+  onTestFinished(async () => {
+    copy.close()
+    await store.stop()
+    rmSync(root, { recursive: true })
+  })
+  const login = ['-s', store.admin.options.path!, '--user', ADMIN, '--pass', 'none', '--no-auth-warning']
+  const shown = async (question: string) => [...(await copy.show({ question, args: {} })).body].join('')
+  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token('netq_x')]) {
+    const before = await ask()
+    // Nothing else is done here meanwhile: so the question goes into a connection that has ended.
+    execFileSync('redis-cli', [...login, 'CLIENT', 'KILL', 'TYPE', 'normal'])
+    expect(await ask()).toEqual(before)
   }
 })

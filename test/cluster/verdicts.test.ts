@@ -146,7 +146,7 @@ test('the three servers judge alike before, in and after a failover', async () =
   const lost = cluster.servers.find(({ address }) => address === master)!
   const others = NAMES.filter((name) => name !== lost.name)
   // It dies while each of them is at work on an answer.
-  const underWay = NAMES.map(checkedOn)
+  const [dying, underWay] = [checkedOn(lost.name), others.map(checkedOn)]
   await lost.kill()
   const answers = await Promise.all(underWay)
   await until('another one takes over', async () => {
@@ -154,8 +154,8 @@ test('the three servers judge alike before, in and after a failover', async () =
     return (await cluster.shown(others[0]!)).some((line) => / master /.test(line) && !line.startsWith(master))
   })
   answers.push(...(await Promise.all(others.map(checkedOn))))
-  const given = answers.filter((answer) => answer !== undefined)
-  expect(given.length).toBeGreaterThan(others.length)
+  expect(answers).not.toContain(undefined)
+  const given = [...answers, await dying].filter((answer) => answer !== undefined)
   expect(given.flatMap((answer) => differences(answer, right))).toEqual([])
 
   await lost.startAgain()

@@ -45,7 +45,7 @@ export class HealthStore {
   /** Rejects with a sentence if Redis does not answer. */
   async figures(): Promise<Figures> {
     if (this.read && performance.now() - this.read.at < KEEP_MS) return this.read.figures
-    this.reading ??= this.inTime(this.own.get().then((opened) => readFigures(opened, this.statusOf)))
+    this.reading ??= this.inTime(this.own.read((opened) => readFigures(opened, this.statusOf)))
       .then((figures) => {
         this.read = { figures, at: performance.now() }
         return figures
@@ -64,7 +64,7 @@ export class HealthStore {
     const key = `${this.secrets().prefix} ${ip} ${role} ${epoch}`
     if (this.took?.key === key) return this.took.since
     try {
-      const text = await this.inTime(this.own.get().then(({ redis, keys }) => redis.hget(keys.roles, ip)))
+      const text = await this.inTime(this.own.read(({ redis, keys }) => redis.hget(keys.roles, ip)))
       const known = roleIn(text ?? '')
       if (known.role !== role) return undefined
       this.took = { key, since: known.since }
