@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { LocalCopy } from '../../src/answers/local-copy.ts'
 import { ensureSecrets, writeSecrets } from '../../src/config/secrets.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
+import { newToken } from '../../src/store/api-tokens.ts'
 import { ADMIN } from '../../src/store/names.ts'
 import { freshAddresses } from '../support/addresses.ts'
 import { startStore } from '../support/redis.ts'
@@ -44,7 +45,7 @@ test('a question is answered though Redis hangs up on it, as it does when it get
   })
   const login = ['-s', store.admin.options.path!, '--user', ADMIN, '--pass', 'none', '--no-auth-warning']
   const shown = async (question: string) => [...(await copy.show({ question, args: {} })).body].join('')
-  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token('netq_x')]) {
+  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(newToken())]) {
     const before = await ask()
     // Nothing else is done here meanwhile: so the question goes into a connection that has ended.
     execFileSync('redis-cli', [...login, 'CLIENT', 'KILL', 'TYPE', 'normal'])
