@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { MOST_HELD } from './connections.ts'
 import type { ClusterView } from './requests.ts'
 import { statusIn } from './status.ts'
 
@@ -43,6 +44,7 @@ export const clusterViewSchema = z.object({
           clock: z.exactOptional(time),
           certificateEnd: z.exactOptional(time),
           backups: z.exactOptional(backupsSchema),
+          held: z.exactOptional(z.array(word).max(MOST_HELD)),
           notifierSilentSeconds: z.exactOptional(z.number()),
         })
         .transform(({ status, state, ...rest }) => ({ ...rest, status: statusIn({ status, state }) })),

@@ -101,6 +101,7 @@ function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happ
  * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail: hosts}: agents ask for the names of known, of
  * new hosts |
  * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
+ * | `held <ip>` | {state: 'held' or 'quiet', detail: the addresses that this server slows down} |
  * | `validation <name>` | ValidationResult (validation.ts) |
  */
 export function happeningOfCluster(change: KeyedChange): Happening | undefined {
@@ -118,6 +119,8 @@ export function happeningOfCluster(change: KeyedChange): Happening | undefined {
       case 'memory':
       case 'disk':
         return roomTold(kind, ip, change)
+      case 'held':
+        return heldTold(ip, change)
       case 'names':
       case 'enrolment':
         return askedTold(kind, change)
@@ -262,6 +265,17 @@ function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefine
       text: `other agents ask for the names of hosts that are known: ${detail}; nothing of them is taken; ${see}`,
     }
   return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
+}
+
+function heldTold(ip: string, { before, after }: Change): Told | undefined {
+  const [was, is] = [before, after].map((row) => told(row, 'state') === 'held')
+  if (was === is) return undefined
+  if (!is) return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
+  const who = told(after, 'detail') ?? 'some'
+  return {
+    severity: 'WARNING',
+    text: `server ${ip} holds back what sends too much: ${who}; the others go on`,
+  }
 }
 
 const shortOf = {

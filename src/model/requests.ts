@@ -215,6 +215,8 @@ export interface ClusterView {
     /** Until when its certificate is valid, ms since the epoch. */
     readonly certificateEnd?: number
     readonly backups?: BackupsTold
+    /** The addresses that its kernel holds back, as they send too much. */
+    readonly held?: readonly string[]
   }[]
   /**
    * The newest change of master, its time in milliseconds since the epoch, and its write gap, if that is

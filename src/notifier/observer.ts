@@ -87,8 +87,13 @@ export class Observer {
       want('cluster', server, `memory ${server}`, roomRow(memory, known(server, `memory ${server}`)))
       want('cluster', server, `disk ${server}`, roomRow(disk, known(server, `disk ${server}`)))
     }
+    for (const { server, held } of look.view.servers) {
+      const before = known(server, `held ${server}`)
+      if (held && (before || held.length > 0))
+        want('cluster', server, `held ${server}`, crowdRow('held', held, before))
+    }
     for (const { key, hosts } of asked(look))
-      want('cluster', CLUSTER, key, askedRow(hosts, known(CLUSTER, key)))
+      want('cluster', CLUSTER, key, crowdRow('asked', hosts, known(CLUSTER, key)))
     const { lastChange } = look.view
     // The gap of an old change is no longer exact once the log has forgotten it: a known change stays as it
     // was told.
@@ -178,11 +183,15 @@ function asked({ asking, agents, now }: Look): { readonly key: string; readonly 
 }
 
 /**
- * One row, whoever asks: anybody on the network can ask for the names of all hosts, and that is one matter.
- * Which hosts they are is said of the moment when it began.
+ * One row, whoever they are: anybody on the network can ask for the names of all hosts, or send from many
+ * addresses, and that is one matter. Which hosts they are is said of the moment when it began.
  */
-function askedRow(hosts: readonly string[], known: Readonly<Record<string, unknown>> | undefined): object {
-  const state = hosts.length > 0 ? 'asked' : 'quiet'
+function crowdRow(
+  some: 'asked' | 'held',
+  hosts: readonly string[],
+  known: Readonly<Record<string, unknown>> | undefined,
+): object {
+  const state = hosts.length > 0 ? some : 'quiet'
   if (known?.state === state) return known
   const more = hosts.length > NAMED ? [`${hosts.length - NAMED} more`] : []
   return { state, detail: [...hosts.slice(0, NAMED), ...more].join(', ') }

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../lab/attack/attacks.ts'
 import { attackOnce } from '../../lab/attack/trial.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { until } from '../support/until.ts'
 import { expectHarmless } from './harmless.ts'
 
 /** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
@@ -24,6 +25,7 @@ beforeAll(async () => {
   await cluster.form()
   await cluster.preferStores()
   await cluster.load(5)
+  await (await cluster.master())!.services.start('netq-notifier')
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
 })
 afterAll(() => cluster.end())
@@ -65,6 +67,14 @@ test.each<[AttackName, typeof ALL]>([
 test('who took more than its share of a port is named in the log', () => {
   const logs = cluster.servers.map(({ paths }) => readFileSync(paths.logs['cts-auth'], 'utf8')).join('')
   expect(logs).toContain(`WARNING: ${rogue} has more connections or questions than its share of port 9003`)
+})
+
+test('who is held back is an event', async () => {
+  await until('it is told', async () => {
+    const { out } = await cluster.netq('ts02', 'show', 'notifications')
+    expect(out).toMatch(new RegExp(`holds back what sends too much: .*${rogue}`))
+    return true
+  })
 })
 
 test('and everything that was acknowledged meanwhile is on every server, once', async () => {

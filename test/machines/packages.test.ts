@@ -98,6 +98,20 @@ function story() {
     expect(out + err).toBe('hostname,status\nts01,Fresh\n')
   })
 
+  it("judge by an operator's query", async () => {
+    const file = "query: select hostname from link where interface = 'lo'\nmessage: it has a loopback\n"
+    await machine.system(
+      'sh',
+      '-c',
+      'mkdir -p /etc/netq/checks.d; printf %s "$0" > /etc/netq/checks.d/lo.yml',
+      file,
+    )
+    await until('it fails', async () =>
+      /^ts01 +it has a loopback/m.test((await machine.system('netq', 'check', 'own')).out),
+    )
+    await machine.system('rm', '-r', '/etc/netq/checks.d')
+  })
+
   it('hear from systemd that a service starts and stops, before they would ask again', async () => {
     const unit = '/etc/systemd/system/ptmd.service'
     await machine.system('sh', '-c', `printf '[Service]\\nExecStart=sleep infinity\\n' > ${unit}`)

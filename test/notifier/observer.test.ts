@@ -179,6 +179,17 @@ describe('what is observed', () => {
     expect(disk(20)).toEqual(['disk 10.0.0.5 {"state":"ok","detail":"20 % free"}'])
   })
 
+  test('addresses that are held back once, however many come, and not as free where that is unknown', () => {
+    const at = observing()
+    const held = (more: { held?: string[] }) =>
+      at({ view: view({ ...server('10.0.0.5', 'master'), ...more }) }).filter((row) => row.startsWith('held'))
+    expect(held({ held: [] })).toEqual([])
+    expect(held({ held: ['10.9.9.9'] })).toEqual(['held 10.0.0.5 {"state":"held","detail":"10.9.9.9"}'])
+    expect(held({ held: ['10.9.9.8', '10.9.9.9'] })).toEqual([])
+    expect(held({})).toEqual([])
+    expect(held({ held: [] })).toEqual(['held 10.0.0.5 {"state":"quiet","detail":""}'])
+  })
+
   test('a change of master once, also when its gap is known less well later', () => {
     const at = observing()
     const change = { time: NOW - 5000, to: '10.0.0.6', why: 'failover: the master was lost', gap: 1800 }

@@ -20,7 +20,7 @@ export async function clusterView({
     formed: mine.desired?.formed === true,
     servers: lines.map(({ server, role, status }) => {
       const report = reports.find(({ ip }) => ip === server)
-      const { redis, clock, certificate, backups, notifierSilentSeconds: silent } = report ?? {}
+      const { redis, clock, certificate, backups, policed, notifierSilentSeconds: silent } = report ?? {}
       const dates = certificate === undefined ? undefined : datesOf(certificate)
       return {
         ...{ server, role, status },
@@ -28,6 +28,7 @@ export async function clusterView({
         ...(clock === undefined ? {} : { clock }),
         ...(dates ? { certificateEnd: dates.until } : {}),
         ...(backups ? { backups } : {}),
+        ...(policed && policed.off === undefined ? { held: policed.held } : {}),
         ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
       }
     }),
