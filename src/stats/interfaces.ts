@@ -34,7 +34,8 @@ export class KnownInterfaces {
     const lines = entry.lines.split('\n')
     const kept = lines.filter((line) => {
       const name = line.slice(0, line.indexOf('\t'))
-      if (known.names.size < MOST) known.names.add(name)
+      // A copy: a part of a text keeps all of it in memory, and an entry may have a megabyte.
+      if (known.names.size < MOST && !known.names.has(name)) known.names.add(Buffer.from(name).toString())
       return known.names.has(name)
     })
     if (kept.length < lines.length && !known.isTold) {

@@ -5,8 +5,6 @@ import { KnownInterfaces } from './interfaces.ts'
 import { pointsOf } from './points.ts'
 import type { StatsStream } from './stream.ts'
 
-/** Entries read and written at once: of a switch with 54 ports 2,700 points. */
-const ENTRIES_AT_ONCE = 50
 /** How long to wait once everything is written, in milliseconds. */
 const IDLE_MS = 1000
 /**
@@ -72,13 +70,13 @@ export class Pushd {
     }
     this.ready = true
     const before = (await this.database.progress()) ?? NOTHING
-    const look = await this.stream.after(before.id, ENTRIES_AT_ONCE)
+    const look = await this.stream.after(before.id)
     const { replid, reachesBackTo } = look
     const gap = reachesBackTo !== undefined && isBefore(before.id, reachesBackTo) ? reachesBackTo : undefined
     const changed = before.replid !== '' && before.replid !== replid
     if (changed)
       this.log.info('the stream has another source now: its last ten minutes are written once more')
-    const { entries } = changed ? await this.stream.after(goneBack(before.id), ENTRIES_AT_ONCE) : look
+    const { entries, isAll } = changed ? await this.stream.after(goneBack(before.id)) : look
     const last = entries.at(-1)
     if (last) await this.writeAll(entries.flatMap((entry) => pointsOf(this.interfaces.within(entry))))
     if (gap !== undefined) this.onGap()
@@ -87,7 +85,7 @@ export class Pushd {
       await this.database.note(now, gap === undefined ? undefined : timeOfEntry(gap))
     if (gap !== undefined)
       this.log.info(`the stream begins at ${isoOf(gap)}; what was before is asked of the other servers`)
-    return entries.length === ENTRIES_AT_ONCE ? 0 : IDLE_MS
+    return isAll ? IDLE_MS : 0
   }
 
   private async writeAll(points: readonly string[]): Promise<void> {

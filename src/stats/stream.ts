@@ -2,28 +2,42 @@ import { serviceSecrets } from '../config/secrets.ts'
 import type { RawEntry } from '../model/batch.ts'
 import type { Paths } from '../platform/paths.ts'
 import { type OwnRedis, redisForReader } from '../store/own-redis.ts'
+import { Portion } from '../store/portion.ts'
 import { readStream, type StreamPart } from '../store/stream.ts'
 import type { Entry } from './points.ts'
+
+/** Entries read and written at once: of a switch with 54 ports 2,700 points. */
+const ENTRIES_AT_ONCE = 50
 
 /** What the local copy of the stream of statistics says. */
 export interface Look extends Omit<StreamPart, 'entries'> {
   /** The entries that follow the one that was asked for, in order. */
   readonly entries: readonly Entry[]
+  /** Whether none follows them. */
+  readonly isAll: boolean
 }
 
 /** The stream of statistics in this server's own Redis, read as the reader. */
 export class StatsStream {
   private readonly own: OwnRedis
+  private readonly portion = new Portion(ENTRIES_AT_ONCE)
 
   constructor(paths: Paths, address: string | undefined) {
     this.own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
   }
 
-  /** At most `count` entries after `id`. Rejects with a sentence if Redis does not answer. */
-  async after(id: string, count: number): Promise<Look> {
+  /** Some of the entries after `id`. Rejects with a sentence if Redis does not answer. */
+  async after(id: string): Promise<Look> {
     const opened = await this.own.get()
-    const part = await readStream(opened, opened.keys.stats, `(${id}`, count)
-    return { ...part, entries: part.entries.map(entryOf) }
+    let part: StreamPart | undefined
+    const read = await this.portion.read(
+      async (count) => {
+        part = await readStream(opened, opened.keys.stats, `(${id}`, count)
+        return part.entries.map(entryOf)
+      },
+      ({ lines }) => lines.length,
+    )
+    return { ...part!, ...read }
   }
 
   close(): void {

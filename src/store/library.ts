@@ -42,8 +42,15 @@ export async function loadLibrary(admin: Redis, prefix: string): Promise<boolean
   const wanted = librarySource(prefix)
   const [known] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
   if (known && digest(String(known[known.indexOf('library_code') + 1])) === digest(wanted)) return false
-  const transaction = admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', wanted).call('FCALL', 'netq_names', 0)
-  for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
+  // A store that is full refuses FUNCTION LOAD, and only the library makes room in it. All three are sent at
+  // once: the limit is back, whatever becomes of this process meanwhile.
+  const [, most = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
+  const [, answers] = await Promise.all([
+    admin.config('SET', 'maxmemory', 0),
+    admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', wanted).call('FCALL', 'netq_names', 0).exec(),
+    admin.config('SET', 'maxmemory', most),
+  ])
+  for (const [error] of answers ?? []) if (error) throw error
   return true
 }
 

@@ -196,6 +196,9 @@ describe('netq_apply', () => {
 
   test.each([
     ['an empty payload', ''],
+    ['a sample of thousands of digits', `A\tinterface-stats\tswp1\t{"rx_bytes":${'9'.repeat(2000)}}`],
+    ['the deletion of a key that no row can have', `D\tlink\t${'k'.repeat(2000)}`],
+    ['thousands of empty lines', `${'\n'.repeat(2000)}D\tlink\tswp1`],
     ['a sample of another table', 'A\tlink\tswp1\t{"rx_bytes":1}'],
     ['a sample of an interface with a space', 'A\tinterface-stats\tswp 1\t{"rx_bytes":1}'],
     ['a sample that would need an escape', 'A\tinterface-stats\tswp1\t{"a":"\\n"}'],

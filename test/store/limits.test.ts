@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lineOf } from '../../src/model/batch.ts'
 import { keysUnder } from '../../src/store/keys.ts'
+import { librarySource, loadLibrary } from '../../src/store/library.ts'
 import { NotNow, Session } from '../../src/store/session.ts'
 import { startStore } from '../support/redis.ts'
 import { until } from '../support/until.ts'
@@ -209,4 +210,32 @@ test('nobody on the network sets a limit', async () => {
   await expect(network.call('FCALL', 'netq_tend', 0, '')).rejects.toThrow()
   await expect(network.call('FCALL', 'netq_limit', 0, 'rows', '9')).rejects.toThrow()
   expect(await store.admin.hget(keys.cluster, 'limits')).toBe('rows=1')
+})
+
+test('nothing that is kept beside the rows is as long as a host likes', async () => {
+  const long = '0'.repeat(100_000)
+  await expect(network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', long, 1)).rejects.toThrow(/^REFUSED/)
+  await hello('leaf01')
+  for (const numbers of [`${long} 1 1`, `0 ${long}1 1`, `0 1 ${long}1`])
+    await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...numbers.split(' '), '', put('a'))
+  expect(await store.admin.xlen(keys.log)).toBe(0)
+})
+
+test('a store that is full can be upgraded, and closed to new hosts', async () => {
+  const { admin, secrets } = store
+  await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${librarySource(secrets.prefix)}-- of another version`)
+  await admin.config('SET', 'maxmemory', 1)
+  expect(await loadLibrary(admin, secrets.prefix)).toBe(true)
+  await expect(admin.set('more', '')).rejects.toThrow(/^OOM/)
+  expect(await admin.call('FCALL', 'netq_enrolment', 0, 'approve')).toBe('OK')
+  expect(await admin.call('FCALL', 'netq_accept', 0, 'leaf01', 'ab'.repeat(20))).toBe('OK')
+})
+
+test('a large row does not hide among small ones', async () => {
+  await tend('bytes=100000000')
+  const push = await agent('leaf01')
+  for (let i = 0; i < 5; i++) await push(Array.from({ length: 1000 }, (_, n) => put(`${i}.${n}`)))
+  await push([put('large', `{${' '.repeat(1_000_000)}}`)])
+  await tend('bytes=100000000')
+  expect(Math.floor(Number((await counted())[1]) / 1_000_000)).toBe(1)
 })

@@ -103,3 +103,13 @@ test('a restore brings no token back, and takes none away', async () => {
   await edit(add('now', now))
   expect(await restore()).toMatchObject([{ name: 'now' }])
 })
+
+test('a suppression that is over gives up its name, and its place', async () => {
+  await store.admin.del(keys.suppressions)
+  const suppress = (name: string, until = Date.now() + 3_600_000) =>
+    edit({ do: 'add-suppression', suppression: { name, check: 'bgp', created: 7, by: 'alice', until } })
+  for (const name of ['monday', 'tuesday']) await suppress(name, 8)
+  expect([await suppress('tuesday'), await suppress('tuesday')]).toEqual(['OK', 'TAKEN'])
+  for (let i = 0; i < 99; i++) expect(await suppress(`s${i}`)).toBe('OK')
+  expect(await suppress('more')).toBe('FULL')
+})

@@ -56,7 +56,7 @@ local function hello(_, args)
   local host, id, session, atime = host_in(args[1]), args[2], args[3], whole(args[4])
   if not host then return refuse('the host name is not one') end
   if not id or #id > 100 or not match(id, '^[%x%-]+$') then return refuse('the agent id is not one') end
-  if not session or not match(session, '^[%x%-]+$') then return refuse('the session is not one') end
+  if not session or #session > 100 or not match(session, '^[%x%-]+$') then return refuse('the session is not one') end
   if not atime then return refuse('the agent time is not a number of milliseconds') end
   local asker, problem = asker_in(id, args[5], args[6], args[7])
   if not asker then return refuse(problem) end

@@ -29,5 +29,5 @@ local function enrolment(_, args)
   return 'OK'
 end
 
-register_for_servers('netq_accept', accept)
-register_for_servers('netq_enrolment', enrolment)
+register_for_servers('netq_accept', accept, 'allow-oom')
+register_for_servers('netq_enrolment', enrolment, 'allow-oom')

@@ -20,6 +20,9 @@ local LIMITED_MS = 60000
 -- Hosts that are measured in one call because it matters, and others by turns; and how many rows are looked
 -- at in a table.
 local MEASURED_AT_ONCE, BY_CHANCE, SAMPLES = 40, 10, 100
+-- Rows of more bytes can hide among small ones from who looks at 100: in a table that got one, all rows are
+-- looked at. Of tables with more than FEW_ROWS that is done for one host a call.
+local LARGE_ROW, FEW_ROWS = 8192, 1000
 -- A server that did not tend for so long was not the master meanwhile: what it remembers is of before.
 local NOT_MASTER_MS = 5000
 -- A clock that goes back by less holds nobody up for longer than that.
@@ -35,7 +38,8 @@ local TOTALS = DATA .. 'totals'
 
 -- Since the last netq_tend: bytes of the log and of the statistics, hosts that had to come later, and why.
 local since = { logged = 0, sampled = 0, refused = 0 }
--- By host: rows, size, tables ("link route "), and when its buckets will be full again (spent, paced).
+-- By host: rows, size, tables ("link route "), when its buckets will be full again (spent, paced), and the
+-- tables that got a large row, as keys (uneven).
 local held = {}
 -- Hosts to be measured, as keys; when the bucket of new hosts will be full again; when this was tended last;
 -- until when the master makes up for ends of readings; the time when any of this was last looked at.
@@ -75,6 +79,7 @@ local function held_of(host, now)
   if h then return h end
   local known = call('HMGET', agent_key(host), 'rows', 'size', 'tables')
   h = { rows = tonumber(known[1] or 0), size = tonumber(known[2] or 0), tables = known[3] or '', spent = 0, paced = 0 }
+  h.uneven = {}
   held[host], to_measure[host] = h, true
   return h
 end
@@ -145,6 +150,7 @@ local function count_in(w, changes, bytes, work, added, logged, sampled)
   if l.fair then h.paced = min(spend(h.paced, w.now, logged + sampled, l.fair), w.now + BURST_MS + MOST_DEBT_MS) end
   h.rows = max(0, h.rows + added)
   if changes.puts > 0 then h.size = h.size + bytes end
+  for _, name in ipairs(changes.large) do h.uneven[name] = true end
   since.logged, since.sampled = since.logged + logged, since.sampled + sampled
 end
 
@@ -200,8 +206,14 @@ local function measure(host)
     local state = DATA .. 's:' .. name .. ':' .. host
     local n = call('HLEN', state)
     if n > 0 then
+      local is_uneven = held[host] and held[host].uneven[name]
+      if is_uneven and n > FEW_ROWS then
+        -- Until its turn, what was counted stands, which is never too little.
+        if (since.thorough or host) ~= host then return end
+        since.thorough = host
+      end
       rows = rows + n
-      size = size + (call('MEMORY', 'USAGE', state, 'SAMPLES', SAMPLES) or 0)
+      size = size + (call('MEMORY', 'USAGE', state, 'SAMPLES', is_uneven and 0 or SAMPLES) or 0)
         + (call('MEMORY', 'USAGE', DATA .. 'sync:' .. name .. ':' .. host, 'SAMPLES', SAMPLES) or 0)
     end
   end

@@ -4,6 +4,8 @@ local MAX_LINES = 1000
 -- So many batches one gap may stand for: a batch a second for thirty years. Whoever had a host name for a
 -- moment could otherwise spend all numbers at once, and its agent would never be heard again.
 local MAX_GAP = 1000000000
+-- Bytes of a sample: twelve counters of 20 digits have 420.
+local MAX_SAMPLE = 1024
 
 -- A line that is no put, from `at` to `stop`, as op, table, key, row (nil where it has none); or nil and what
 -- is wrong.
@@ -13,12 +15,12 @@ local function parse_other(payload, at, stop)
   if op == 'G' and match(line, '^G\t%d+\t%d+\t[^\t]+$') then return op, '', nil, line end
   if op == 'D' then
     local tbl, key = match(line, '^D\t([a-z][a-z0-9%-]*)\t([^\t]+)$')
-    if not tbl then return nil, 'names no key' end
+    if not tbl or #tbl > MAX_TABLE_NAME or #key > 1024 then return nil, 'names no key' end
     return op, tbl, key
   elseif op == 'A' then
     -- Only what needs no escape on its way into InfluxDB.
     local key, row = match(line, '^A\tinterface%-stats\t([%w%._%-@+]+)\t({["%w_:,]*})$')
-    if not key or #key > 64 or not is_json(row) then return nil, 'is no sample' end
+    if not key or #key > 64 or #row > MAX_SAMPLE or not is_json(row) then return nil, 'is no sample' end
     return op, 'interface-stats', key, row
   elseif op == 'B' or op == 'E' then
     local tbl = match(line, '^%u\t([a-z][a-z0-9%-]*)$')
@@ -35,14 +37,18 @@ end
 -- measured), and who reads rows must bear that one is none anyway. It looks for tabs and line ends as such,
 -- and makes a string only of what is needed as one: Redis' Lua hashes every byte of each.
 local function parse(payload)
-  local changes, n, ends, at, length = { puts = 0, tables = {}, verbatim = byte(payload, -1) ~= 10 }, 0, 0, 1, #payload
+  local changes = { puts = 0, tables = {}, large = {}, verbatim = byte(payload, -1) ~= 10 }
+  local n, ends, at, length = 0, 0, 1, #payload
   local tbl, named
+  -- Empty ones count: a million of them fit in a batch.
+  local lines = 0
   while at <= length do
+    lines = lines + 1
+    if lines > MAX_LINES then return nil, 'it has more than 1000 lines' end
     local stop = (find(payload, '\n', at, true) or length + 1) - 1
     if stop < at then
       changes.verbatim = false
     else
-      if n >= MAX_LINES then return nil, 'it has more than 1000 lines' end
       local op, second = byte(payload, at, at + 1)
       local key, row
       if second == 9 and (op == 80 or op == 83) then
@@ -59,6 +65,7 @@ local function parse(payload)
           end
           changes.tables[named] = true
         end
+        if stop - next > LARGE_ROW then changes.large[#changes.large + 1] = named end
         changes.puts = changes.puts + 1
         tbl, key, row = named, sub(payload, first + 1, next - 1), sub(payload, next + 1, stop)
         if op == 80 then

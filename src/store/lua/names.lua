@@ -55,4 +55,4 @@ end
 -- netq_names                            (cts-auth of the master, in one transaction with the library's load)
 -- Gives all hosts their canonical names, before an agent can say hello under one. Returns how many had
 -- another.
-register_for_servers('netq_names', name_hosts)
+register_for_servers('netq_names', name_hosts, 'allow-oom')

@@ -91,8 +91,9 @@ local function refuse(reason)
   return redis.error_reply('REFUSED ' .. reason)
 end
 
+-- Its text goes into the log as it came, and is not counted there: so it has no megabyte of zeros.
 local function whole(text)
-  local n = text and match(text, '^%d+$') and tonumber(text)
+  local n = text and #text <= 16 and match(text, '^%d+$') and tonumber(text)
   return n and n < 9007199254740992 and n or nil
 end
 

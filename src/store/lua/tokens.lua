@@ -15,17 +15,23 @@ local function token(_, args)
     return 'OK'
   end
   local known = call('HGETALL', tokens)
-  local digest
+  -- A suppression that is over stays for questions of the past, until its name or its place is needed.
+  local digest, over
   for i = 1, #known, 2 do
-    if decode(known[i + 1]).name == name then digest = known[i] end
+    local one = decode(known[i + 1])
+    if one.name == name then digest = known[i] end
+    if one['until'] and one['until'] <= now_ms() and (one.name == name or not over) then over = known[i] end
   end
   if step == 'del' then
     if not digest then return 'UNKNOWN' end
     call('HDEL', tokens, digest)
     return 'OK'
   end
-  if digest then return 'TAKEN' end
-  if #known >= 2 * MAX_TOKENS then return 'FULL' end
+  if digest and digest ~= over then return 'TAKEN' end
+  if #known >= 2 * MAX_TOKENS then
+    if not over then return 'FULL' end
+    call('HDEL', tokens, over)
+  end
   call('HSET', tokens, args[4], args[5])
   return 'OK'
 end
