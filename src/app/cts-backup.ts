@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync } from 'node:fs'
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
@@ -48,6 +49,7 @@ function keepLine({ ctsLogs, backupLog }: Paths, line: string): void {
     mkdirSync(ctsLogs, { recursive: true })
     appendFileSync(backupLog, line, { mode: 0o640 })
   } catch {
-    // It was said on standard error.
+    // As installed the file is rsyslog's. Where that fails too, it was said on standard error.
+    spawnSync('logger', ['--tag', 'cts-backup'], { input: line, timeout: 5000 })
   }
 }

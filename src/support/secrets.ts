@@ -11,10 +11,10 @@ const KEYS = /^(.*(password|secret|token|api_?\w*key|webhook|headers?|authorizat
 
 /**
  * What is a secret by where it stands: for files that could not be learned from, and logs that repeat an
- * address.
+ * address. Root reads what others wrote: without bounds the first took 0.7 s for 2 kB of `token`.
  */
 const PATTERNS: readonly (readonly [RegExp, string])[] = [
-  [/(["']?[\w-]*(?:password|secret|token|api_?\w*key|webhook)[\w-]*["']?\s*:\s*)\S.*$/gim, `$1${HIDDEN}`],
+  [/((?:password|secret|token|api\w{0,64}key|webhook)[\w-]{0,64}["']?\s*:\s*)\S.*$/gim, `$1${HIDDEN}`],
   [/^((?:masterauth|requirepass|sentinel (?:auth-pass \S+|sentinel-pass)) ).*$/gm, `$1${HIDDEN}`],
   [/\bnetq_[\w-]{43}/g, HIDDEN],
   [/#[0-9a-f]{64}\b/g, `#${HIDDEN}`],

@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -139,8 +140,13 @@ describe('on a single server', () => {
   test('one is made when an operator asks for it, due or not, and why there is none is said', async () => {
     const { backup, backupLog } = server.paths
     const before = names()
+    // The services' user may put a link where root writes that one is asked for.
+    const roots = join(server.paths.root, 'of-root')
+    writeFileSync(roots, 'kept')
+    symlinkSync(roots, join(server.paths.scratch, 'asked-for'))
     const { out, status } = await cluster.netq('ts01', 'config', 'ts', 'backup')
     expect(status).toBe(0)
+    expect(readFileSync(roots, 'utf8')).toBe('kept')
     expect(names()).toHaveLength(before.length + 1)
     const made = `${join(backup, names()[0]!)} is made: `
     expect(out).toMatch(/^ {2}the store is copied, and the copy is loaded once\n/)

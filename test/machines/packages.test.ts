@@ -199,6 +199,10 @@ function story() {
     expect(await made()).toMatch(/^appendonly\.aof_master_\S+\.gz$/m)
     expect(await machine.system('cts-backup')).toMatchObject({ status: 0 })
     expect((await made()).match(/\.gz$/gm)).toHaveLength(2)
+    await until('both are in the log', async () => {
+      const logged = await text('/var/log/cts/cts-backup.log')
+      return (await made()).match(/\S+\.gz$/gm)!.every((name) => logged.includes(name))
+    })
     expect(await machine.system('netq', 'config', 'ts', 'backup')).toMatchObject({
       status: 0,
       out: expect.stringMatching(/\.gz is made: /),

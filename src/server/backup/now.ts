@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, unlinkSync, writeFileSync } from 'node:fs'
+import { existsSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { programs } from '../../platform/services.ts'
 import { hasSystemd } from '../../platform/systemd.ts'
@@ -20,8 +21,8 @@ export function wasAskedFor(paths: Paths): boolean {
  * backups are. Resolves once it has ended to whether that was well; its log says what it did.
  */
 export async function backUpNow(paths: Paths): Promise<boolean> {
-  mkdirSync(paths.scratch, { recursive: true })
-  writeFileSync(wishIn(paths), '')
+  // This is root, and the folder is the services' user's, who may have put a link there.
+  replaceFile(wishIn(paths), '')
   const isWell = await runBackup(paths)
   // One that was under way had begun without knowing of it.
   return isWell && existsSync(wishIn(paths)) ? runBackup(paths) : isWell
