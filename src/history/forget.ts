@@ -61,20 +61,21 @@ function beginOfLast(file: HistoryFile, limits: Limits, shown: string, names: re
  * Forgets what was before a moment, as far as nothing later is made of it; of one host, or of all.
  * @returns how many pieces that were
  */
-export function forget(file: HistoryFile, before: number, host = ''): number {
-  const whose = "(? = '' or host = ?)"
+export function forget(file: HistoryFile, before: number, host?: string): number {
+  const [whose, values] =
+    host === undefined ? ['true', [before, before]] : ['host = ?', [host, before, before]]
   let pieces = file.run(
     `delete from piece where ${whose} and ms < ? and exists (select 1 from piece as next
        where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
          and (next.ms, next.id) > (piece.ms, piece.id))`,
-    ...[host, host, before, before],
+    ...values,
   )
   file.run(
     `delete from agent where ${whose} and ms < ? and exists (select 1 from agent as next
        where next.host = agent.host and next.ms <= ? and next.ms > agent.ms)`,
-    ...[host, host, before, before],
+    ...values,
   )
-  if (host !== '') return pieces
+  if (host !== undefined) return pieces
   // Of hosts that are no more nothing is left then, however many were made up.
   const gone =
     "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"

@@ -110,8 +110,10 @@ export class Ledger extends Database {
     return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
   }
 
+  /** Never earlier than it was: what is forgotten does not come back. */
   setShortened(host: string, since: number): void {
-    this.setMark(`since:${host}`, String(since))
+    const name = `since:${host}`
+    this.setMark(name, String(Math.max(since, this.numberOf(name) ?? 0)))
   }
 
   private mark(name: string): string | undefined {

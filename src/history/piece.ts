@@ -27,6 +27,8 @@ export interface Piece {
 
 /** More than the rows of a host may have, and the longest text that there can be, in bytes. */
 const LONGEST = 2 ** 29 - 24
+/** What the numbers of a row take at most, in bytes. */
+const NUMBERS = 48
 /** Most pieces have fewer bytes, and are then decompressed in one call. */
 const USUAL = 2 ** 17
 
@@ -37,11 +39,12 @@ const WHOLE = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
  * Each row once, however often it came, as what flaps has few; and sorted, as texts that are alike take the
  * least next to each other: a third less than all of them in the order of the log. The rows of the base are
  * what came first.
+ * @param most bytes of its text
  */
-export function packed({ base, turns }: Piece): Buffer {
+export function packed({ base, turns }: Piece, most = LONGEST): Buffer {
   const rows = [...base].map(([key, { taken: at, changed, row }]) => ({ at, changed, key, row }))
   const all: readonly Turn[] = [...rows, ...turns]
-  const lines = all.map(({ key, row }) => (row === undefined ? key : `${key}\t${row}`))
+  const lines = linesOf(all, most - NUMBERS * all.length)
   const distinct = [...new Set(lines)].sort()
   const places = new Map(distinct.map((line, place) => [line, place]))
   let last = 0
@@ -57,6 +60,19 @@ export function packed({ base, turns }: Piece): Buffer {
     ...distinct,
   ]
   return zstdCompressSync(text.join('\n'), WHOLE)
+}
+
+/**
+ * In so many bytes. What is longer could not be unpacked, and would cost the past of all as damage does; a
+ * host gets there with bytes that are no UTF-8, of which each becomes three. Its long rows are then kept as
+ * texts that are no rows, which `show` tells of.
+ */
+function linesOf(all: readonly Turn[], most: number): string[] {
+  const lines = all.map(({ key, row }) => (row === undefined ? key : `${key}\t${row}`))
+  const sum = (of: (line: string) => number) => lines.reduce((bytes, line) => bytes + of(line), 0)
+  if (sum(({ length }) => 3 * length) <= most || sum(Buffer.byteLength) <= most) return lines
+  const letters = most / lines.length / 3
+  return lines.map((line, i) => (line.length <= letters ? line : `${all[i]!.key.slice(0, letters)}\t?`))
 }
 
 /**

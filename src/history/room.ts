@@ -2,7 +2,7 @@ import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { GB, limitsOf } from '../model/limits.ts'
 import type { Log } from '../platform/log.ts'
-import { NEWCOMER } from './agents.ts'
+import { CLUSTER, NEWCOMER } from './agents.ts'
 import { asideOf } from './damaged.ts'
 import type { HistoryFile } from './file.ts'
 import { forget } from './forget.ts'
@@ -39,12 +39,16 @@ export function makeRoom(file: HistoryFile, path: string, log: Log): void {
  */
 export function share(file: HistoryFile, bytes: number, log: Log): void {
   const sizes = sizesOf(file)
-  const level = levelOf([...sizes.values()], bytes)
-  const large = [...sizes].filter(([, size]) => size > level).map(([host]) => host)
+  sizes.delete(CLUSTER)
+  // Indexes, what is not sealed yet, and the record of the cluster take room that no host can give.
+  const besides = [...sizes.values()].reduce((left, size) => left - size, usedBytes(file))
+  const level = levelOf([...sizes.values()], bytes - besides)
+  const large: string[] = []
   file.atomically(() => {
-    for (const host of large) shorten(file, host, level)
+    for (const [host, size] of sizes) if (size > level && shorten(file, host, level) > 0) large.push(host)
   })
-  const [first = ''] = large
+  const [first] = large
+  if (first === undefined) return
   const others = large.length > 1 ? ` and ${large.length - 1} more hosts` : ''
   log.warning(`the past has all the room that it may take: that of ${first}${others} is shortened here`)
 }
@@ -70,8 +74,11 @@ export function levelOf(sizes: readonly number[], all: number): number {
   return Number.POSITIVE_INFINITY
 }
 
-/** Forgets the oldest of one host: whoever asks for that time is told. */
-function shorten(file: HistoryFile, host: string, bytes: number): void {
+/**
+ * Forgets the oldest of one host, and never its newest: whoever asks for that time is told.
+ * @returns how many pieces that were
+ */
+function shorten(file: HistoryFile, host: string, bytes: number): number {
   let size = 0
   let since = 0
   for (const row of file.each(
@@ -80,22 +87,26 @@ function shorten(file: HistoryFile, host: string, bytes: number): void {
     ...[host, host],
   )) {
     size += Number(row.size)
-    if (size > bytes) break
+    if (size > bytes && since > 0) break
     since = Number(row.ms)
   }
-  forgetBefore(file, host, since)
+  return forgetBefore(file, host, since)
 }
 
-/** Forgets what was of one host before a moment, and keeps that it did; ms since the epoch. */
-export function forgetBefore(file: HistoryFile, host: string, since: number): void {
+/**
+ * Forgets what was of one host before a moment, and keeps that it did; ms since the epoch.
+ * @returns how many pieces that were
+ */
+export function forgetBefore(file: HistoryFile, host: string, since: number): number {
   const [first] = file.all('select min(ms) as ms from agent where host = ?', host)
-  forget(file, since, host)
+  const pieces = forget(file, since, host)
   file.setShortened(host, since)
   const [now] = file.all('select ms, record from agent where host = ? order by ms limit 1', host)
-  if (!now || Number(first?.ms) >= since) return
+  if (!now || Number(first?.ms) >= since) return pieces
   file.run('delete from agent where host = ? and ms = ?', host, Number(now.ms))
   file.addAgent(host, Number(first?.ms), JSON.stringify(NEWCOMER))
   file.addAgent(host, Math.max(since, Number(now.ms)), String(now.record))
+  return pieces
 }
 
 /** Of its bytes those that hold something. */

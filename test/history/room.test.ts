@@ -1,17 +1,19 @@
+import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { hostsOf, NEWCOMER } from '../../src/history/agents.ts'
 import { asideOf, openHistory } from '../../src/history/damaged.ts'
 import { HistoryFile } from '../../src/history/file.ts'
 import { forget, forgetOld } from '../../src/history/forget.ts'
 import { seal } from '../../src/history/keeper.ts'
 import { forgottenAt, PastReader, stateAt } from '../../src/history/past.ts'
-import { packed } from '../../src/history/piece.ts'
-import { levelOf, share } from '../../src/history/room.ts'
+import { packed, unpacked } from '../../src/history/piece.ts'
+import { levelOf, makeRoom, share, usedBytes } from '../../src/history/room.ts'
 import type { Limits } from '../../src/model/limits.ts'
+import { smallDisk } from '../support/small-disk.ts'
 
 const DAY_MS = 86_400_000
 let folder: string
@@ -63,8 +65,31 @@ test('a host that changes all the time makes its own past shorter, and says so; 
       expect.stringMatching(/^nothing from before .* is kept of noisy, as it took most of the room$/),
     ],
   ])
-  const left = Number(file.all('select sum(length(bytes)) as n from piece')[0]!.n)
-  expect(left).toBeLessThan(700_000)
+  expect(usedBytes(file)).toBeLessThan(700_000)
+})
+
+test('on a disk that others fill the past gives way, all but what is now, and says so once', () => {
+  const disk = mkdtempSync(join(tmpdir(), 'disk-'))
+  onTestFinished(() => rmSync(disk, { recursive: true }))
+  smallDisk(disk, '200m')
+  const path = join(disk, 'history.db')
+  file.close()
+  file = new HistoryFile(path)
+  file.setBegin(1)
+  for (let ms = 1; ms <= 2000; ms++) happens(ms, 'leaf01', put(randomBytes(500).toString('hex')))
+  seal(file, 'leaf01', 5000)
+  const now = stateAt(file, 'leaf01', 'link', 2000)
+  makeRoom(file, path, log)
+  expect(pieces()).toBeGreaterThan(1)
+  const { bavail, bsize } = statfsSync(disk)
+  execFileSync('fallocate', ['--length', String(bavail * bsize - 4e6), join(disk, 'image')])
+  makeRoom(file, path, log)
+  makeRoom(file, path, log)
+  expect(pieces()).toBe(1)
+  expect(said).toHaveLength(1)
+  expect(stateAt(file, 'leaf01', 'link', 2000)).toEqual(now)
+  file.setShortened('leaf01', 1)
+  expect([...forgottenAt(file, 100).hosts.keys()]).toEqual(['leaf01'])
 })
 
 test('made-up tables take no room, and of made-up hosts nothing is left', () => {
@@ -170,4 +195,17 @@ test.each([
   opened.close()
   expect(existsSync(asideOf(path))).toBe(true)
   expect(said[0]).toContain(`it is ${asideOf(path)} now, the past starts over`)
+})
+
+test('a piece is never longer than can be read again: its long rows give way', () => {
+  const turns = ['{}', `{${'\ufffd'.repeat(500)}}`].map((row, at) => ({
+    at,
+    changed: at,
+    key: `swp${at}`,
+    row,
+  }))
+  const rows = (most: number) =>
+    unpacked(packed({ base: new Map(), turns }, most)).turns.map(({ row }) => row)
+  expect(rows(2000)).toEqual(turns.map(({ row }) => row))
+  expect(rows(1000)).toEqual(['{}', '?'])
 })
