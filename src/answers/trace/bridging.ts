@@ -1,12 +1,11 @@
 import { link } from '../../tables/link.ts'
 import { mac } from '../../tables/mac.ts'
-import { stp } from '../../tables/stp.ts'
-import type { Row } from '../../tables/table.ts'
 import { vxlan } from '../../tables/vxlan.ts'
 import { has } from '../../text/ranges.ts'
 import { dropped, drops, gaps, open, remarked, remarks } from './causes.ts'
 import type { Link, Network, Port } from './network.ts'
-import { entering, here, mtuOf, noted, type Path, seenAt, type Trail, through, type Ways } from './trail.ts'
+import { entering, here, noted, type Path, seenAt, type Trail, through, type Ways } from './trail.ts'
+import { tunnelled, vniOf } from './tunnel.ts'
 
 /** What a frame is sent to. */
 export interface Frame {
@@ -25,9 +24,6 @@ export interface Reached extends Trail {
 
 /** Ways by which a packet of a VTEP gets to another, through the network below. */
 type Underlay = (vtep: string, trail: Trail) => Ways
-
-/** What VXLAN puts around a frame: Ethernet 14, IP 20 or 40, UDP 8, VXLAN 8 bytes. */
-const overheadOf = (vtep: string) => (vtep.includes(':') ? 70 : 50)
 
 /**
  * A frame's way from the interface by which a node sends it to the one that has its MAC address: over cables,
@@ -85,9 +81,10 @@ export class Bridging {
     else if (gap) yield open(next, gap)
     else {
       const own = this.network.ownerOn(bridge, vlan, frame.mac, hostname)
-      const learned = this.learned(hostname, bridge, vlan, frame.mac)
+      const learned = this.network.entryOf(hostname, bridge, vlan, frame.mac)
       const port = String(learned?.egressPort)
-      if (own ?? learned?.origin) yield { ...next, interface: own ?? bridge.name }
+      if (own !== undefined) yield { ...next, interface: own }
+      else if (learned?.origin) yield this.taken(bridge, vlan, next)
       else if (typeof learned?.vtep === 'string')
         for (const vtep of learned.vtep.split(' ')) yield* this.tunnel(port, vlan, vtep, frame, next)
       else if (!learned || learned.remote) yield* this.flood(bridge, vlan, from, frame, next)
@@ -96,14 +93,16 @@ export class Bridging {
     }
   }
 
-  /** What a bridge knows of an address. The VLAN of one behind a tunnel may not be known. */
-  private learned(hostname: string, bridge: Link, vlan: number | null, address: string): Row | undefined {
-    const rows = this.network
-      .rows(mac, hostname)
-      .filter((row) => row.macAddress === address && row.bridge === bridge.name)
-    return (
-      rows.find((row) => row.vlan === (this.network.isAware(hostname, bridge.name) ? vlan : null)) ??
-      rows.find((row) => row.vlan === null)
+  /** What a bridge takes for its own node goes to the interface of its VLAN. */
+  private taken(bridge: Link, vlan: number | null, trail: Trail): Path | Reached {
+    if (vlan === null || vlan === bridge.pvid) return { ...trail, interface: bridge.name }
+    const { hostname } = here(trail)
+    const [own] = this.network.vlansOn(hostname, bridge.name, vlan)
+    if (own?.isUp) return { ...trail, interface: own.name }
+    const place = { hostname, interface: (own ?? bridge).name }
+    return dropped(
+      trail,
+      own ? drops.of('interface-down', place) : drops.of('vlan-missing', { ...place, vlan }),
     )
   }
 
@@ -132,15 +131,12 @@ export class Bridging {
     const frame = { mac: address, flooded: flooded ?? new Set([place]) }
     const links = this.network.links(hostname)
     const isAware = this.network.isAware(hostname, bridge.name)
-    const blocked = this.network.gap(hostname, stp)
-      ? []
-      : this.network.rows(stp, hostname).flatMap((row) => row.blocked as readonly string[])
     const ports = [...links.values()].filter(
       (port) =>
         port.master === bridge.name &&
         port.name !== from &&
         port.isUp &&
-        !blocked.includes(port.name) &&
+        !this.network.isBlocked(hostname, port.name) &&
         (vlan === null || !isAware || has(port.vlans, vlan)),
     )
     const next = remarked(trail, remarks.of('flooded', facts))
@@ -164,11 +160,14 @@ export class Bridging {
   ): Ways<Path | Reached> {
     const { hostname } = here(trail)
     const fromTunnel = from !== undefined && this.network.links(hostname).get(from)?.type === 'vxlan'
+    const gap = this.network.gap(hostname, vxlan)
     for (const port of ports) {
       if (port.type !== 'vxlan') yield* this.outOf(port.name, vlan, frame, trail)
       // What came by a tunnel goes into no other: each VTEP floods to all others itself.
-      else if (!fromTunnel && !this.network.gap(hostname, vxlan))
-        for (const vtep of this.vniOf(hostname, port.name, vlan)?.flooding ?? [])
+      else if (fromTunnel) continue
+      else if (gap) yield open(trail, gap)
+      else
+        for (const vtep of vniOf(this.network, hostname, port.name, vlan)?.flooding ?? [])
           yield* this.tunnel(port.name, vlan, vtep, frame, trail)
     }
   }
@@ -227,18 +226,19 @@ export class Bridging {
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
     const place = { hostname, interface: port.name }
-    if (master?.type === 'bond') yield* this.enter(master, tag, frame, trail)
+    // Linux asks for it before the bridge: so `peerlink.4094` is beside the bridge that `peerlink` is in.
+    const [ofVlan] = tag === null ? [] : this.network.vlansOn(hostname, port.name, tag)
+    if (ofVlan) yield* this.enter(ofVlan, null, frame, trail)
+    else if (master?.type === 'bond') yield* this.enter(master, tag, frame, trail)
+    else if (this.network.isBlocked(hostname, port.name)) yield dropped(trail, drops.of('blocked', place))
     else if (master?.type === 'bridge') {
       const isAware = this.network.isAware(hostname, master.name)
       const vlan = isAware ? (tag ?? port.pvid) : tag
       if (isAware && (vlan === null || !has(port.vlans, vlan)))
         yield dropped(trail, drops.of('vlan-missing', { ...place, ...(vlan === null ? {} : { vlan }) }))
       else yield* this.bridged(master, vlan, port.name, frame, trail)
-    } else if (tag !== null) {
-      const own = this.network.vlansOn(hostname, port.name, tag)[0]
-      if (own) yield* this.enter(own, null, frame, trail)
-      else yield dropped(trail, drops.of('vlan-missing', { ...place, vlan: tag }))
-    } else {
+    } else if (tag !== null) yield dropped(trail, drops.of('vlan-missing', { ...place, vlan: tag }))
+    else {
       const own = this.network.ownerOn(port, null, frame.mac, hostname)
       if (own !== undefined) yield { ...trail, interface: own }
       else yield dropped(trail, drops.of('mac-elsewhere', { ...place, mac: frame.mac }))
@@ -255,29 +255,24 @@ export class Bridging {
   ): Ways<Path | Reached> {
     const { hostname } = here(trail)
     const gap = this.network.gap(hostname, vxlan)
-    const own = gap ? undefined : this.vniOf(hostname, name, vlan)
+    const own = gap ? undefined : vniOf(this.network, hostname, name, vlan)
     if (gap || !own) {
       yield open(trail, gap ?? gaps.of('no-interface', { hostname, interface: name }))
       return
     }
-    const { vni } = own
-    const begun = noted(trail, { outTunnel: vni })
+    const begun = noted(trail, { outTunnel: own.vni })
     for (const path of this.underlay(vtep, begun)) {
       if (!path) yield undefined
-      else if (path.end.verdict === 'delivered') yield* this.emerge(vni, vtep, frame, trail, path)
+      else if (path.end.verdict === 'delivered')
+        yield* this.emerge(own.vni, frame, tunnelled(this.network, own, vtep, trail, path))
       else yield path
       if (frame.flooded && path?.end.verdict === 'delivered') return
     }
   }
 
-  /** @param before the way to the tunnel; `path` is the one through it */
-  private *emerge(vni: number, vtep: string, frame: Frame, before: Trail, path: Path): Ways<Path | Reached> {
-    const { end: _, ...passed } = path
-    const { hostname } = here(passed)
-    const mtu = (mtuOf({ hops: passed.hops.slice(before.hops.length) }) ?? Infinity) - overheadOf(vtep)
-    const fresh = through(noted(passed, { inTunnel: vni, inRouterIf: null, inVrf: null }), mtu)
-    const isNarrow = mtu < (mtuOf(before) ?? 0)
-    const trail = isNarrow ? remarked(fresh, remarks.of('tunnel-mtu', { vni, mtu })) : fresh
+  /** Out of a tunnel, at the node where it is. */
+  private *emerge(vni: number, frame: Frame, trail: Trail): Ways<Path | Reached> {
+    const { hostname } = here(trail)
     const gap = this.network.gap(hostname, link, vxlan)
     if (gap) {
       yield open(trail, gap)
@@ -289,10 +284,5 @@ export class Bridging {
     if (!port) yield dropped(trail, drops.of('vni-missing', { hostname, vni }))
     else if (!port.isUp) yield dropped(trail, drops.of('interface-down', { hostname, interface: port.name }))
     else yield* this.enter(port, own.vlan === port.pvid ? null : own.vlan, frame, trail)
-  }
-
-  private vniOf(hostname: string, name: string, vlan: number | null) {
-    const own = this.network.vnis(hostname).filter((one) => one.interface === name)
-    return own.find((one) => one.vlan === vlan) ?? (own.length === 1 ? own[0] : undefined)
   }
 }

@@ -30,6 +30,7 @@ export const drops = vocabulary({
     { ...port, mac: name },
     (f) => `it is sent to ${f.mac}, which is not the MAC address of ${f.interface} of ${f.hostname}`,
   ),
+  blocked: kind(port, (f) => `the spanning tree blocks ${f.interface} of ${f.hostname}`),
   'sent-back': kind(
     port,
     (f) => `${f.hostname} has learned the MAC address on ${f.interface}, where it comes from, and drops it`,
@@ -74,7 +75,7 @@ export const gaps = vocabulary({
   ),
   'no-source': kind(
     { ip: name },
-    (f) => `no agent has the address ${f.ip}, or a neighbour with it: name the host that sends`,
+    (f) => `no agent that is heard has ${f.ip}, or is next to who has it: name the host that sends`,
   ),
 })
 

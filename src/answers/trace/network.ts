@@ -117,6 +117,20 @@ export class Network {
     )
   }
 
+  /** What a bridge knows of an address. The VLAN of one behind a tunnel may not be known. */
+  entryOf(hostname: string, { name }: Link, vlan: number | null, address: string): Row | undefined {
+    const rows = this.rows(mac, hostname).filter((row) => row.macAddress === address && row.bridge === name)
+    const own = this.isAware(hostname, name) ? vlan : null
+    return rows.find((row) => row.vlan === own) ?? rows.find((row) => row.vlan === null)
+  }
+
+  /** Whether the spanning tree is known to let nothing through a port. */
+  isBlocked(hostname: string, port: string): boolean {
+    return (
+      !this.gap(hostname, stp) && this.rows(stp, hostname).some((row) => textsIn(row.blocked).includes(port))
+    )
+  }
+
   /** The interfaces of a VLAN that lie on another interface. */
   vlansOn(hostname: string, name: string, vlan: number): readonly Link[] {
     return [...this.links(hostname).values()].filter(

@@ -6,7 +6,7 @@ import { byNature } from '../../text/natural.ts'
 import { has } from '../../text/ranges.ts'
 import { fewOf } from '../checks/shared.ts'
 import { type Gap, gaps, open, remarked, remarks } from './causes.ts'
-import type { Link, Network } from './network.ts'
+import type { Link, Network, Port } from './network.ts'
 import { type Path, startAt, type Trail } from './trail.ts'
 
 /** Where a way begins: at a node, in a VRF. */
@@ -61,10 +61,33 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
     })
   const own = starts(network.withAddress(ip), ({ hostname }) => startAt(hostname))
   if (own.length > 0) return own
-  const behind = starts(network.withNeighbor(ip), (port) =>
+  const beside = network.withNeighbor(ip).filter((port) => !leadsToSwitch(network, port))
+  const behind = starts(beside, (port) =>
     remarked(startAt(port.hostname), remarks.of('source-without-agent', { ip, ...port })),
   )
   return behind.length > 0 ? behind : unknown(gaps.of('no-source', { ip }))
+}
+
+/**
+ * Whether a switch is at the cable of an interface. Who knows an address there is not where its packets
+ * come in: it may be their destination, on the far side of the network.
+ */
+function leadsToSwitch(network: Network, { hostname, interface: name }: Port): boolean {
+  if (network.gap(hostname, link)) return false
+  const links = network.links(hostname)
+  const below = links.get(name)?.parent ?? name
+  const ports = [name, below, ...(links.get(below)?.active ?? [])]
+  return ports.some((port) => switchPortAt(network, { hostname, interface: port }) !== undefined)
+}
+
+/** The port of a bridge at the other end of a cable, which may be a bond. */
+function switchPortAt(network: Network, own: Port): Link | undefined {
+  const peer = network.peerOf(own)
+  if (!peer || network.gap(peer.hostname, link)) return undefined
+  const masterOf = (one: Link | undefined) => network.links(peer.hostname).get(one?.master ?? '')
+  const end = network.portCalled(peer)
+  const port = masterOf(end)?.type === 'bond' ? masterOf(end) : end
+  return masterOf(port)?.type === 'bridge' ? port : undefined
 }
 
 /**
@@ -115,12 +138,7 @@ export function interfacesIn(
 }
 
 function isAccess(network: Network, hostname: string, port: Link, vlan: number): boolean {
-  return [port.name, ...port.active].some((name) => {
-    const peer = network.peerOf({ hostname, interface: name })
-    if (!peer || network.gap(peer.hostname, link)) return false
-    const links = network.links(peer.hostname)
-    const end = links.get(peer.interface)
-    const bond = end?.master ? links.get(end.master) : undefined
-    return (bond?.type === 'bond' ? bond : end)?.pvid === vlan
-  })
+  return [port.name, ...port.active].some(
+    (name) => switchPortAt(network, { hostname, interface: name })?.pvid === vlan,
+  )
 }
