@@ -52,7 +52,7 @@ function detailsOf(peer: Item, at: number): Row {
   const capabilities = objectOf(peer, 'neighborCapabilities').multiprotocolExtensions
   const restart = objectOf(peer, 'gracefulRestartInfo')
   const up = textOf(peer, 'bgpState') === 'Established'
-  const sinceReset = seconds('lastResetTimerMsecs')
+  const sinceReset = withDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
   return {
     routerId: known(peer, 'localRouterId'),
     peerRouterId: known(peer, 'remoteRouterId'),
@@ -74,6 +74,17 @@ function detailsOf(peer: Item, at: number): Row {
     lastResetReason: reasonIn(peer) ?? null,
     bfd: textOf(objectOf(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
   }
+}
+
+/**
+ * FRR up to 10.5 leaves the days out of how long ago a session was reset: they are those for which it is up.
+ * Days for which it was down are not known. All in seconds.
+ */
+function withDays(sinceReset: number | null, up: number): number | null {
+  // A connection that collided with it may have been reset just after it came up.
+  const [day, after] = [86_400, 60]
+  if (sinceReset === null) return null
+  return sinceReset + day * Math.max(0, Math.ceil((up - after - sinceReset) / day))
 }
 
 const secondsOf = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))

@@ -1,6 +1,16 @@
 import { nameAsked, THEN, word } from './arguments.ts'
 import { column, hostname, lastChanged } from './columns.ts'
-import { type Item, itemsOf, jsonOf, numberOf, objectOf, objectsOf, textOf, unexpected } from './json.ts'
+import {
+  type Item,
+  itemsOf,
+  jsonOf,
+  numberOf,
+  objectOf,
+  objectsOf,
+  textOf,
+  textsOf,
+  unexpected,
+} from './json.ts'
 import { distinct } from './rows.ts'
 import { EVERY_OTHER, socketSource } from './script.ts'
 import type { Arguments, StoredRow, Table } from './table.ts'
@@ -34,7 +44,7 @@ const networksOf = (output: string | undefined) => listOf(output, networkSource.
 
 /** Whether what leaves a network has its host's address: that of a bridge has, unless it is told not to. */
 function masquerades(network: Item | undefined): boolean {
-  if (!network || textOf(network, 'Driver') !== 'bridge') return false
+  if (!network || textOf(network, 'Driver') !== 'bridge' || network.Internal === true) return false
   return textOf(objectOf(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
 }
 
@@ -57,8 +67,8 @@ const container: Table = {
     const byName = new Map(networksOf(networks).map((one) => [textOf(one, 'Name')!, one]))
     const rows = listOf(containers, containerSource.argv, ['Id']).map((item) => {
       const inside = attachments(item)
-      const names = item.Names
-      const first = Array.isArray(names) ? names.find((name) => typeof name === 'string') : undefined
+      // `/app/db` is what another container calls it, by --link.
+      const first = textsOf(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
       return {
         name: first?.replace(/^\//, '') || textOf(item, 'Id')!.slice(0, 12),
         state: textOf(item, 'State') ?? null,

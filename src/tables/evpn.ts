@@ -38,8 +38,10 @@ export const evpn: Table = {
     const routed = routedIn(told)
     const duplicates = [...duplicatesIn(macs, macSource), ...duplicatesIn(ips, ipSource)]
     const known = answersOf(vnis, zebraSource).flatMap((answer) => {
-      if (!Array.isArray(answer.value)) throw unexpected(zebraSource.argv, 'JSON that is not a list of VNIs')
-      return objectsOf({ vnis: answer.value }, 'vnis').flatMap((item) => {
+      // FRR 9 and later print `{}` where EVPN is off, as on every spine.
+      const all = isItem(answer.value) && Object.keys(answer.value).length === 0 ? [] : answer.value
+      if (!Array.isArray(all)) throw unexpected(zebraSource.argv, 'JSON that is not a list of VNIs')
+      return objectsOf({ all }, 'all').flatMap((item) => {
         const vni = numberOf(item, 'vni')
         return vni === undefined ? [] : [{ daemon: daemonIn(answer, 'zebra'), vni, answer, item }]
       })
@@ -90,13 +92,15 @@ function vniOf(answer: Answer, item: Item, routed: Routed | undefined): Row {
   const given = (...fields: string[]) =>
     fields.map((field) => real(textOf(item, field))).find(Boolean) ?? null
   const vrf = given('vrf', 'tenantVrf')
+  // bgpd says `True` of every L3 VNI; zebra says `None` of one without an interface.
+  const isSaid = item.vxlanIntf === undefined && textOf(route, 'inKernel') === 'True'
   return {
     type: textOf(item, 'type') ?? null,
     vrf: vrf === null ? null : vrfIn(answer, vrf),
     interface: given('vxlanInterface', 'vxlanIntf'),
     svi: given('sviInterface', 'sviIntf'),
     vtepIp: given('vtepIp', 'localVtepIp') ?? real(textOf(route, 'originatorIp')) ?? null,
-    inKernel: given('vxlanInterface', 'vxlanIntf') !== null || textOf(route, 'inKernel') === 'True',
+    inKernel: given('vxlanInterface', 'vxlanIntf') !== null || isSaid,
     rd: textOf(route, 'rd') ?? null,
     exportRt: targetsIn(route, 'exportRTs', 'exportRts'),
     importRt: targetsIn(route, 'importRTs', 'importRts'),

@@ -144,7 +144,8 @@ function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Br
       .map((entry) => ({
         macAddress: entry.macAddress,
         vlan: entry.vlan,
-        bridge: vxlans.get(entry.port)?.master ?? null,
+        // One that is in no bridge has a table of its own: another may have the same address.
+        bridge: vxlans.get(entry.port)?.master ?? entry.port,
         origin: false,
         egressPort: entry.port,
         vtep: vteps.get(identityInVlan(entry)) ?? null,

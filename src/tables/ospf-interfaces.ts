@@ -124,6 +124,12 @@ function neighborsOf2(output: string | undefined): Neighbor[] {
   })
 }
 
+/** States that ospf6d spells otherwise than ospfd and RFC 2328. */
+const AS_OF_2 = new Map([
+  ['Twoway', '2-Way'],
+  ['ExChange', 'Exchange'],
+])
+
 function neighborsOf3(output: string | undefined): Neighbor[] {
   return answersIfKnown(output, ospfSources.neighbors6).flatMap((answer) => {
     const all = itemIn(answer, ospfSources.neighbors6)
@@ -133,7 +139,7 @@ function neighborsOf3(output: string | undefined): Neighbor[] {
       if (!name || !state) return []
       const place = `${daemonIn(answer, 'ospf6d')} ${name}`
       const address = textOf(item, 'linkLocalAddress') ?? null
-      return [{ place, id: key.split('%')[0]!, address, state: withoutPart(state) }]
+      return [{ place, id: key.split('%')[0]!, address, state: AS_OF_2.get(state) ?? withoutPart(state) }]
     })
   })
 }
