@@ -59,14 +59,16 @@ export const ageOfAnswers = () =>
  * @param round another one asks once more
  */
 export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
-  const [answered, setAnswered] = useState<Asked<T> & { readonly to?: string | undefined }>({ waiting: true })
-  const { visit } = useAddress()
+  const [answered, setAnswered] = useState<Asked<T> & Partial<Record<'to' | 'around', string | undefined>>>({
+    waiting: true,
+  })
+  const { visit, around } = useAddress()
   const question = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
     const own = { at: performance.now() }
     asked.add(own)
-    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question })
+    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question, around })
     ask<T>(path).then(
       (answer) => take({ answer, waiting: false }),
       (refusal: Refusal) => take({ refusal, waiting: false }),
@@ -75,8 +77,9 @@ export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
       asked.delete(own)
     }
   }, [question, round])
-  // What was answered before stays until the next answer is there, and says so.
-  return answered.to === question ? answered : { ...answered, waiting: path !== undefined }
+  if (answered.to === question) return answered
+  // What was answered before stays until the next answer is there, but never under another moment.
+  return { ...(answered.around === around ? answered : {}), waiting: path !== undefined }
 }
 
 export interface Live<T> {

@@ -24,7 +24,7 @@ const ORDER: readonly Verdict[] = ['failed', 'unknown', 'passed']
 const LEFT_OUT = ['before', 'after', 'dbState']
 
 /** How much of it was judged: nothing is called right of which nothing is known. */
-function countsOf({ judged, failed, unknown }: Judged): string {
+function countsOf({ judged, failed, unknown }: Omit<Judged, 'verdict'>): string {
   if (judged + unknown === 0) return 'nothing to judge'
   const parts = [`${judged} judged`, failed > 0 && `${failed} failed`, unknown > 0 && `${unknown} not known`]
   return parts.filter(Boolean).join(', ')
@@ -47,7 +47,7 @@ interface Overview extends Answer {
 
 function All({ questions }: { readonly questions: readonly Question[] }) {
   const { around } = useAddress()
-  const { answer, refusal } = useAnswer<Overview>(addressOf('/api/v1/check-all'))
+  const { answer, refusal, waiting } = useAnswer<Overview>(addressOf('/api/v1/check-all'))
   const strips = useStrips(around)
   if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
   if (!answer) return <Waiting />
@@ -63,6 +63,7 @@ function All({ questions }: { readonly questions: readonly Question[] }) {
           </State>
         ))}
       </div>
+      {waiting && <Waiting />}
       <Notes notes={notesOf(answer, around)} />
       <ul class="checks" aria-label="Checks">
         {checks.map((one) => (
@@ -82,9 +83,15 @@ function All({ questions }: { readonly questions: readonly Question[] }) {
   )
 }
 
+interface Numbered {
+  readonly number: number
+  readonly name: string
+  readonly verdict: Verdict | 'skipped'
+}
+
 interface Explained extends Answer {
   readonly verdict: Verdict
-  readonly tests: readonly (Judged & { readonly number: number; readonly name: string })[]
+  readonly tests: readonly (Omit<Judged, 'verdict'> & Numbered)[]
 }
 
 function One({ question }: { readonly question: Question }) {
@@ -97,7 +104,7 @@ function One({ question }: { readonly question: Question }) {
   const why = explained.refusal?.message
   const isPlain = !explains || why !== undefined
   const plain = useAnswer<Explained>(isPlain ? addressOf(asked) : undefined, round)
-  const { answer, refusal } = isPlain ? plain : explained
+  const { answer, refusal, waiting } = isPlain ? plain : explained
   const name = question.name.replace('check-', '')
   const strip = useStrips(around).get(name)
   const again = () => {
@@ -120,16 +127,16 @@ function One({ question }: { readonly question: Question }) {
       </div>
       <p class="quiet">{question.summary}</p>
       {refusal && <Notes notes={[refusal.message]} grade="bad" />}
-      {!answer && !refusal && <Waiting />}
+      {waiting && <Waiting />}
       {answer && why !== undefined && <Notes notes={[why]} />}
       {answer && <Notes notes={notesOf(answer, around)} />}
       <ul class="tests" aria-label="Tests">
         {answer?.tests.map((test) => (
           <li key={test.number}>
-            <State grade={GRADES[test.verdict]}>
+            <State grade={test.verdict === 'skipped' ? 'unknown' : GRADES[test.verdict]}>
               <strong>{test.name}</strong>
               <br />
-              {test.verdict}: {countsOf(test)}
+              {test.verdict}: {test.verdict === 'skipped' ? 'made only where asked for' : countsOf(test)}
             </State>
           </li>
         ))}
