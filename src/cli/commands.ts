@@ -1,4 +1,4 @@
-import { checkLines } from '../model/checks.ts'
+import { checkLines, checkNameOf } from '../model/checks.ts'
 import { EXIT } from '../model/exit.ts'
 import { ownLines, questionLines } from '../model/questions.ts'
 import type { ShowRequest } from '../model/requests.ts'
@@ -29,9 +29,16 @@ const daemonCommands = (tables: readonly Table[]) => [
   ...[...serverCommands, ...keptCommands, ...notifierCommands].map(ofCtsAuth),
 ]
 
-/** NetQ says `mlag` for `clag` since 2.4. */
-const spellingsOf = (line: QuestionLine) =>
-  line === checkLines.clag ? [line, { ...line, usage: line.usage.replace('clag', 'mlag') }] : [line]
+/** What NetQ calls these checks since 2.4. */
+const LATER_NAMES = new Map([
+  [checkLines.clag, 'mlag'],
+  [checkLines.os, 'cl-version'],
+])
+
+function spellingsOf(line: QuestionLine): QuestionLine[] {
+  const later = LATER_NAMES.get(line)
+  return later ? [line, { ...line, usage: line.usage.replace(checkNameOf(line), later) }] : [line]
+}
 
 function showCommand({ name: question, usage, summary }: QuestionLine): Command {
   return {

@@ -21,8 +21,8 @@ export const ownLines = {
   },
   changes: {
     name: 'changes',
-    usage: 'show changes [between <text-time> and <text-endtime>] [count] [json]',
-    summary: 'What changed, in all tables, the newest first; of the last hour',
+    usage: `show changes [between <text-time> and <text-endtime>] [${shownNames.join('|')}] [count] [json]`,
+    summary: 'What changed, in all tables or one, the newest first; of the last hour',
     lane: 'past',
   },
   events: {

@@ -19,7 +19,7 @@ import { rule } from './rule.ts'
 import { sensors } from './sensors.ts'
 import { services } from './services.ts'
 import { stp } from './stp.ts'
-import type { Show, Table } from './table.ts'
+import type { Arguments, Show, Table } from './table.ts'
 import { vlan } from './vlan.ts'
 import { vxlan } from './vxlan.ts'
 
@@ -93,4 +93,10 @@ export function tableOf(question: string): { readonly table: Table; readonly sho
     if (show) return { table, show }
   }
   return undefined
+}
+
+/** The tables that a question names by one of `shownNames`; all, where it names none. */
+export function tablesAsked(args: Arguments): readonly Table[] {
+  const named = shownNames.find((name) => args[name] === true)
+  return shownTables.filter(({ name }) => named === undefined || shownAs(name) === named)
 }

@@ -88,3 +88,14 @@ it('a moment that is not earlier is refused', async () => {
     /is not before .*, so nothing was compared$/,
   )
 })
+
+it.each([
+  ['begins', { created: NOW - HOUR / 4 }],
+  ['ends', { created: NOW - 2 * HOUR, until: NOW - HOUR / 4 }],
+])('a failure has neither healed nor is it new because a suppression %s', async (_, when) => {
+  const { kept } = upgraded()
+  const rule = { name: 'known', check: 'bgp', about: 'swp3', by: 'alice', ...when }
+  const args = { against: true, 'text-endtime': '20m', include: true, tests: '0' } as const
+  const { body } = await show({ question: 'check-bgp', args }, kept.at(NOW, NOW), NOW, kept, [rule])
+  expect(body).toMatch(/ 0 new, .* 0 healed/)
+})

@@ -201,6 +201,8 @@ When    Hostname    Table    What                    Change
 `)
   const { changes } = JSON.parse((await past.ask({ question: 'changes', args: { json: true } })).body)
   expect(changes).toHaveLength(8)
+  const links = await past.ask({ question: 'changes', args: { link: true, json: true } })
+  expect(JSON.parse(links.body).changes).toMatchObject([{ table: 'link' }, { table: 'link' }])
   expect(changes[0]).toMatchObject({ hostname: 'leaf02', table: 'bgp', dbState: 'Del', after: null })
 })
 

@@ -313,6 +313,7 @@ describe('netq check vxlan', () => {
 /** What the check finds on leaf01, beside two that are as they should be. */
 async function reasons(name: string, table: string, good: Row, changed: Partial<Row>): Promise<string[]> {
   const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], {
+    bgp: [session('leaf01', 'swp51')],
     [table]: [
       stored('leaf01', { ...good, ...changed } as Row),
       ...['leaf02', 'leaf03'].map((hostname) => stored(hostname, { ...good, ...own(hostname) })),
@@ -480,6 +481,7 @@ it('a VXLAN interface that learns by itself, and a peerlink without the VLANs of
   const mlag = { sysMac: 'a', peer: 'leaf02', state: 'up', backup: 'up', backupIp: '10.0.0.9', down: [] }
   const vlans = { bond1: ['10', '20-22'], bond2: ['10'], peerlink: ['10-21'] }
   const reader = new FakeReader([agent('leaf01')], {
+    bgp: [session('leaf01', 'swp51')],
     evpn: [stored('leaf01', { vni: 10, type: 'L2', interface: 'vni10', inKernel: true, duplicates: [] })],
     clag: [stored('leaf01', { ...mlag, peerInterface: 'peerlink.4094', dual: ['bond1', 'bond2'] })],
     link: [
@@ -518,6 +520,7 @@ it('both ends of a session wait as long for who restarts', async () => {
 
 it('a neighbour has the same MAC address on every VTEP; that is looked at where it is asked for', async () => {
   const leaf = (hostname: string, macAddress: string) => ({
+    bgp: session(hostname, 'swp51'),
     evpn: stored(hostname, { vni: 10, type: 'L2', inKernel: true, duplicates: [], svi: 'vlan10' }),
     vxlan: stored(hostname, { vni: 10, interface: 'vni10', vtepIp: hostname, vlan: 10, replicationList: [] }),
     link: interfaceOf(hostname, 'vni10', { type: 'vxlan', master: 'bridge' }),
@@ -525,7 +528,10 @@ it('a neighbour has the same MAC address on every VTEP; that is looked at where 
   })
   const leaves = [leaf('leaf01', '02:aa'), leaf('leaf02', '02:bb'), leaf('leaf03', '02:aa')]
   const held = Object.fromEntries(
-    (['evpn', 'vxlan', 'link', 'neighbor'] as const).map((name) => [name, leaves.map((one) => one[name])]),
+    (['bgp', 'evpn', 'vxlan', 'link', 'neighbor'] as const).map((name) => [
+      name,
+      leaves.map((one) => one[name]),
+    ]),
   )
   const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('leaf03')], held)
   expect(await json(reader, 'evpn')).toMatchObject({ verdict: 'passed', failedNodes: [] })

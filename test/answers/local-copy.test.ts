@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { LocalCopy } from '../../src/answers/local-copy.ts'
 import { ensureSecrets, writeSecrets } from '../../src/config/secrets.ts'
@@ -44,7 +46,8 @@ test('a question is answered though Redis hangs up on it, as it does when it get
     rmSync(root, { recursive: true })
   })
   const login = ['-s', store.admin.options.path!, '--user', ADMIN, '--pass', 'none', '--no-auth-warning']
-  const shown = async (question: string) => [...(await copy.show({ question, args: {} })).body].join('')
+  const shown = async (question: string) =>
+    text(Readable.from((await copy.show({ question, args: {} })).body))
   for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(newToken())]) {
     const before = await ask()
     // Nothing else is done here meanwhile: so the question goes into a connection that has ended.

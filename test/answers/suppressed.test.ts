@@ -77,3 +77,9 @@ it('without an end it is over, and says so, once nothing fails of what it was ma
   expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
   expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
 })
+
+it('its cause is not said to have ended by a test that was not made', async () => {
+  const rules = [rule({ check: 'evpn', tests: '4' })]
+  expect((await check(rules, 'evpn')).codes).toEqual([])
+  expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])
+})

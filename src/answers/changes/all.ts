@@ -1,5 +1,5 @@
 import { ownLines } from '../../model/questions.ts'
-import { shownTables } from '../../tables/index.ts'
+import { tablesAsked } from '../../tables/index.ts'
 import { answerOf, type Question } from '../question.ts'
 import { seconds } from '../schema.ts'
 import { changesBetween } from './between.ts'
@@ -13,7 +13,7 @@ export const changesQuestion: Question = {
     records: { name: 'changes', fields: { ...summaryFields, lastChanged: seconds } },
   },
   async answer(asked, from, now) {
-    const { found, count, isCut, notes } = await changesBetween(shownTables, asked, from, now)
+    const { found, count, isCut, notes } = await changesBetween(tablesAsked(asked.args), asked, from, now)
     const listing = {
       name: 'changes',
       count,

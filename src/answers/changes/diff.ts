@@ -5,7 +5,7 @@ import { type Note, notes, notesJson } from '../../model/note.ts'
 import { ownLines } from '../../model/questions.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { copyNotes } from '../../store/copy-notes.ts'
-import { shownAs, shownNames, shownTables } from '../../tables/index.ts'
+import { shownAs, shownNames, tablesAsked } from '../../tables/index.ts'
 import { byNature } from '../../text/natural.ts'
 import { textTable } from '../../text/table.ts'
 import { isoSecond } from '../../text/time.ts'
@@ -62,8 +62,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   const known = past.between(range, now)
   const fits = fitting(asked.hostname)
   const hosts = known.hosts.filter(fits).sort(byNature)
-  const named = shownNames.find((name) => asked.args[name] === true)
-  const tables = shownTables.filter(({ name }) => named === undefined || shownAs(name) === named)
+  const tables = tablesAsked(asked.args)
   const counts = new Map<string, Counts>()
   const missing = new Missing()
   const shelf = new Shelf<Changed>(MOST)

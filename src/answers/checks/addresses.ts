@@ -1,5 +1,6 @@
 import { checkLines } from '../../model/checks.ts'
 import { address as table } from '../../tables/address.ts'
+import { clag } from '../../tables/clag.ts'
 import { link } from '../../tables/link.ts'
 import type { StoredRow, Value } from '../../tables/table.ts'
 import { type Check, judgeRows, type Test } from './check.ts'
@@ -7,6 +8,8 @@ import type { Evidence } from './evidence.ts'
 
 /** The address without its prefix length, which may differ. */
 const bareAddress = ({ row }: StoredRow) => String(row.address).split('/')[0]!
+
+const TUNNEL = 'tunnel'
 
 /**
  * What several nodes have on purpose: an address that is valid on one link only, and an anycast one. That of
@@ -16,9 +19,15 @@ const bareAddress = ({ row }: StoredRow) => String(row.address).split('/')[0]!
 function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
   const linksWith = (field: string, value: Value | undefined) =>
     evidence.rowsWith(link, stored.hostname, field, value)
-  if (linksWith('vtep', bareAddress(stored)).length > 0) return 'tunnel'
+  if (linksWith('vtep', bareAddress(stored)).length > 0) return TUNNEL
   const macAddress = linksWith('interface', stored.row.interface)[0]?.row.macAddress
   return typeof macAddress === 'string' ? macAddress : undefined
+}
+
+/** Whether two are known to be no pair. Where neither has clagd, something else may make them one. */
+function areApart(evidence: Evidence, ...hostnames: [string, string]): boolean {
+  const [one, other] = hostnames.map((hostname) => evidence.rows(clag, hostname))
+  return one !== undefined && other !== undefined && one[0]?.row.sysMac !== other[0]?.row.sysMac
 }
 
 interface Owner {
@@ -56,9 +65,10 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
       return (hostname) =>
         judgeRows(judged(hostname), (stored) => {
           const shared = sharing(evidence, stored)
-          const other = owners
-            .get(keyOf(stored))
-            ?.find((one) => one.stored.hostname !== hostname && (!shared || one.shared !== shared))?.stored
+          const isMeant = ({ stored: { hostname: there }, shared: how }: Owner) =>
+            there === hostname ||
+            (how !== undefined && how === shared && !(how === TUNNEL && areApart(evidence, hostname, there)))
+          const other = owners.get(keyOf(stored))?.find((one) => !isMeant(one))?.stored
           if (!other) return undefined
           const { address, vrf, interface: on } = stored.row
           return {
@@ -73,7 +83,7 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
 
 export const addresses: Check = {
   line: checkLines.addresses,
-  reads: [table, link],
+  reads: [table, link, clag],
   columns: [
     ['Address', 'address'],
     ['VRF', 'vrf'],

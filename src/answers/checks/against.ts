@@ -84,8 +84,9 @@ export async function against(
  * another one cannot judge.
  */
 function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
-  const failed = among(before.failed)
-  const fails = among(now.failed)
+  // What is suppressed has not healed by that, and is not new when the suppression ends.
+  const failed = among([...before.failed, ...before.suppressed])
+  const fails = among([...now.failed, ...now.suppressed])
   const wasOpen = among(before.open)
   const isOpen = among(now.open)
   return [

@@ -7,7 +7,7 @@ import { link } from '../../tables/link.ts'
 import type { Row, StoredRow, Table, Value } from '../../tables/table.ts'
 import { covers, parsePrefix } from '../../text/ip.ts'
 import { without } from '../../text/without.ts'
-import { type Check, judgeRows, SESSIONS_COUNTED, type Test } from './check.ts'
+import { type Check, type Finding, judgeRows, SESSIONS_COUNTED, type Test } from './check.ts'
 import type { Evidence } from './evidence.ts'
 import { fewOf, notShared } from './shared.ts'
 
@@ -32,6 +32,17 @@ function otherEnds(evidence: Evidence): (row: Row) => StoredRow | undefined {
   return (row) => found.get(named(row, [...THERE, ...HERE]))
 }
 
+/** Why the other end of a session is not known, though it is on a node with an agent. */
+function whyNotKnown({ hostname, row }: StoredRow, needs: readonly Table[], evidence: Evidence) {
+  const session = evidence
+    .rowsWith(table, hostname, 'peerName', row.peerName)
+    .slice(0, LOOKED_THROUGH)
+    .find((one) => one.row.vrf === row.vrf)
+  const peer = evidence.hostCalled(String(session?.row.peerHostname ?? ''))
+  const missing = peer && needs.find((one) => !evidence.rows(one, peer))
+  return missing ? `${peer}: ${evidence.whyUnknown(missing, peer)}` : undefined
+}
+
 /** By address family, from `ipv4Unicast: 360`. */
 function stalePathTimes(row: Row): ReadonlyMap<string, string> {
   const times = Array.isArray(row.stalePathTimes) ? row.stalePathTimes.map(String) : []
@@ -39,8 +50,8 @@ function stalePathTimes(row: Row): ReadonlyMap<string, string> {
 }
 
 /**
- * A test of the sessions whose other end is known. The others, such as those with a provider, are not among
- * what it says that it has judged.
+ * A test of the sessions whose other end has an agent. The others, such as those with a provider, are not
+ * among what it says that it has judged.
  * @param differences each in a few words; undefined: there is nothing to compare
  */
 function atBothEnds(
@@ -48,21 +59,23 @@ function atBothEnds(
   also: readonly Table[],
   differences: (here: StoredRow, there: StoredRow, evidence: Evidence) => readonly string[] | undefined,
 ): Test {
+  const needs = [bgpDetails, ...also]
   return {
     name,
-    needs: [bgpDetails, ...also],
+    needs,
     judge(evidence) {
       const otherEnd = otherEnds(evidence)
       return (hostname) => {
-        const compared = new Map<StoredRow, readonly string[]>()
+        const said = new Map<StoredRow, Pick<Finding, 'verdict' | 'reason'>>()
         for (const here of evidence.rows(bgpDetails, hostname) ?? []) {
           const there = otherEnd(here.row)
           const found = there && differences(here, there, evidence)
-          if (found) compared.set(here, found)
+          const reason = found ? fewOf(found) : whyNotKnown(here, needs, evidence)
+          if (reason !== undefined) said.set(here, { verdict: found ? 'failed' : 'unknown', reason })
         }
-        return judgeRows([...compared.keys()], (here) => {
-          const reason = fewOf(compared.get(here)!)
-          return reason === '' ? undefined : { verdict: 'failed', about: about(here.row), reason }
+        return judgeRows([...said.keys()], (here) => {
+          const one = said.get(here)!
+          return one.reason === '' ? undefined : { ...one, about: about(here.row) }
         })
       }
     },
@@ -74,14 +87,14 @@ function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): Value | undefi
   const of = (name: Value | undefined) => evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.mtu
   const peer = parsePrefix(String(row.peerName))
   if (!peer) return of(row.peerName)
-  const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, ADDRESSES)
+  const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, LOOKED_THROUGH)
   const own = addresses.find((one) => String(one.row.address).startsWith(`${row.localAddress}/`))?.row
   const network = parsePrefix(String(own?.address))
   return network && covers(network, peer) ? of(own?.interface) : undefined
 }
 
-/** Addresses that are looked through for each session: a host may tell 10,000 of both. */
-const ADDRESSES = 500
+/** Rows that are looked through for each session: a host may tell 10,000 of both. */
+const LOOKED_THROUGH = 500
 
 export const bgp: Check = {
   line: checkLines.bgp,

@@ -1,17 +1,30 @@
 import { checkLines } from '../../model/checks.ts'
+import { bgp } from '../../tables/bgp.ts'
+import { bgpDetails } from '../../tables/bgp-details.ts'
 import { evpn as table } from '../../tables/evpn.ts'
 import { link } from '../../tables/link.ts'
-import type { Row } from '../../tables/table.ts'
+import { keyOf, type Row } from '../../tables/table.ts'
 import { type Check, judgeRows } from './check.ts'
+import type { Evidence } from './evidence.ts'
 import { places } from './evpn-places.ts'
 import { sameOnAll } from './shared.ts'
 
 const about = ({ vni }: Row) => ({ vni: String(vni) })
 const of = ({ vni }: Row) => String(vni)
 
+/** Whether a session is established of which no end is known to leave EVPN out. */
+function hasSession(evidence: Evidence, hostname: string): boolean {
+  const lacks = (families: unknown) => Array.isArray(families) && !families.includes('l2VpnEvpn')
+  const details = evidence.rows(bgpDetails, hostname) ?? []
+  const others = details.filter(({ row }) => lacks(row.sentFamilies) || lacks(row.receivedFamilies))
+  const without = new Set(others.map(({ row }) => keyOf(bgp, row)))
+  const sessions = evidence.rows(bgp, hostname) ?? []
+  return sessions.some(({ row }) => row.state === 'established' && !without.has(keyOf(bgp, row)))
+}
+
 export const evpn: Check = {
   line: checkLines.evpn,
-  reads: [table, link],
+  reads: [table, link, bgp, bgpDetails],
   columns: [['VNI', 'vni']],
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
@@ -58,5 +71,18 @@ export const evpn: Check = {
       about,
     }),
     places,
+    {
+      // One is enough here: `check bgp` judges each.
+      name: 'EVPN BGP Session',
+      needs: [table, bgp, bgpDetails],
+      judge: (evidence) => (hostname) => {
+        const isTold = hasSession(evidence, hostname)
+        return judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) =>
+          isTold
+            ? undefined
+            : { verdict: 'failed', about: about(row), reason: 'no BGP session with EVPN is established' },
+        )
+      },
+    },
   ],
 }

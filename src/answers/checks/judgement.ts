@@ -97,7 +97,7 @@ export async function judgement(
             ...notAskedNotes(hostnames.length, agents.length),
           ]),
       ...unknown,
-      ...suppressing.flatMap((one, i) => one.notes(isWhole(asked) ? results[i]!.open : undefined)),
+      ...suppressing.flatMap((one, i) => one.notes(isWhole(asked) ? results[i] : undefined)),
     ],
   }
 }

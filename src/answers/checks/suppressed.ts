@@ -6,6 +6,12 @@ import type { Finding } from './check.ts'
 
 type At = Finding & { readonly hostname: string }
 
+/** What of a check could not be judged, and which tests were made. */
+interface Outcome {
+  readonly open: readonly At[]
+  readonly tests: readonly { readonly number: number; readonly verdict: string }[]
+}
+
 /** By which of these a failure of the test of that number is suppressed; undefined: it counts. */
 export type Suppresses = (failed: At, test: number) => string | undefined
 
@@ -38,11 +44,13 @@ export class Suppressing {
   /**
    * Of each that had to do with the answer, and of each whose cause has ended: nothing fails any more of what
    * it was made for.
-   * @param open what could not be judged; undefined: not everything was asked for
+   * @param result undefined: not everything was asked for
    */
-  notes(open: readonly Pick<At, 'hostname'>[] | undefined): Note[] {
-    const isOpen = ({ hostname = '*' }: Suppression) =>
-      open === undefined || open.some((one) => hostMatcher(hostname)(one.hostname))
+  notes(result: Outcome | undefined): Note[] {
+    const isOpen = ({ hostname = '*', tests }: Suppression) =>
+      result === undefined ||
+      result.open.some((one) => hostMatcher(hostname)(one.hostname)) ||
+      result.tests.some(({ number, verdict }) => verdict === 'skipped' && isOfTest(tests, number))
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isOpen(rule),
     )
@@ -57,14 +65,14 @@ export class Suppressing {
   }
 }
 
+const isOfTest = (tests: string | undefined, test: number) =>
+  tests === undefined || has(tests.split(','), test)
+
 type Fits = (failed: At, test: number) => boolean
 
 function fitting({ tests, hostname, about }: Suppression): Fits {
   const isHost = hostname === undefined ? () => true : hostMatcher(hostname)
   const isAbout = about === undefined ? () => true : aboutMatcher(about)
-  const ranges = tests?.split(',')
   return (failed, test) =>
-    (ranges === undefined || has(ranges, test)) &&
-    isHost(failed.hostname) &&
-    isAbout({ ...failed.about, reason: failed.reason })
+    isOfTest(tests, test) && isHost(failed.hostname) && isAbout({ ...failed.about, reason: failed.reason })
 }
