@@ -53,6 +53,7 @@ import { CrowdWatch } from '../server/control/crowd.ts'
 import type { View } from '../server/control/decision.ts'
 import { reportsOf } from '../server/control/picture.ts'
 import { StorePolicing } from '../server/control/policing.ts'
+import { RefusedAddresses } from '../server/control/refused.ts'
 import { feeding } from '../server/control/watchdog.ts'
 import { LocalConnections } from '../server/engine/local.ts'
 import { outdatedIn } from '../server/engine/outdated.ts'
@@ -139,6 +140,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const members = () => [self, ...(state.desired?.order ?? [])]
   const crowd = new CrowdWatch(local, log)
   const policing = new StorePolicing(paths, address, members, () => crowd.late, log)
+  const refused = new RefusedAddresses()
   const backups = new BackupWatch(paths)
   const sessions = new Sessions(() => controller.secrets.key)
   const controller = new Controller({
@@ -159,7 +161,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
         ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
         ...(backups.told ? { backups: backups.told } : {}),
         ...(watch.last ? loggedOutAmong(sessions, reportsOf(watch.last.view).values()) : {}),
-        policed: policing.policed,
+        policed: refused.besides(policing.policed),
       }
     },
     watch: feeding(watch, () => manager.alive(reasons.words(controller.decision.why))),
@@ -209,6 +211,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   enrolmentApi(api, tokens)
   limitsApi(api, tokens)
   clearTextApi(api, tokens)
+  refused.hearOn(api)
   await openSockets(api, callers, parts)
   const statistics = new Database(influxOf(paths))
   const server = peerServer(identity, state, {
@@ -247,9 +250,9 @@ async function start(parts: CtsAuthParts): Promise<void> {
       state.member()
       return editHere({ local, controller }, edit)
     },
-    clearText: async (refused) => {
+    clearText: async (isRefused) => {
       state.member()
-      await chooseHere({ local, controller }, refused)
+      await chooseHere({ local, controller }, isRefused)
     },
     enrolment: async (edit) => {
       state.member()
@@ -262,11 +265,11 @@ async function start(parts: CtsAuthParts): Promise<void> {
     stats: (question) => statisticsFor(statistics, question),
     past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
   })
-  logCrowds(server.server, `port ${PEER_PORT}`, log)
+  logCrowds(server.server, `port ${PEER_PORT}`, log, refused.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   releasers.add('the port for the other servers', () => server.close())
-  await serveHealth(store, situation, address, parts)
+  await serveHealth(store, situation, address, refused, parts)
   const keeping = new Loop('the settings of the notifier', log, async () => {
     // While Redis does not answer there is nothing to compare, and the control loop says so.
     const store = await notifierStore.store().catch(() => undefined)
@@ -372,11 +375,12 @@ async function serveHealth(
   store: HealthStore,
   situation: () => Situation,
   address: string | undefined,
+  refused: RefusedAddresses,
   { paths, log, releasers }: CtsAuthParts,
 ): Promise<void> {
   const past = () => ask(paths.historySocket, FIGURES, {}, PAST_MS, { as: pastFigures })
   const server = healthServer({ version: VERSION, store, situation, past })
-  logCrowds(server.server, `port ${HEALTH_PORT}`, log)
+  logCrowds(server.server, `port ${HEALTH_PORT}`, log, refused.add)
   releasers.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })

@@ -95,12 +95,19 @@ const CROWDED = 'crowded'
 /**
  * Has the log name who goes beyond its share of such a server; once a minute, or it would fill the disk.
  * @param where as it reads in a sentence: `port 9003`
+ * @param tell is told the same
  */
-export function logCrowds(server: Server, where: string, log: Pick<Log, 'warning'>): void {
+export function logCrowds(
+  server: Server,
+  where: string,
+  log: Pick<Log, 'warning'>,
+  tell?: (who: string) => void,
+): void {
   const seldom = new Rate(1, 1 / 60)
   server.on(CROWDED, (who: string) => {
-    if (seldom.takes('', Math.round(performance.now())))
-      log.warning(`${who} has more connections or questions than its share of ${where}: some are refused`)
+    if (!seldom.takes('', Math.round(performance.now()))) return
+    log.warning(`${who} has more connections or questions than its share of ${where}: some are refused`)
+    tell?.(who)
   })
 }
 

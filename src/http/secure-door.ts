@@ -4,6 +4,7 @@ import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
+import { ask } from '../platform/ask.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { LOOK_FOR_SLOW_MS, logCrowds, sharePlaces } from './places.ts'
@@ -73,7 +74,10 @@ export class SecureDoor {
     )
     server.on('clientError', refuse)
     sharePlaces(server, PLACES)
-    logCrowds(server, `port ${this.parts.port}`, this.parts.log)
+    logCrowds(server, `port ${this.parts.port}`, this.parts.log, (ip) => {
+      // Where cts-auth does not answer, the log has it all the same.
+      ask(this.parts.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
+    })
     server.setTimeout(STALL_MS)
     server.listen({ host: this.parts.address ?? '0.0.0.0', port: this.parts.port })
     await once(server, 'listening')

@@ -22,9 +22,9 @@ export const STORE_SUBJECT = 'CN=netq-telemetry-store'
 /** Addresses that are named at a time. */
 export const MOST_HELD = 20
 
-/** Whom the kernel of a server holds back, as they send too much to its Redis or its Sentinel. */
+/** Whom a server holds back, as they send too much to one of its ports. */
 export interface Policed {
   readonly held: readonly string[]
-  /** Why it holds nobody back. */
+  /** Why its kernel does not do that for Redis and the Sentinel. */
   readonly off?: string
 }

@@ -215,7 +215,7 @@ export interface ClusterView {
     /** Until when its certificate is valid, ms since the epoch. */
     readonly certificateEnd?: number
     readonly backups?: BackupsTold
-    /** The addresses that its kernel holds back, as they send too much. */
+    /** The addresses that it holds back, as they send too much. */
     readonly held?: readonly string[]
   }[]
   /**

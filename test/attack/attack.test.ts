@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../lab/attack/attacks.ts'
@@ -29,6 +30,20 @@ beforeAll(async () => {
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
 })
 afterAll(() => cluster.end())
+
+// Before the attacks: a port names one address a minute.
+test.each([9002, 9003])('who takes more than its share of port %i is on the screen', async (port) => {
+  const { address: host, name } = cluster.named('ts03')
+  const localAddress = rogue.replace(/\d+$/, String(port - 8750))
+  await until('it is named', async () => {
+    const sockets = Array.from({ length: 100 }, () =>
+      connect({ host, port, localAddress }).on('error', () => {}),
+    )
+    const { out } = await cluster.netq(name, 'config', 'ts', 'show', 'server', host)
+    for (const socket of sockets) socket.destroy()
+    return new RegExp(`^Held back.*${localAddress}`, 'm').test(out)
+  })
+})
 
 test.each<[AttackName, typeof ALL]>([
   // Before the others, of which something is left for a while. It was 15 GiB, 448 MiB, 320 MiB in each.

@@ -28,7 +28,7 @@ export async function clusterView({
         ...(clock === undefined ? {} : { clock }),
         ...(dates ? { certificateEnd: dates.until } : {}),
         ...(backups ? { backups } : {}),
-        ...(policed && policed.off === undefined ? { held: policed.held } : {}),
+        ...(policed ? { held: policed.held } : {}),
         ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
       }
     }),

@@ -220,7 +220,7 @@ export function serverDetail(
   } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
   if (refuses) rows.push(['Refused', `${PROGRAMS[refuses]} refuses connections: all are taken`])
   if (policed)
-    rows.push(['Held back', policed.off ? `nobody: ${policed.off}` : policed.held.join(', ') || '-'])
+    rows.push(['Held back', policed.held.join(', ') || (policed.off ? `nobody: ${policed.off}` : '-')])
   return rows
 }
 

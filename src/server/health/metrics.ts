@@ -202,7 +202,7 @@ function connectionsOf({ connections = {}, policed }: Situation): Family[] {
     ),
     one(
       'addresses_held_back',
-      'Addresses that sent more than that in the last minute.',
+      'Addresses that lately sent more than their share to a port.',
       policed?.held.length,
     ),
   ]

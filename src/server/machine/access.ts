@@ -37,11 +37,11 @@ const SHOWN: Readonly<Record<string, (body: unknown) => boolean>> = {
 /**
  * What the services of this server ask besides, and no user: what was sent is shown as it says, the console
  * asks who somebody is, and netq-history and netq-stats-pushd have the past and the samples of other servers.
- * Those are of a hundred megabytes, all of which goes through cts-auth.
+ * Those are of a hundred megabytes, all of which goes through cts-auth. And they say whom they refuse.
  */
 export const OF_SERVICES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
-  ...['/v1/past/ask', '/v1/stats/ask'],
+  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
 ]
 
 /** What the others are called in the log: all that changes something, by its path. */
