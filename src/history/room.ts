@@ -12,14 +12,19 @@ const MOST = 1 / 3
 const FREE = 0.05
 /** Where that is too little, so much of it is used after others have gone. */
 const AFTER = 0.9
+/** Of what is more than an operator's limit so much stays each time: that may have been mistyped. */
+const AFTER_LIMIT = 0.998
 /** Bytes given back to the disk at once. */
 const AT_ONCE = 100 * 2 ** 20
 
 /** How many bytes the past at `path` may take of its disk now. */
 export function roomFor(file: HistoryFile, path: string): number {
+  return Math.min(limitsOf(file.limits())['past-gigabytes'] * GB, roomOnDisk(file, path))
+}
+
+function roomOnDisk(file: HistoryFile, path: string): number {
   const { bavail, blocks, bsize } = statfsSync(dirname(path))
-  const set = limitsOf(file.limits())['past-gigabytes'] * GB
-  return Math.min(set, MOST * blocks * bsize, file.bytes() + (bavail - FREE * blocks) * bsize)
+  return Math.min(MOST * blocks * bsize, file.bytes() + (bavail - FREE * blocks) * bsize)
 }
 
 /** Keeps the past within its share of the disk at `path`. */
@@ -27,7 +32,7 @@ export function makeRoom(file: HistoryFile, path: string, log: Log): void {
   const most = roomFor(file, path)
   if (usedBytes(file) > most) {
     rmSync(asideOf(path), { force: true, recursive: true })
-    share(file, AFTER * most, log)
+    share(file, Math.min(AFTER * roomOnDisk(file, path), AFTER_LIMIT * usedBytes(file)), log)
   }
   if (file.pragma('freelist_count') > 0 && file.bytes() > most)
     file.shrink(Math.ceil(AT_ONCE / file.pragma('page_size')))

@@ -209,3 +209,12 @@ test('a piece is never longer than can be read again: its long rows give way', (
   expect(rows(2000)).toEqual(turns.map(({ row }) => row))
   expect(rows(1000)).toEqual(['{}', '?'])
 })
+
+test('a size that was mistyped takes a little at a time, and can be taken back', () => {
+  for (let ms = 1; ms <= 5000; ms++) happens(ms, 'leaf01', put(randomBytes(100).toString('hex')))
+  seal(file, 'leaf01', 5000)
+  const before = pieces()
+  file.setLimits({ 'past-gigabytes': '0.0001' })
+  makeRoom(file, join(folder, 'history.db'), log)
+  expect(pieces()).toBe(before - 1)
+})
