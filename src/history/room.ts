@@ -50,7 +50,8 @@ export function share(file: HistoryFile, bytes: number, log: Log): void {
   const level = levelOf([...sizes.values()], bytes - besides)
   const large: string[] = []
   file.atomically(() => {
-    for (const [host, size] of sizes) if (size > level && shorten(file, host, level) > 0) large.push(host)
+    for (const [host, size] of sizes)
+      if (size > level && shorten(file, host, size - level) > 0) large.push(host)
   })
   const [first] = large
   if (first === undefined) return
@@ -80,22 +81,25 @@ export function levelOf(sizes: readonly number[], all: number): number {
 }
 
 /**
- * Forgets the oldest of one host, and never its newest: whoever asks for that time is told.
+ * Forgets so many bytes of the oldest of one host: whoever asks for that time is told. A piece can go where
+ * the next one of its table begins, and so the newest never does.
  * @returns how many pieces that were
  */
 function shorten(file: HistoryFile, host: string, bytes: number): number {
-  let size = 0
-  let since = 0
-  for (const row of file.each(
-    `select ms, length(bytes) as size from piece where host = ? union all
-       select ms, length(record) from agent where host = ? order by 1 desc`,
+  let [freed, since] = [0, 0]
+  for (const { until, size } of file.each(
+    `select * from (
+       select lead(ms) over (partition by tbl order by ms, id) as until, size
+         from (select id, tbl, ms, length(bytes) as size from piece where host = ?)
+       union all select lead(ms) over (order by ms), length(record) from agent where host = ?)
+     where until is not null order by until`,
     ...[host, host],
   )) {
-    size += Number(row.size)
-    if (size > bytes && since > 0) break
-    since = Number(row.ms)
+    freed += Number(size)
+    since = Number(until)
+    if (freed >= bytes) break
   }
-  return forgetBefore(file, host, since)
+  return since === 0 ? 0 : forgetBefore(file, host, since)
 }
 
 /**

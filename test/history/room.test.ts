@@ -211,7 +211,9 @@ test('a piece is never longer than can be read again: its long rows give way', (
 })
 
 test('a size that was mistyped takes a little at a time, and can be taken back', () => {
-  for (let ms = 1; ms <= 5000; ms++) happens(ms, 'leaf01', put(randomBytes(100).toString('hex')))
+  // The oldest is of a table that has not changed since, and has to stay.
+  happens(1, 'leaf01', put(randomBytes(50_000).toString('hex'), 'mac'))
+  for (let ms = 2; ms <= 5000; ms++) happens(ms, 'leaf01', put(randomBytes(100).toString('hex')))
   seal(file, 'leaf01', 5000)
   const before = pieces()
   file.setLimits({ 'past-gigabytes': '0.0001' })
