@@ -54,14 +54,14 @@ export function sharePlaces(server: Server, limits: PlaceLimits): void {
   server.on('connection', (socket: Socket) => {
     const who = whoIs(socket)
     const now = performance.now()
+    const isWithin = who !== undefined && !places.isShutOut(who, now) && ofEach.takes(who, now)
     const may =
-      who !== undefined &&
-      !places.isShutOut(who, now) &&
-      ofEach.takes(who, now) &&
+      isWithin &&
       (known(who) || strangers.take(who, now)) &&
       (places.of(who) < each || places.makeRoom(who)) &&
       (places.taken < all || places.makeRoom())
-    if (who !== undefined && (!may || places.of(who) >= each)) server.emit(CROWDED, who)
+    // Not who is refused because others have taken all.
+    if (who !== undefined && (!isWithin || places.of(who) >= each)) server.emit(CROWDED, who)
     if (may) places.take(socket, who)
     else socket.destroy()
   })

@@ -1,4 +1,5 @@
 import type { RedisReport, Seen, ServerReport } from '../../model/cluster.ts'
+import type { Policed } from '../../model/connections.ts'
 import { PROGRAMS } from '../../model/connections.ts'
 import { reportOnWire } from '../../model/report-wire.ts'
 import { type Status, statuses, statusSent } from '../../model/status.ts'
@@ -219,8 +220,7 @@ export function serverDetail(
     )
   } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
   if (refuses) rows.push(['Refused', `${PROGRAMS[refuses]} refuses connections: all are taken`])
-  if (policed)
-    rows.push(['Held back', policed.held.join(', ') || (policed.off ? `nobody: ${policed.off}` : '-')])
+  if (policed) rows.push(['Held back', heldText(policed)])
   return rows
 }
 
@@ -294,3 +294,6 @@ function statusOf(
   if (lacksQuorum(sentinel)) return of('no-quorum')
   return of(report.refuses ? 'refuses-connections' : 'ok')
 }
+
+const heldText = ({ held, off }: Policed) =>
+  [...held, ...(off ? [`at the store nobody: ${off}`] : [])].join(', ') || '-'
