@@ -7,7 +7,8 @@ import { distinct } from './rows.ts'
 import type { Change, Happening, Row, Table } from './table.ts'
 
 const source = daemonSource('bfdd', 'show bfd peers json', WITH_LINKS)
-const keys = ['vrf', 'interface', 'localAddress', 'peer']
+const ends = ['vrf', 'interface', 'localAddress', 'peer']
+const keys = [...ends, 'multihop']
 
 /**
  * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`; `diagnostic` is why it went down, as this host
@@ -18,7 +19,7 @@ export const bfd: Table = {
   name: 'bfd',
   sources: [source],
   fields: [
-    ...[...keys, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
+    ...[...ends, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
     ...['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
   ],
   keys,

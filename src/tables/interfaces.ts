@@ -89,7 +89,7 @@ export function vrfsOf(interfaces: readonly Interface[]): (name: string) => stri
  * not the default VRF's.
  */
 export function vrfOfTable(interfaces: readonly Interface[]): (table: string) => string {
-  const vrfs = new Map(['main', 'local', 'default'].map((table) => [table, 'default']))
+  const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))
   for (const { name, kind, data } of interfaces) {
     if (kind !== 'vrf') continue
     vrfs.set(name, name)

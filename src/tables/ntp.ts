@@ -77,7 +77,7 @@ function ntpRows(output: string): Row[] {
 /** What the clock follows; undefined: nothing. */
 interface Followed {
   readonly server: string
-  readonly stratum: number
+  readonly stratum: number | null
 }
 
 function rowOf(ntpApp: string, followed: Followed | undefined): Row {
@@ -158,7 +158,7 @@ function timesyncd(text: string): Followed | undefined {
   const age = Number(/^Age=(-?\d+)$/m.exec(text)?.[1] ?? 0)
   const poll = secondsOf(/^PollIntervalMaxUSec=(.*)$/m.exec(text)?.[1] ?? '') || 2048
   if (!text.startsWith('Synchronized ') || isStale(age, poll)) return undefined
-  return { server: server ?? 'unknown', stratum: Number(stratum ?? 0) + 1 }
+  return { server: server ?? 'unknown', stratum: stratum === undefined ? null : Number(stratum) + 1 }
 }
 
 /** `34min 8s`, as systemd writes spans. */

@@ -57,6 +57,17 @@ const ENDS: Readonly<Record<string, readonly [sign: string, field: string]>> = {
   sport_start: ['-', 'sport_end'],
   dport_start: ['-', 'dport_end'],
   fwmark: ['/', 'fwmask'],
+  sport: ['/', 'sport_mask'],
+  dport: ['/', 'dport_mask'],
+  dscp: ['/', 'dscp_mask'],
+  flowlabel: ['/', 'flowlabel_mask'],
+}
+/** Masks that leave nothing out: `ip` has them in JSON alone. */
+const WHOLE: Readonly<Record<string, number>> = {
+  sport: 0xffff,
+  dport: 0xffff,
+  dscp: 0x3f,
+  flowlabel: 0xfffff,
 }
 
 /** `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`, as `ip rule` prints it. */
@@ -68,7 +79,7 @@ function packetsOf(item: Item): string {
   const others = Object.entries(CONDITIONS).flatMap(([field, word]) => {
     const value = scalar(item[field])
     const [sign = '', end = ''] = ENDS[field] ?? []
-    const last = scalar(item[end])
+    const last = Number(scalar(item[end])) === WHOLE[field] ? undefined : scalar(item[end])
     return value === undefined ? [] : [`${word} ${value}${last === undefined ? '' : `${sign}${last}`}`]
   })
   const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
@@ -77,9 +88,9 @@ function packetsOf(item: Item): string {
 
 function actionOf(item: Item): string {
   const table = textOf(item, 'table')
-  const least = numberOf(item, 'suppress_prefixlen')
+  const unless = (word: string, field = word) => (field in item ? ` ${word} ${scalar(item[field])}` : '')
   if (table !== undefined)
-    return `lookup ${table}${least === undefined ? '' : ` suppress_prefixlength ${least}`}`
+    return `lookup ${table}${unless('suppress_prefixlength', 'suppress_prefixlen')}${unless('suppress_ifgroup')}`
   if ('l3mdev' in item) return 'lookup [l3mdev-table]'
   const to = scalar(item.goto)
   return to === undefined ? (textOf(item, 'action') ?? 'nop') : `goto ${to}`

@@ -12,6 +12,8 @@ const units = [
   ...['chrony', 'clagd', 'containerd', 'docker', 'frr', 'hsflowd', 'ledmgrd', 'lldpd', 'mstpd', 'neighmgrd'],
   ...['netq-agent', 'ntp', 'ntpsec', 'poed', 'ptmd', 'pwmd', 'rsyslog', 'smond', 'snmpd', 'ssh', 'switchd'],
   ...['systemd-timesyncd', 'vxrd', 'vxsnd'],
+  // As RHEL calls them. Where they are other names of those above, systemd answers with the first.
+  ...['chronyd', 'ntpd', 'sshd'],
 ]
 const properties = [
   ...['Id', 'LoadState', 'UnitFileState', 'ActiveState', 'SubState', 'MainPID', 'Restart', 'Type', 'Result'],

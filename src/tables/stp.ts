@@ -11,19 +11,21 @@ import type { Change, Column, Happening, Row, Table } from './table.ts'
 /**
  * The bridges of mstpd, which speaks RSTP and MSTP in the kernel's place. The kernel then knows the states of
  * the ports and nothing of the tree. That mstpd does not answer is a failure where a bridge is left to it:
- * `stp_state` is 2 then.
+ * `stp_state` is 2 then. It is asked for those alone: any other, such as docker0, makes it fail.
  */
 const mstpSource = scriptSource(
   'mstpctl',
   `command -v mstpctl >/dev/null || exit 0
-mstpctl -f json showbridge || ! grep -qsx 2 /sys/class/net/*/bridge/stp_state`,
+left=$(grep -lsx 2 /sys/class/net/*/bridge/stp_state | cut -d/ -f5)
+mstpctl -f json showbridge $left || [ -z "$left" ]`,
   { ...EVERY_OTHER, triggers: ['link'] },
 )
 const keys = ['bridge']
 
 const root: Column = {
   head: 'Root',
-  cell: ({ row }) => (row.rootId === row.bridgeId ? 'this bridge' : String(row.rootId ?? '-')),
+  cell: ({ row }) =>
+    row.rootId !== null && row.rootId === row.bridgeId ? 'this bridge' : String(row.rootId ?? '-'),
 }
 
 /**

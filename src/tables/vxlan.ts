@@ -102,9 +102,10 @@ function remotesOf({ data }: Interface): string[] {
   return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => textOf(data, field) ?? [])
 }
 
-function protocolOf({ data, masterKind }: Interface): string {
+function protocolOf({ data, port, masterKind }: Interface): string {
   if ('group' in data || 'group6' in data) return 'multicast'
-  return data.learning === false && masterKind === 'bridge' ? 'EVPN' : 'static'
+  // iproute2 5 says no more of a single device than that it is `external`.
+  return (data.learning ?? port.learning) === false && masterKind === 'bridge' ? 'EVPN' : 'static'
 }
 
 interface Flooding {

@@ -55,3 +55,28 @@ test('two VXLAN interfaces without a bridge may know the same address', () => {
   const links = names.map((ifname, i) => ({ ifindex: i + 2, ifname, linkinfo: { info_kind: 'vxlan' } }))
   expect(rows('mac', entries, links).map(({ egressPort }) => egressPort)).toEqual(names)
 })
+
+test('a rule has its masks, and what it suppresses', () => {
+  const rule = { priority: 5, src: 'all', table: 'main', dport: 1024 }
+  const all = rows(
+    'rule',
+    [
+      { ...rule, dport_mask: '0xffff' },
+      { ...rule, dport_mask: '0xfc00', suppress_ifgroup: '5' },
+    ],
+    [],
+  )
+  expect(all.map(({ packets, action }) => `${packets} ${action}`)).toEqual([
+    'from all dport 1024 lookup main',
+    'from all dport 1024/0xfc00 lookup main suppress_ifgroup 5',
+  ])
+})
+
+test('BFD may have two sessions between two addresses', () => {
+  const session = { peer: '10.0.0.2', local: '10.0.0.1', status: 'up' }
+  expect(rows('bfd', [session, { ...session, multihop: true }])).toHaveLength(2)
+})
+
+test('a stratum that timesyncd does not tell is not made up', () => {
+  expect(tableNamed('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
+})

@@ -31,7 +31,9 @@ export function routeTo(rows: readonly Row[], vrf: string, ip: Prefix): Route | 
   const [best] = fitting.sort((a, b) => rank(b) - rank(a) || Number(a.row.metric) - Number(b.row.metric))
   if (best && best.row.type !== 'throw')
     return { prefix: String(best.row.prefix), type: String(best.row.type), ways: best.ways }
-  return vrf === 'default' ? undefined : routeTo(rows, 'default', ip)
+  // The kernel's last rule looks into the table `default`.
+  if (vrf === 'table-default') return undefined
+  return routeTo(rows, vrf === 'default' ? 'table-default' : 'default', ip)
 }
 
 /**
