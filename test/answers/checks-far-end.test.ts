@@ -44,3 +44,33 @@ it.each([
   }
   expect(await found(network, 'addresses')).toEqual(reasons)
 })
+
+it('each pair, and each host with Docker, may have the addresses that all have', async () => {
+  const network = new MadeUp()
+  for (const name of ['leaf01', 'leaf03'])
+    network.node(name).own(name, 'peerlink.4094', '169.254.1.1/30').own(name, 'docker0', '172.17.0.1/16')
+  expect(await found(network, 'addresses')).toEqual([])
+})
+
+it('an L3 VNI may be in any VLAN, and has to be up', async () => {
+  const network = new MadeUp()
+  for (const [name, vlan] of Object.entries({ leaf01: 4024, leaf02: 4036, leaf03: 4036 })) {
+    network.node(name).put('evpn', name, { vni: 4001, type: 'L3' }).link(name, 'vxlan99', { type: 'vxlan' })
+    network.put('vxlan', name, { vni: 4001, interface: 'vxlan99', vlan, vtepIp: name, replicationList: [] })
+  }
+  expect(await found(network, 'vxlan')).toEqual([])
+  expect(await found(network.change('leaf01', 'vxlan99', { state: 'down' }), 'vxlan')).toEqual([
+    'vxlan99 is down',
+  ])
+})
+
+it('a port that is up has failed where LACP does not use it, or one end alone negotiates', async () => {
+  const network = new MadeUp().node('leaf01').node('leaf02').routed('leaf01', 'swp1', 'leaf02', 'swp1')
+  network.change('leaf01', 'swp1', { master: 'bond1', lacp: 'not aggregated' })
+  network
+    .put('port', 'leaf01', { interface: 'swp1', autoneg: 'on' })
+    .put('port', 'leaf02', { interface: 'swp1', autoneg: 'off' })
+  expect(await found(network, 'interfaces')).toEqual(
+    expect.arrayContaining(['Autoneg mismatch (on, off)', 'LACP of bond1: not aggregated']),
+  )
+})

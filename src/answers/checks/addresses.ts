@@ -9,12 +9,16 @@ import type { Evidence } from './evidence.ts'
 /** The address without its prefix length, which may differ. */
 const bareAddress = ({ row }: StoredRow) => String(row.address).split('/')[0]!
 
+/** What means something on one link only, as on each peer link; or behind the NAT of Docker or libvirt. */
+const isLocal = ({ row }: StoredRow) =>
+  /^(fe80:|169\.254\.)/.test(String(row.address)) ||
+  /^(docker0|docker_gwbridge|br-[\da-f]{12}|virbr\d+)$/.test(String(row.interface))
+
 const TUNNEL = 'tunnel'
 
 /**
- * What several nodes have on purpose: an address that is valid on one link only, and an anycast one. That of
- * a gateway is on an interface with the same MAC address everywhere, that of a pair's tunnels is the local
- * end of them.
+ * What several nodes have on purpose: an anycast address. That of a gateway is on an interface with the same
+ * MAC address everywhere, that of a pair's tunnels is the local end of them.
  */
 function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
   const linksWith = (field: string, value: Value | undefined) =>
@@ -24,10 +28,10 @@ function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
   return typeof macAddress === 'string' ? macAddress : undefined
 }
 
-/** Whether two are known to be no pair. Where neither has clagd, something else may make them one. */
+/** Whether two are known to be no pair. Without clagd, something else may make them one. */
 function areApart(evidence: Evidence, ...hostnames: [string, string]): boolean {
-  const [one, other] = hostnames.map((hostname) => evidence.rows(clag, hostname))
-  return one !== undefined && other !== undefined && one[0]?.row.sysMac !== other[0]?.row.sysMac
+  const [one, other] = hostnames.map((hostname) => evidence.rows(clag, hostname)?.[0]?.row.sysMac)
+  return one !== undefined && other !== undefined && one !== other
 }
 
 interface Owner {
@@ -55,7 +59,7 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
       const keyOf = (stored: StoredRow) => `${stored.row.vrf} ${bareAddress(stored)}`
       const judged = (hostname: string) =>
         (evidence.rows(table, hostname) ?? []).filter(
-          (stored) => isOfVersion(bareAddress(stored)) && !bareAddress(stored).startsWith('fe80:'),
+          (stored) => isOfVersion(bareAddress(stored)) && !isLocal(stored),
         )
       for (const stored of evidence.hostnames.flatMap(judged)) {
         const known = owners.get(keyOf(stored)) ?? []

@@ -196,5 +196,7 @@ export const clag: Check = {
       },
       [os],
     ),
+    test('Singly Attached Bonds', ({ single }) =>
+      textsIn(single).length > 0 ? `on this switch alone: ${fewOf(textsIn(single))}` : undefined),
   ],
 }

@@ -32,6 +32,18 @@ const carrier: Test = {
     }),
 }
 
+/** A member that is cabled to the wrong switch is up, and so is its bond, by the others. */
+const lacp: Test = {
+  name: 'LACP',
+  needs: [link],
+  judge: (evidence) => (hostname) =>
+    judgeRows((evidence.rows(link, hostname) ?? []).filter(isPort), ({ row }) => {
+      if (row.state !== 'up' || typeof row.lacp !== 'string' || row.lacp === 'up') return undefined
+      const reason = `LACP of ${row.master}: ${row.lacp}`
+      return { verdict: 'failed', about: { interface: String(row.interface) }, reason }
+    }),
+}
+
 export const interfaces: Check = {
   line: checkLines.interfaces,
   reads: [lldp, link, port],
@@ -50,5 +62,6 @@ export const interfaces: Check = {
     same('Autoneg', port, 'autoneg'),
     flaps,
     carrier,
+    lacp,
   ],
 }

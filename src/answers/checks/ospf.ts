@@ -45,7 +45,8 @@ export const ospf: Check = {
         const speaking = rows.filter(({ row }) => row.type !== 'Loopback' && row.passive !== true)
         return judgeRows(speaking, ({ row }) => {
           const states = Array.isArray(row.neighborStates) ? row.neighborStates : []
-          if (states.length > 0 && states.every((state) => MET.includes(state))) return undefined
+          // Without a designated router all stay at 2-Way, and no route is told.
+          if (states.includes('Full') && states.every((state) => MET.includes(state))) return undefined
           return { verdict: 'failed', about: about(row), reason: String(row.state) }
         })
       },

@@ -49,6 +49,23 @@ const sameNetwork: Test = {
   },
 }
 
+/** The L3 VNIs. */
+function routedIn(evidence: Evidence): ReadonlySet<string> {
+  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(evpn, hostname) ?? [])
+  return new Set(rows.flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])))
+}
+
+/** The VLAN of an L3 VNI is each switch's own matter: NVUE chooses it by itself. */
+const sameVlan: Test = {
+  name: 'VLAN Consistency',
+  needs: [table],
+  judge(evidence) {
+    const routed = routedIn(evidence)
+    const of = ({ vni }: Row) => (routed.has(String(vni)) ? undefined : String(vni))
+    return sameOnAll({ name: sameVlan.name, table, of, field: 'vlan', word: 'VLAN', about }).judge(evidence)
+  },
+}
+
 export const vxlan: Check = {
   line: checkLines.vxlan,
   reads: [table, evpn, link, address],
@@ -64,25 +81,14 @@ export const vxlan: Check = {
     ['Failed VNIs', 'failedVniCount', 'failedThings'],
   ],
   tests: [
-    sameOnAll({
-      name: 'VLAN Consistency',
-      table,
-      of: (row) => String(row.vni),
-      field: 'vlan',
-      word: 'VLAN',
-      about,
-    }),
+    sameVlan,
     {
       // What is not known, such as a broadcast, goes to whom the list names, and to nobody else. An L3 VNI
       // carries what is routed only, and has no list.
       name: 'BUM Replication',
       needs: [table, evpn],
       judge(evidence) {
-        const routed = new Set(
-          evidence.hostnames
-            .flatMap((hostname) => evidence.rows(evpn, hostname) ?? [])
-            .flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])),
-        )
+        const routed = routedIn(evidence)
         // One of each host, however many it may say that it has.
         const endsOf = (all: readonly StoredRow[]) =>
           new Map(all.map(({ hostname, row }) => [hostname, row.vtepIp])).values()
@@ -101,5 +107,15 @@ export const vxlan: Check = {
       },
     },
     sameNetwork,
+    {
+      name: 'Interface State',
+      needs: [table, link],
+      judge: (evidence) => (hostname) =>
+        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
+          const [own] = evidence.rowsWith(link, hostname, 'interface', row.interface)
+          if (own?.row.state !== 'down') return undefined
+          return { verdict: 'failed', about: about(row), reason: `${row.interface} is down` }
+        }),
+    },
   ],
 }
