@@ -6,6 +6,7 @@ import { readIfThere, replaceFile } from '../platform/files.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import type { Standing } from '../store/standing.ts'
+import { shownAs } from '../tables/index.ts'
 import type { Row, Table } from '../tables/table.ts'
 import { ago } from '../text/duration.ts'
 import { VERSION } from '../version.ts'
@@ -18,6 +19,7 @@ import { KnownServers } from './known-servers.ts'
 import { isAnybodys } from './named.ts'
 import type { PushStatus } from './push-status.ts'
 import { Pusher } from './pusher.ts'
+import { fitting } from './readability.ts'
 import { Reporter } from './reporter.ts'
 import { AgentSecret } from './secret.ts'
 import { Spool } from './spool.ts'
@@ -98,15 +100,9 @@ export class Agent {
   private readonly clock = new ClockState()
   private readonly times = new BatchTimes((by) => this.clockWasSet(by))
   private readonly differ = new Differ()
-  private readonly backlog: Backlog = new Backlog((payload, ageMs) => {
-    this.append(payload, ageMs)
-    if (this.backlog.count > 0 || this.unreadableBefore.size === 0) return
-    // A heartbeat may have said meanwhile that the table is not known yet.
-    this.unreadableBefore.clear()
-    this.pusher!.beatSoon()
-  })
-  /** What was said of tables when their rows began to wait in the backlog. */
-  private readonly unreadableBefore = new Map<string, Unreadable | undefined>()
+  private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
+  /** A table that was unknown stays so until its rows are in the store: old ones would pass for new. */
+  private readonly unreadableBefore = new Map<string, Unreadable>()
   private readonly fullReadingOf = new Set<string>()
   private spool: Spool | undefined
   private pusher: Pusher | undefined
@@ -165,6 +161,9 @@ export class Agent {
         // Only now: while nothing could be sent, a full reading would have pushed more out of the full spool.
         if (this.lossPending) this.fullReading()
         this.lossPending = false
+        if (this.backlog.count > 0 || this.unreadableBefore.size === 0) return
+        this.unreadableBefore.clear()
+        this.pusher!.beatSoon()
       },
       onAcknowledged: (seq, ip) => {
         options.watch?.acknowledged?.(seq, ip)
@@ -219,13 +218,11 @@ export class Agent {
   }
 
   private send({ name, followed }: Table, payloads: readonly string[]): void {
-    if (!followed) {
-      for (const payload of payloads) this.append(payload)
-      return
-    }
-    const waited = this.backlog.tables.includes(name)
-    this.backlog.add(name, payloads)
-    if (!waited && this.backlog.count > 0) this.unreadableBefore.set(name, this.readings?.unreadable?.[name])
+    if (payloads.length === 0) return
+    const before = this.readings?.unreadable?.[shownAs(name)]
+    if (before) this.unreadableBefore.set(shownAs(name), before)
+    if (followed) this.backlog.add(name, payloads)
+    else for (const payload of payloads) this.append(payload)
   }
 
   private append(payload: string, ageMs = 0): void {
@@ -261,11 +258,6 @@ export class Agent {
   private info(): AgentInfo {
     const { synchronised } = this.clock
     const { unreadable, leftOut = {} } = this.readings ?? {}
-    // A table that was unknown stays so until its rows are there: half of them would pass for all.
-    const onTheirWay = this.backlog.tables.flatMap((name) => {
-      const before = this.unreadableBefore.get(name)
-      return before ? [[name, before] as const] : []
-    })
     return {
       version: VERSION,
       systemStart: this.systemStart.time,
@@ -276,7 +268,7 @@ export class Agent {
       heartbeatMs: this.options.heartbeatMs,
       ...(unreadable === undefined
         ? {}
-        : { unreadable: { ...Object.fromEntries(onTheirWay), ...unreadable } }),
+        : { unreadable: fitting({ ...Object.fromEntries(this.unreadableBefore), ...unreadable }) }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(synchronised === undefined ? {} : { ntpSync: synchronised }),
     }

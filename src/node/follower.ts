@@ -51,21 +51,26 @@ export class Follower {
     const before = this.lists.get(kind)
     const fresh: Listed = new Map()
     let left = 0
-    const take = (item: Item) => {
-      const name = this.table.followed!.nameOf(item, kind)
-      if (name === undefined) return
-      const same = fresh.get(name)
-      if (same === undefined && !this.hasRoom(fresh.size, kind, item)) {
-        left++
-        return
-      }
-      const text = JSON.stringify([...itemsIn(same), item])
+    // Joined at the end: the address of a port is there once for each of 4,000 VLANs.
+    const several = new Map<string, string[]>()
+    const keep = (name: string, text: string) => {
       // The text that is known already, so that this one is soon no memory any more.
       const known = before?.get(name)
       fresh.set(name, known === text ? known : text)
     }
+    const take = (item: Item) => {
+      const name = this.table.followed!.nameOf(item, kind)
+      if (name === undefined) return
+      const first = fresh.get(name)
+      if (first !== undefined) {
+        if (!several.has(name)) several.set(name, [first.slice(1, -1)])
+        several.get(name)!.push(JSON.stringify(item))
+      } else if (this.hasRoom(fresh.size, kind, item)) keep(name, JSON.stringify([item]))
+      else left++
+    }
     const outcome = await run({ piece: (bytes) => stream.push(bytes).forEach(take), end: () => stream.end() })
     if (outcome.kind === 'failed') return outcome
+    for (const [name, texts] of several) keep(name, `[${texts.join()}]`)
     this.lists.set(kind, fresh)
     this.left.set(kind, left)
     return outcome

@@ -178,7 +178,10 @@ export class Group {
     // kernel said later and could not keep.
     const listed = chosen.map(({ source }) => source.lists?.kind)
     this.waiting = this.waiting.filter(({ kind }) => !listed.includes(kind))
+    const [before, many] = [this.waiting, this.waiting.length]
     this.running = this.read(chosen, wanted === undefined).finally(() => {
+      // These have had their reading. Beside a port that flaps the next one is always due already.
+      if (before === this.waiting && many > 0 && this.isMadeAnew) this.apply(before.splice(0, many))
       this.running = undefined
       // What was read may be newer than what waits: without the rest, that would be news.
       if (this.follower) this.options.kernel.fetch()
@@ -252,21 +255,28 @@ export class Group {
     this.options.readability.failed(table, began, sentenceOf(error))
   }
 
+  /** Whether a reading is due of what the rows of a followed table are made with. */
+  private get isMadeAnew(): boolean {
+    return [...this.readings.values()].some(({ isDue, source }) => isDue && !source.lists)
+  }
+
   private followWaiting(hasWaited = false): void {
-    const { follower, waiting } = this
-    const [table] = this.tables
-    const isMadeAnew = [...this.readings.values()].some(({ isDue, source }) => isDue && !source.lists)
-    if (!follower || !table || waiting.length === 0 || isMadeAnew) return
+    if (this.waiting.length === 0 || this.isMadeAnew) return
     if (this.running || this.ending.signal.aborted) return
     if (!hasWaited)
-      this.held ??= this.options.succession.turnOf(table).then(() => {
+      this.held ??= this.options.succession.turnOf(this.tables[0]!).then(() => {
         this.held = undefined
         this.followWaiting(true)
       })
-    if (this.held) return
-    this.waiting = []
+    if (!this.held) this.apply(this.waiting.splice(0))
+  }
+
+  private apply(news: readonly News[]): void {
+    const [table, follower] = [this.tables[0]!, this.follower!]
+    if (this.ending.signal.aborted) return
     try {
-      const unclear = follower.follow(waiting)
+      const unclear = follower.follow(news)
+      this.options.readability.leaves(table, follower.leftOut)
       if (unclear.size > 0) this.missed(new Set([...unclear].map((kind) => triggerOf[kind])))
     } catch (error) {
       this.failed(table, performance.now(), error)

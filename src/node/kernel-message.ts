@@ -42,6 +42,8 @@ export function* saidIn(bytes: Buffer, names: Names): Generator<Said> {
             ? neighborIn(body, op, names)
             : undefined
     if (said) yield said
+    // Of the IPv4 routes that go with it the kernel says nothing.
+    if (changed === 'nexthop' && gone) yield { unclear: 'ipv4-route' }
     at += (length + 3) & ~3
   }
 }

@@ -54,6 +54,14 @@ export class Readability {
     if (news) this.changed()
   }
 
+  /** There is no room for so many of its rows now, by what the kernel said since it was read. */
+  leaves(table: Table, left: number): void {
+    const known = this.known.get(table.name)!
+    const news = !known.left !== !left
+    known.left = left
+    if (news) this.changed()
+  }
+
   /** A reading of the table that began then failed; `why` in one sentence. */
   failed(table: Table, began: number, why: string): void {
     const known = this.known.get(table.name)!
@@ -90,7 +98,8 @@ export class Readability {
   }
 }
 
-function fitting(all: Readonly<Record<string, Unreadable>>): Readonly<Record<string, Unreadable>> {
+/** With reasons so short that a heartbeat has room for all. */
+export function fitting(all: Readonly<Record<string, Unreadable>>): Readonly<Record<string, Unreadable>> {
   for (const length of LENGTHS) {
     const short = Object.fromEntries(
       Object.entries(all).map(([name, one]) => [name, { ...one, why: clipped(one.why, length) }]),

@@ -19,6 +19,10 @@ export const MAX_OUTPUT = 128 << 20
 const MAX_TAKEN = 2 ** 31
 const MAX_COMPLAINT = 4096
 const NOT_FOUND = 127
+/** So long a program that was killed is waited for, in milliseconds. */
+const KILLED_MS = 2000
+/** Those that were killed and are still there, as one is that waits for a bus of sensors. */
+const stuck = new Set<string>()
 
 /** Takes an output piece by piece instead of having it whole. What it throws ends the program. */
 export interface Sink {
@@ -46,6 +50,8 @@ export async function run(
   signal: AbortSignal,
   sink?: Sink,
 ): Promise<Outcome> {
+  if (stuck.has(argv.join(' ')))
+    return { kind: 'failed', sentence: `${commandLine(argv)} was killed, and hangs in the kernel` }
   try {
     const program = await startProgram(argv, environment())
     return program ? await outcomeOf(program, argv, timeoutMs, signal, sink) : { kind: 'absent' }
@@ -67,9 +73,19 @@ async function outcomeOf(
   let why: string | undefined
   /** What the sink had against the output. */
   let refusal: string | undefined
+  const givenUp = Promise.withResolvers<undefined>()
+  let patience: NodeJS.Timeout | undefined
   const end = (reason: string) => {
     why ??= reason
     killGroup(pid)
+    patience ??= setTimeout(() => {
+      // What it has started in a session of its own may hold them for ever.
+      for (const pipe of [stdout, stderr]) pipe.destroy()
+      stuck.add(argv.join(' '))
+      const free = () => stuck.delete(argv.join(' '))
+      ended.then(free, free)
+      givenUp.resolve(undefined)
+    }, KILLED_MS)
   }
   const abort = () => end('was stopped')
   const timer = setTimeout(() => end(`did not end within ${timeoutMs / 1000} s and was killed`), timeoutMs)
@@ -96,7 +112,8 @@ async function outcomeOf(
     if (complaint.length < MAX_COMPLAINT) complaint += text
   })
   if (signal.aborted) abort()
-  const { status, killedBy } = await ended
+  const { status, killedBy } = (await Promise.race([ended, givenUp.promise])) ?? {}
+  clearTimeout(patience)
   clearTimeout(timer)
   signal.removeEventListener('abort', abort)
   const isWell = why === undefined && killedBy === undefined && status === 0

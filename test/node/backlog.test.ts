@@ -28,14 +28,14 @@ test('a link that changes after 20,000 routes is in the log before most of them,
       },
     },
     readings: (onRows) => ({
-      unreadable: { route: { since: 1, why: 'not read yet' } },
+      unreadable: { route: { since: 1, why: 'not read yet' }, link: { since: 1, why: 'ip hung' } },
       start() {
         onRows(
           route,
           Array.from({ length: 20_000 }, (_, i) => rowOf(route, String(i))),
         )
-        Object.assign(this, { unreadable: {} })
         onRows(link, [rowOf(link, 'swp1')])
+        Object.assign(this, { unreadable: {} })
       },
       readAll() {},
       async stop() {},
@@ -51,7 +51,7 @@ test('a link that changes after 20,000 routes is in the log before most of them,
   const place = entries.findIndex(({ text }) => text.includes('swp1'))
   expect(place).toBeGreaterThanOrEqual(0)
   expect(place).toBeLessThan(entries.length / 4)
-  expect(JSON.stringify(await said)).toContain('not read yet')
+  expect(JSON.stringify(await said)).toMatch(/not read yet.*ip hung/)
   await expect.poll(() => store.admin.hget(keys.agent('exit01'), 'info')).not.toContain('not read yet')
 })
 

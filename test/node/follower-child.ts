@@ -108,4 +108,10 @@ for (let burst = 0; burst < bursts; burst++) {
   await Promise.all([batch('ip', ip), batch('bridge', bridge)])
   console.log(JSON.stringify(await settled()))
 }
+// A route that goes with its next hop, and nothing else that would have the routes read.
+await batch('ip', ['nexthop add id 5 blackhole', 'route add 10.77.0.0/16 nhid 5'])
+await settled()
+await batch('ip', ['nexthop del id 5'])
+const { wrong } = await settled()
 await collector.stop()
+if (wrong.length > 0) throw new Error(`still told: ${wrong}`)
