@@ -86,8 +86,19 @@ const common: readonly Group[] = [
       {
         title: 'Let an agent in',
         about: 'It gets the host name that it asks for: a new node, or one that was reinstalled.',
-        fields: { host: { label: 'Host', after: [...TS, 'accept', 'agent'] } },
-        words: ({ host = '' }) => [...TS, 'accept', 'agent', host],
+        fields: {
+          host: { label: 'Host', after: [...TS, 'accept', 'agent'] },
+          // Or whoever asks between the plan and the yes would be let in unseen.
+          fingerprint: { label: 'Fingerprint', hint: 'as in: netq config ts show enrolment' },
+        },
+        words: ({ host = '', fingerprint = '' }) => [
+          ...TS,
+          'accept',
+          'agent',
+          host,
+          'fingerprint',
+          fingerprint,
+        ],
         plans: 'yes',
       },
       {

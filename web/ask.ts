@@ -59,16 +59,16 @@ export const ageOfAnswers = () =>
  * @param round another one asks once more
  */
 export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
-  const [answered, setAnswered] = useState<Asked<T> & Partial<Record<'to' | 'around', string | undefined>>>({
+  const [answered, setAnswered] = useState<Asked<T> & Partial<Record<'to' | 'path', string | undefined>>>({
     waiting: true,
   })
-  const { visit, around } = useAddress()
+  const { visit } = useAddress()
   const question = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
     const own = { at: performance.now() }
     asked.add(own)
-    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question, around })
+    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question, path })
     ask<T>(path).then(
       (answer) => take({ answer, waiting: false }),
       (refusal: Refusal) => take({ refusal, waiting: false }),
@@ -78,8 +78,8 @@ export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
     }
   }, [question, round])
   if (answered.to === question) return answered
-  // What was answered before stays until the next answer is there, but never under another moment.
-  return { ...(answered.around === around ? answered : {}), waiting: path !== undefined }
+  // What was answered before stays until the next answer is there, but never for another node or moment.
+  return { ...(answered.path === path ? answered : {}), waiting: path !== undefined }
 }
 
 export interface Live<T> {

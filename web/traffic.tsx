@@ -2,6 +2,7 @@ import { amount } from '../src/text/amount.ts'
 import { isoSecond, momentOf } from '../src/text/time.ts'
 import { addressOf, go, useAddress, type Words } from './address.ts'
 import { ask, useAnswer, useLive } from './ask.ts'
+import { Notes } from './parts.tsx'
 import { type Answer, type Row, rowsIn } from './records.ts'
 
 /** The graph is of an hour, in steps of 3 minutes: in each there are 12 samples. */
@@ -79,7 +80,8 @@ function Graph({ hostname, port, around }: GraphProps) {
         return rowsIn(await ask<Answer>(asked, {}, ANSWER_MS), 'interface-stats')[0]
       }),
     )
-  const { answer: steps = [] } = useLive(`${hostname} ${port}`, EVERY_MS, ANSWER_MS, asks)
+  const { answer: steps = [], refusal } = useLive(`${hostname} ${port}`, EVERY_MS, ANSWER_MS, asks)
+  if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
   const until = momentOf(around ?? 'now', Date.now()) ?? Date.now()
   const lines = Object.entries(LINES).map(([name, field]) => {
     const rates = steps
@@ -99,7 +101,8 @@ function Graph({ hostname, port, around }: GraphProps) {
             <svg width="28" height="12" aria-hidden="true">
               <path class={line.name} d="M0 6h28" />
             </svg>
-            {line.name}, at most {amount(line.most, 'bit/s')}
+            {line.name},{' '}
+            {line.rates.some(Number.isFinite) ? `at most ${amount(line.most, 'bit/s')}` : 'not known'}
           </span>
         ))}
       </figcaption>

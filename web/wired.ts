@@ -29,7 +29,13 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
   const answerTo = (question: string, words = {}) =>
     ask<Answer>(addressOf(`/api/v1/${question}`, words, around ?? ''), {}, ANSWER_MS)
   // Where there is no blueprint it judges nothing; where it cannot be made the rest is known all the same.
-  const blueprint = answerTo('check-topology').catch((): Answer => ({}))
+  const blueprint = answerTo('check-topology').catch(
+    ({ message }: Refusal): Answer => ({
+      notes: [
+        { code: 'not-compared', sentence: `The cables are not compared with the blueprint. ${message}` },
+      ],
+    }),
+  )
   const answers = await Promise.all([
     answerTo('agents'),
     answerTo('lldp'),
@@ -39,7 +45,8 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
   const [agents, lldp, down, bgp] = answers
   const of = JSON.stringify(lldp.lldp)
   const lost = before?.lost.of === of ? before.lost : { of, changes: await changesBefore(lldp) }
-  const notes = [...answers, lost.changes].flatMap((answer) => notesOf(answer, around))
+  const uncompared = { notes: ((await blueprint).notes ?? []).filter(({ code }) => code === 'not-compared') }
+  const notes = [...answers, lost.changes, uncompared].flatMap((answer) => notesOf(answer, around))
   return {
     wiring: wiringOf({
       agents: rowsIn(agents, 'agents'),

@@ -45,6 +45,9 @@ const wrong = {
   'bad-choice': plain('Enrolment is open, token or approve. Nothing was changed.'),
   'bad-clear-text': plain('Clear text is allowed or refused. Nothing was changed.'),
   'file-missing': plain('The file is missing. Nothing was changed.'),
+  'not-listed': plain(
+    'The console restores only what `netq config ts show backups` lists. Nothing was changed.',
+  ),
   'no-severity': kind(
     { severity: text, known: list },
     (f) => `There is no severity ${f.severity}. It is one of ${f.known.join(', ')}`,

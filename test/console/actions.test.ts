@@ -205,6 +205,8 @@ it('makes a backup and restores it by their buttons', async () => {
   const { page, wrong } = await consoles.visitor(replica)
   const [file = ''] = /\S+\.gz/.exec(await press(page, 'Back up now')) ?? []
   expect(await press(page, 'Restore a backup', { Backup: file }, true)).toMatch(/\bDone$/)
+  const { said } = await command(page, ['config', 'ts', 'restore', '/etc/shadow'])
+  expect(JSON.stringify(said)).toContain('The console restores only what')
   expect(wrong).toEqual([])
 })
 

@@ -40,8 +40,14 @@ export function storesPutAside(paths: Paths): BackupFile[] {
  */
 export function pathOf(paths: Paths, name: string): string | undefined {
   if (name.startsWith('/')) return name
-  return [...backupsOf(paths), ...storesPutAside(paths)].find((file) => file.name === name)?.path
+  return listed(paths).find((file) => file.name === name)?.path
 }
+
+/** Whether `show backups` has it, by its name or by its path. */
+export const isListed = (paths: Paths, file: string) =>
+  listed(paths).some(({ name, path }) => file === name || file === path)
+
+const listed = (paths: Paths) => [...backupsOf(paths), ...storesPutAside(paths)]
 
 function backupsIn(folder: string): BackupFile[] {
   return namesIn(folder).flatMap((name) => {

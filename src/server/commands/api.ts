@@ -28,7 +28,7 @@ import { type Say, steps } from '../../model/step.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { jsonText } from '../../text/json-text.ts'
-import { backupsOf, storesPutAside } from '../backup/files.ts'
+import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
 import { backupsJson, backupsText } from '../backup/view.ts'
 import { historyJson, historyText, masterChanges } from '../control/history.ts'
 import { acceptAgents, whomToAccept } from './accept.ts'
@@ -125,6 +125,9 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
     const { file, yes } = call.body ?? {}
     if (typeof file !== 'string' || file === '') throw new Declined(refusals.of('file-missing'))
+    // The console has no files, and this is root.
+    if (call.headers.authorization !== undefined && !isListed(parts.paths, file))
+      throw new Declined(refusals.of('not-listed'))
     const asked = { file, yes: yes === true }
     return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
   })
