@@ -147,7 +147,8 @@ export const faults: readonly Fault[] = [
   {
     name: 'ospf-area',
     summary: 'a port is in another area of OSPF than its neighbour',
-    places: ospfPorts,
+    // Where areas go by `network`, ospfd lets no port have its own.
+    places: (self) => (self.configuration.frr?.text.includes(' ip ospf area ') ? ospfPorts(self) : []),
     begin: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 1'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 0'),
   },
