@@ -9,6 +9,10 @@ export type Words = Readonly<Record<string, string>>
 
 /** How often somebody has gone somewhere, be it to where they were: what is shown there is asked for anew. */
 let visits = 0
+let visited = Date.now()
+
+/** A moment of an address, ms since the epoch. `2h` stays the same until the next visit. */
+export const momentAtVisit = (around: string) => momentOf(around, visited)
 
 export interface Address {
   readonly visit: number
@@ -32,7 +36,7 @@ export function addressOf(path: string, words: Words = {}, around = here().aroun
 
 /** Shows another page, or the same one otherwise. @param kept whether the way back leads here */
 export function go(address: string, kept = true): void {
-  if (kept) visits++
+  if (kept) [visits, visited] = [visits + 1, Date.now()]
   if (kept && address !== location.pathname + location.search) history.pushState(null, '', address)
   else history.replaceState(null, '', address)
   dispatchEvent(new Event(MOVED))

@@ -1,6 +1,6 @@
 import { EPOCH_SECONDS } from '../src/model/console.ts'
-import { isoSecond, momentOf } from '../src/text/time.ts'
-import type { Words } from './address.ts'
+import { isoSecond } from '../src/text/time.ts'
+import { momentAtVisit, type Words } from './address.ts'
 import { type Refusal, useAnswer } from './ask.ts'
 
 /** What a field or a parameter can be, as the OpenAPI document of the REST API has it. */
@@ -96,7 +96,7 @@ export function momentFor(
   const takes = (name: string) => question.parameters.some((one) => one.name === name)
   if (around === undefined || given.between || given.changes) return [{}]
   if (takes('around')) return [{ around }]
-  const until = takes('between') ? momentOf(around, Date.now()) : undefined
+  const until = takes('between') ? momentAtVisit(around) : undefined
   if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
   return [{ between: isoSecond(until - spanMs), and: isoSecond(until) }]
 }

@@ -1,6 +1,6 @@
 import { amount } from '../src/text/amount.ts'
-import { isoSecond, momentOf } from '../src/text/time.ts'
-import { addressOf, go, useAddress, type Words } from './address.ts'
+import { isoSecond } from '../src/text/time.ts'
+import { addressOf, go, momentAtVisit, useAddress, type Words } from './address.ts'
 import { ask, useAnswer, useLive } from './ask.ts'
 import { Notes } from './parts.tsx'
 import { type Answer, type Row, rowsIn } from './records.ts'
@@ -59,7 +59,7 @@ export function Traffic({ name, around }: { readonly name: string; readonly arou
  * @param from how long before the moment of the page, in seconds; so is `to`
  */
 function addressFor(words: Words, from: number, to: number, around: string | undefined): string {
-  const at = around === undefined ? undefined : momentOf(around, Date.now())
+  const at = around === undefined ? undefined : momentAtVisit(around)
   const [between, and] = [from, to].map((ago) => (at === undefined ? `${ago}s` : isoSecond(at - ago * 1000)))
   return addressOf('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
 }
@@ -82,7 +82,7 @@ function Graph({ hostname, port, around }: GraphProps) {
     )
   const { answer: steps = [], refusal } = useLive(`${hostname} ${port}`, EVERY_MS, ANSWER_MS, asks)
   if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
-  const until = momentOf(around ?? 'now', Date.now()) ?? Date.now()
+  const until = momentAtVisit(around ?? '') ?? Date.now()
   const lines = Object.entries(LINES).map(([name, field]) => {
     const rates = steps
       .map((row) => row?.[field])
