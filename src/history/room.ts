@@ -29,9 +29,9 @@ function roomOnDisk(file: HistoryFile, path: string): number {
 
 /** Keeps the past within its share of the disk at `path`. */
 export function makeRoom(file: HistoryFile, path: string, log: Log): void {
+  if (usedBytes(file) > roomOnDisk(file, path)) rmSync(asideOf(path), { force: true, recursive: true })
   const most = roomFor(file, path)
   if (usedBytes(file) > most) {
-    rmSync(asideOf(path), { force: true, recursive: true })
     share(file, Math.min(AFTER * roomOnDisk(file, path), AFTER_LIMIT * usedBytes(file)), log)
   }
   if (file.pragma('freelist_count') > 0 && file.bytes() > most)
