@@ -102,7 +102,7 @@ export class Agent {
   private readonly differ = new Differ()
   private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
   /** A table that was unknown stays so until its rows are in the store: old ones would pass for new. */
-  private readonly unreadableBefore = new Map<string, Unreadable>()
+  private readonly unreadableBefore = new Map<string, { readonly was: Unreadable; lastSeq?: number }>()
   private readonly fullReadingOf = new Set<string>()
   private spool: Spool | undefined
   private pusher: Pusher | undefined
@@ -161,13 +161,12 @@ export class Agent {
         // Only now: while nothing could be sent, a full reading would have pushed more out of the full spool.
         if (this.lossPending) this.fullReading()
         this.lossPending = false
-        if (this.backlog.count > 0 || this.unreadableBefore.size === 0) return
-        this.unreadableBefore.clear()
-        this.pusher!.beatSoon()
+        this.arrived(this.spool!.last)
       },
       onAcknowledged: (seq, ip) => {
         options.watch?.acknowledged?.(seq, ip)
         if (this.backlog.count > 0) this.backlog.taken(this.spool!.countAfter(seq))
+        this.arrived(seq)
       },
     })
     this.readings = options.readings(
@@ -220,9 +219,21 @@ export class Agent {
   private send({ name, followed }: Table, payloads: readonly string[]): void {
     if (payloads.length === 0) return
     const before = this.readings?.unreadable?.[shownAs(name)]
-    if (before) this.unreadableBefore.set(shownAs(name), before)
+    if (before) this.unreadableBefore.set(name, { was: before })
     if (followed) this.backlog.add(name, payloads)
     else for (const payload of payloads) this.append(payload)
+  }
+
+  /** The store has all batches up to this one: the tables whose rows were in them are known now. */
+  private arrived(seq: number): void {
+    for (const [name, one] of this.unreadableBefore) {
+      const isToCome = this.lossPending || this.fullReadingOf.has(name) || this.backlog.tables.includes(name)
+      if (isToCome) delete one.lastSeq
+      else one.lastSeq = Math.min(one.lastSeq ?? Infinity, this.spool!.last)
+      if (seq < (one.lastSeq ?? Infinity)) continue
+      this.unreadableBefore.delete(name)
+      this.pusher!.beatSoon()
+    }
   }
 
   private append(payload: string, ageMs = 0): void {
@@ -258,6 +269,7 @@ export class Agent {
   private info(): AgentInfo {
     const { synchronised } = this.clock
     const { unreadable, leftOut = {} } = this.readings ?? {}
+    const onTheirWay = [...this.unreadableBefore].map(([name, { was }]) => [shownAs(name), was] as const)
     return {
       version: VERSION,
       systemStart: this.systemStart.time,
@@ -268,7 +280,7 @@ export class Agent {
       heartbeatMs: this.options.heartbeatMs,
       ...(unreadable === undefined
         ? {}
-        : { unreadable: fitting({ ...Object.fromEntries(this.unreadableBefore), ...unreadable }) }),
+        : { unreadable: fitting({ ...Object.fromEntries(onTheirWay), ...unreadable }) }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
       ...(synchronised === undefined ? {} : { ntpSync: synchronised }),
     }

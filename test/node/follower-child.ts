@@ -111,6 +111,7 @@ for (let burst = 0; burst < bursts; burst++) {
 // A route that goes with its next hop, and nothing else that would have the routes read.
 await batch('ip', ['nexthop add id 5 blackhole', 'route add 10.77.0.0/16 nhid 5'])
 await settled()
+if (![...told.values()].join().includes('10.77.0.0/16')) throw new Error('the route was never told')
 await batch('ip', ['nexthop del id 5'])
 const { wrong } = await settled()
 await collector.stop()
