@@ -9,9 +9,9 @@ import { Database } from '../stats/database.ts'
 import { influxOf } from '../stats/login.ts'
 import { tokenIn } from '../store/api-tokens.ts'
 import { blueprintIn, operatorsChecksIn } from '../store/checks.ts'
-import { NotConnected } from '../store/connection.ts'
+import { despiteHangUps, NotConnected } from '../store/connection.ts'
 import { momentIn, momentsIn } from '../store/moments.ts'
-import { type Opened, type OwnRedis, readThrough, redisForReader } from '../store/own-redis.ts'
+import { type Opened, type OwnRedis, redisForReader } from '../store/own-redis.ts'
 import { LocalReader } from '../store/reader.ts'
 import { suppressionsIn } from '../store/suppressions.ts'
 import { ended } from '../text/sentence.ts'
@@ -52,7 +52,7 @@ export class OwnSources {
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
   answer(question: DatedQuestion): Promise<Answer> {
-    return readable(readThrough(() => this.answerOnce(question)))
+    return readable(despiteHangUps(() => this.answerOnce(question)))
   }
 
   private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {

@@ -74,7 +74,7 @@ function inTime<S extends Socket>(
     socket.on('error', reject)
     socket.once('close', () => {
       clearTimeout(timer)
-      reject(new Error('the connection ended while it was made'))
+      reject(Object.assign(new Error('the connection ended while it was made'), { code: 'ECONNRESET' }))
     })
     socket.once(event, () => {
       clearTimeout(timer)

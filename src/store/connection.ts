@@ -151,8 +151,26 @@ export class NotConnected extends Error {
 
 const isRefused = ({ code }: Error & { code?: string }) => code === 'ECONNREFUSED' || code === 'ENOENT'
 
+/** In one failover the Sentinel that leads it, and another, may each tell a Redis its role. */
+const HANG_UPS = 2
+
+/**
+ * Does once more, from its beginning, what Redis hung up on. A Sentinel that gives a Redis its role ends all
+ * of its connections (CLIENT KILL TYPE normal), and that Redis answers again at once.
+ * @param attempt changes nothing, and connects where it has no connection
+ */
+export async function despiteHangUps<T>(attempt: () => Promise<T>): Promise<T> {
+  for (let hangUps = 0; ; hangUps++) {
+    try {
+      return await attempt()
+    } catch (error) {
+      if (hangUps === HANG_UPS || !isHungUp(error as Error)) throw error
+    }
+  }
+}
+
 /** Whether a command, or the log-in, failed because its connection ended. */
-export function isHungUp(error: Error & { code?: string }): boolean {
+function isHungUp(error: Error & { code?: string }): boolean {
   if (error instanceof NotConnected) return isHungUp(error.cause as Error)
   const { code, message } = error
   return code === 'ECONNRESET' || code === 'EPIPE' || /^Connection is closed|^Stream isn't/.test(message)

@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { STORE_SUBJECT } from '../model/connections.ts'
 import { sentenceOf } from '../platform/log.ts'
-import { connect } from './connection.ts'
+import { connect, despiteHangUps } from './connection.ts'
 import { tlsPortBeside } from './names.ts'
 
 /** The servers' certificates as an agent knows them. */
@@ -70,7 +70,9 @@ export function dialAsAgent(known: KnownCertificates, redisPort: number, vrf: st
   }
   return async ({ host, port }) => {
     const place = `${host}:${port}`
-    const beside = () => secure(host, tlsPortBeside(port))
+    // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
+    // then cost 0.8 s, in a quarter of all failovers (measured).
+    const beside = () => despiteHangUps(() => secure(host, tlsPortBeside(port)))
     const instead = () => secure(host, port)
     if (known.knows(host)) return orAtOnce(beside, instead)
     const begun = performance.now()

@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis'
 import type { ServiceSecrets } from '../config/secrets.ts'
 import type { Paths } from '../platform/paths.ts'
 import { speaksOnlyTls } from './administrator.ts'
-import { connect, isHungUp } from './connection.ts'
+import { connect, despiteHangUps } from './connection.ts'
 import { keysUnder } from './keys.ts'
 import { NOTIFIER, READER, REDIS_PORT } from './names.ts'
 
@@ -45,9 +45,9 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
     return this.attempt.opened
   }
 
-  /** What `reading` finds, also through a change of role: see `readThrough`. */
+  /** What `reading` finds, also through a change of role: see `despiteHangUps`. */
   read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
-    return readThrough(() => this.get().then(reading))
+    return despiteHangUps(() => this.get().then(reading))
   }
 
   /**
@@ -67,24 +67,6 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
 
 /** ioredis calls it ready for a moment longer than its socket can be written to. */
 const isOpen = ({ status, stream }: Redis) => status === 'ready' && stream.writable
-
-/** In one failover the Sentinel that leads it, and another, may each tell a Redis its role. */
-const HANG_UPS = 2
-
-/**
- * Reads once more, from its beginning, what Redis hung up on. A Sentinel that gives a Redis its role ends all
- * of its connections (CLIENT KILL TYPE normal), and that Redis answers again at once.
- * @param reading changes nothing, and gets its connection from an OwnRedis
- */
-export async function readThrough<T>(reading: () => Promise<T>): Promise<T> {
-  for (let hangUps = 0; ; hangUps++) {
-    try {
-      return await reading()
-    } catch (error) {
-      if (hangUps === HANG_UPS || !isHungUp(error as Error)) throw error
-    }
-  }
-}
 
 const CLOSED = 'the connection to Redis was closed by this process'
 
