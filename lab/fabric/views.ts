@@ -86,7 +86,7 @@ export const views: readonly View[] = [
   {
     question: 'show macs',
     ours: ({ macAddress, bridge, egressPort, vtep }) => `${macAddress} ${bridge} ${egressPort} ${vtep ?? ''}`,
-    asked: 'bridge fdb show',
+    asked: 'bridge fdb show; bridge link show',
     theirs: (output) => {
       const vteps = new Map(
         linesOf(output).flatMap((line) => {
@@ -94,12 +94,20 @@ export const views: readonly View[] = [
           return vtep === undefined ? [] : [[`${address} ${port}`, vtep]]
         }),
       )
-      return linesOf(output).flatMap((line) => {
+      const bridged = linesOf(output).flatMap((line) => {
         const [, address, port, bridge] = /^(\S+) dev (\S+) .*?master (\S+)/.exec(line) ?? []
         return bridge === undefined
           ? []
           : [`${address} ${bridge} ${port} ${vteps.get(`${address} ${port}`) ?? ''}`]
       })
+      // What a bridge has forgotten, its VXLAN device may still know.
+      const tunnelled = [...vteps].flatMap(([entry, vtep]) => {
+        const [address, port] = entry.split(' ')
+        const place = `${address} ${new RegExp(`^\\d+: ${port}: .* master (\\S+)`, 'm').exec(output)?.[1]} `
+        const isSaid = address === '00:00:00:00:00:00' || bridged.some((one) => one.startsWith(place))
+        return isSaid ? [] : [`${place}${port} ${vtep}`]
+      })
+      return [...bridged, ...tunnelled]
     },
   },
   {
