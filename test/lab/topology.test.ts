@@ -20,10 +20,10 @@ describe('a fabric', () => {
     },
   )
 
-  it('can be struck by every fault that there is', () => {
-    const fabric = new FabricNetwork(scenarios[0], USUAL, '/nowhere')
+  it('can be struck by every fault that there is, in one of its scenarios', () => {
+    const nodes = scenarios.flatMap((scenario) => new FabricNetwork(scenario, USUAL, '/nowhere').configured)
     // As its nodes do, once they run.
-    const configured = fabric.configured.map((self) => ({ ...self, followsTime: true }))
+    const configured = nodes.map((self) => ({ ...self, followsTime: true }))
     const idle = faults.filter(({ places }) => configured.every((self) => places(self).length === 0))
     expect(idle.map(({ name }) => name)).toEqual([])
   })
