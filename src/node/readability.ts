@@ -47,19 +47,15 @@ export class Readability {
    */
   read(table: Table, began: number, left = 0): void {
     const known = this.known.get(table.name)!
-    const news = known.read === undefined || known.failing !== undefined || !known.left !== !left
+    const news = known.read === undefined || known.failing !== undefined
     known.read = began
-    known.left = left
     delete known.failing
-    if (news) this.changed()
+    if (setLeft(known, left) || news) this.changed()
   }
 
   /** There is no room for so many of its rows now, by what the kernel said since it was read. */
   leaves(table: Table, left: number): void {
-    const known = this.known.get(table.name)!
-    const news = !known.left !== !left
-    known.left = left
-    if (news) this.changed()
+    if (setLeft(this.known.get(table.name)!, left)) this.changed()
   }
 
   /** A reading of the table that began then failed; `why` in one sentence. */
@@ -96,6 +92,13 @@ export class Readability {
     }
     return fitting(all)
   }
+}
+
+/** @returns whether that is news: that rows are left out is, and not how many */
+function setLeft(known: Known, left: number): boolean {
+  const news = !known.left !== !left
+  known.left = left
+  return news
 }
 
 /** With reasons so short that a heartbeat has room for all. */

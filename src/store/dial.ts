@@ -71,7 +71,7 @@ export function dialAsAgent(known: KnownCertificates, redisPort: number, vrf: st
   return async ({ host, port }) => {
     const place = `${host}:${port}`
     // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
-    // then cost 0.8 s, in a quarter of all failovers (measured).
+    // then cost 0.8 s, in a fifth of all failovers (measured).
     const beside = () => despiteHangUps(() => secure(host, tlsPortBeside(port)))
     const instead = () => secure(host, port)
     if (known.knows(host)) return orAtOnce(beside, instead)

@@ -29,7 +29,7 @@ function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
 }
 
 /** Whether two are known to be no pair. Without clagd, something else may make them one. */
-function areApart(evidence: Evidence, ...hostnames: [string, string]): boolean {
+function isNoPair(evidence: Evidence, ...hostnames: [string, string]): boolean {
   const [one, other] = hostnames.map((hostname) => evidence.rows(clag, hostname)?.[0]?.row.sysMac)
   return one !== undefined && other !== undefined && one !== other
 }
@@ -71,7 +71,7 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
           const shared = sharing(evidence, stored)
           const isMeant = ({ stored: { hostname: there }, shared: how }: Owner) =>
             there === hostname ||
-            (how !== undefined && how === shared && !(how === TUNNEL && areApart(evidence, hostname, there)))
+            (how !== undefined && how === shared && !(how === TUNNEL && isNoPair(evidence, hostname, there)))
           const other = owners.get(keyOf(stored))?.find((one) => !isMeant(one))?.stored
           if (!other) return undefined
           const { address, vrf, interface: on } = stored.row

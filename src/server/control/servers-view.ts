@@ -1,6 +1,5 @@
 import type { RedisReport, Seen, ServerReport } from '../../model/cluster.ts'
-import type { Policed } from '../../model/connections.ts'
-import { PROGRAMS } from '../../model/connections.ts'
+import { type Policed, PROGRAMS } from '../../model/connections.ts'
 import { reportOnWire } from '../../model/report-wire.ts'
 import { type Status, statuses, statusSent } from '../../model/status.ts'
 import { type Unreachable, unreachable } from '../../model/unreachable.ts'

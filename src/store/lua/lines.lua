@@ -1,6 +1,8 @@
 -- The lines of a batch, taken apart: docs/architecture.md, "The batch".
 
 local MAX_LINES = 1000
+-- Bytes of a key (model/batch.ts).
+local MAX_KEY = 1024
 -- So many batches one gap may stand for: a batch a second for thirty years. Whoever had a host name for a
 -- moment could otherwise spend all numbers at once, and its agent would never be heard again.
 local MAX_GAP = 1000000000
@@ -15,7 +17,7 @@ local function parse_other(payload, at, stop)
   if op == 'G' and match(line, '^G\t%d+\t%d+\t[^\t]+$') then return op, '', nil, line end
   if op == 'D' then
     local tbl, key = match(line, '^D\t([a-z][a-z0-9%-]*)\t([^\t]+)$')
-    if not tbl or #tbl > MAX_TABLE_NAME or #key > 1024 then return nil, 'names no key' end
+    if not tbl or #tbl > MAX_TABLE_NAME or #key > MAX_KEY then return nil, 'names no key' end
     return op, tbl, key
   elseif op == 'A' then
     -- Only what needs no escape on its way into InfluxDB.
@@ -54,7 +56,7 @@ local function parse(payload)
       if second == 9 and (op == 80 or op == 83) then
         local first = find(payload, '\t', at + 2, true)
         local next = first and find(payload, '\t', first + 1, true)
-        if not next or next + 1 >= stop or next == first + 1 or next - first > 1025
+        if not next or next + 1 >= stop or next == first + 1 or next - first - 1 > MAX_KEY
           or byte(payload, next + 1) ~= 123 or byte(payload, stop) ~= 125 then
           return nil, 'line ' .. n + 1 .. ' is not a key and a row'
         end
