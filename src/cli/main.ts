@@ -31,7 +31,7 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
     }
     const { rest, on, help, version, watch: seconds } = readOptions(words)
     if (help) return await paged((to) => helpAfter(rest, { io: to, commands }), io, env)
-    if (version && rest.length === 0) {
+    if (version) {
       await io.out(`netq ${VERSION}\n`)
       return EXIT.done
     }

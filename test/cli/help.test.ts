@@ -26,9 +26,12 @@ async function netq(line: string): Promise<{ status: number; out: string; err: s
   return { status, ...said }
 }
 
-it('--version says the version', async () => {
-  expect(await netq('--version')).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
-})
+it.each(['--version', 'config ts del server yes --version'])(
+  '%s says the version, and does no more',
+  async (line) => {
+    expect(await netq(line)).toEqual({ status: 0, out: `netq ${VERSION}\n`, err: '' })
+  },
+)
 
 it('help finds a command by its words, or else by what it is for', async () => {
   expect((await netq('help check mtu')).out).toMatch(/^netq \[<hostname>\] check mtu/)
