@@ -1,3 +1,4 @@
+import { LOOK_WHEN_WELL_MS } from '../model/heartbeat.ts'
 import type { AgentStatus } from '../model/requests.ts'
 import { readIfThere } from '../platform/files.ts'
 import type { Paths } from '../platform/paths.ts'
@@ -13,11 +14,8 @@ export interface AgentView {
   readonly status?: AgentStatus
 }
 
-/**
- * An agent says something at least every 10 s, when it asks the other servers; three missed are too old to be
- * believed.
- */
-const believedMs = 30_000
+/** An agent says something whenever it asks the other servers; two missed are too old to be believed. */
+const believedMs = 2 * LOOK_WHEN_WELL_MS
 
 /** @param pid of the running agent; what an earlier one left behind does not count */
 export function readAgent(paths: Paths, pid: number | undefined): AgentView {

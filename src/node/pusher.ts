@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
+import { LOOK_WHEN_WELL_MS } from '../model/heartbeat.ts'
 import type { AgentInfo } from '../model/rows.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import { type Dial, dialAsAgent, offersTls } from '../store/dial.ts'
@@ -44,11 +45,9 @@ const NAME_TAKEN_MS = 10_000
 
 /**
  * How often the other servers are asked how they are while there is a master, in milliseconds: whoever looks
- * why a server is not used has to see within seconds that it is back. While all is well with all of them,
- * once a minute is enough: a connection over TLS costs the agent 7 ms (measured), and the server its part.
+ * why a server is not used has to see within seconds that it is back.
  */
 const LOOK_MS = 10_000
-const LOOK_WHEN_WELL_MS = 60_000
 /**
  * A time in milliseconds that goes on evenly: with the time of day, a clock set back by an hour was an hour
  * without a heartbeat.

@@ -307,6 +307,12 @@ describe('netq config show server', () => {
     expect((await netq('config', 'show', 'server')).out).toContain(`In the spool, ${sentence}\n`)
   })
 
+  it('does not say that an agent hangs which has nothing to say for a minute', async () => {
+    agentThatSays({ updated: -61_000 })
+    await netq('config', 'start', 'agent')
+    expect((await netq('config', 'show', 'server')).out).not.toContain('it may hang')
+  })
+
   it('says what is not so before a restart', async () => {
     await netq('config', 'add', 'server', '10.0.0.9')
     agentThatSays({ updated: -200_000 })
