@@ -12,9 +12,10 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  unlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { basename, dirname } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 
 const { O_CREAT, O_DIRECTORY, O_EXCL, O_NOFOLLOW, O_NONBLOCK, O_RDONLY, O_WRONLY } = constants
 
@@ -30,9 +31,9 @@ export interface FileOwner {
  * the one that is given, whatever the umask. What root replaces keeps its owner, unless another is given.
  * Root does so in folders of others, too: nobody can know the other name before, and what has it is not
  * opened. Throws what the file system throws (ENOSPC, EACCES ...); the old file is then as it was, and
- * nothing is left beside it.
+ * nothing is left beside it. What a killed writer has left goes with a later call.
  */
-export function replaceFile(path: string, text: string, mode = 0o644, owner?: FileOwner): void {
+export function replaceFile(path: string, text: string | Uint8Array, mode = 0o644, owner?: FileOwner): void {
   mkdirSync(dirname(path), { recursive: true })
   // Two processes may write the same file: each has its own name, or one would rename the other's half.
   // By the global, which is loaded when it is used: node:crypto was a tenth of the time of every command.
@@ -59,6 +60,24 @@ export function replaceFile(path: string, text: string, mode = 0o644, owner?: Fi
     throw error
   }
   syncFolder(dirname(path))
+  removeLeftovers(path)
+}
+
+/** Nobody writes a file for so long, in milliseconds. */
+const LEFT_OVER_MS = 600_000
+
+/** What a process left that was killed while it replaced this file: it may be a copy of secrets. */
+function removeLeftovers(path: string): void {
+  const own = basename(path)
+  for (const name of namesIn(dirname(path))) {
+    if (!name.startsWith(own) || !/^\.[0-9a-f]{16}\.new$/.test(name.slice(own.length))) continue
+    const left = join(dirname(path), name)
+    try {
+      if (Date.now() - lstatSync(left).mtimeMs > LEFT_OVER_MS) unlinkSync(left)
+    } catch {
+      // Its writer has renamed it meanwhile, or it is not this user's to remove: the file itself is written.
+    }
+  }
 }
 
 /** What is in a folder, by name; nothing where it cannot be read. */

@@ -10,6 +10,7 @@ import {
   rmSync,
   statSync,
   symlinkSync,
+  utimesSync,
   watch,
   writeFileSync,
 } from 'node:fs'
@@ -49,6 +50,15 @@ describe('replacing a file', () => {
     expect(readFileSync(path, 'utf8')).toBe('two')
     expect(statSync(path).mode & 0o777).toBe(0o640)
     expect(readdirSync(join(folder, 'a'))).toEqual(['b'])
+  })
+
+  it('removes what a killed writer has left, and not what another one writes now', () => {
+    const path = join(folder, 'file')
+    const names = ['file.0123456789abcdef.new', 'file.mine.new', 'file.fedcba9876543210.new']
+    for (const name of names) writeFileSync(join(folder, name), 'secret')
+    for (const name of names.slice(0, 2)) utimesSync(join(folder, name), 0, 0)
+    replaceFile(path, 'one')
+    expect(readdirSync(folder).sort()).toEqual(['file', ...names.slice(1)].sort())
   })
 
   it('leaves it to whom it belongs, or gives it to whom it is to belong', () => {
