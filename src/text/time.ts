@@ -51,13 +51,22 @@ export function parseIso(text: string): number | undefined {
 }
 
 /**
- * A time as an operator says it: `now`, how long ago (`90s`, `1d12h`), or ISO 8601. In ms; undefined if it is
- * none.
+ * A time as an operator says it: `now`, how long ago (`90s`, `1d12h`), ISO 8601, or since the epoch. In ms;
+ * undefined if it is none.
  */
 export function momentOf(word: string, now: number): number | undefined {
   if (word === 'now' || /^0+[smhdw]$/.test(word)) return now
   const span = parseSpan(word)
-  return span === undefined ? parseIso(word) : now - span
+  return span === undefined ? (parseIso(word) ?? parseEpoch(word)) : now - span
+}
+
+/**
+ * Seconds as `date +%s` and the answers in JSON have them, or milliseconds as Grafana has. Of the years from
+ * 2001 on: a shorter number is a length of time that lacks its unit.
+ */
+function parseEpoch(text: string): number | undefined {
+  if (/^[1-9]\d{12}$/.test(text)) return Number(text)
+  return /^[1-9]\d{9}(\.\d{1,9})?$/.test(text) ? Math.round(Number(text) * 1000) : undefined
 }
 
 const lastDay = { begin: Number.NaN, text: '' }

@@ -26,6 +26,9 @@ describe('a time', () => {
     ['2026-11-23 14:59:00', 60],
     ['2026-11-23T14:59:59.500Z', 0.5],
     ['2026-11-23', 15 * 3600],
+    [String(NOW / 1000 - 60), 60],
+    [String(NOW / 1000 - 0.25), 0.25],
+    [String(NOW - 500), 0.5],
   ])('%s is so many seconds ago: %d', (word, seconds) => {
     expect(momentOf(word, NOW)).toBe(NOW - seconds * 1000)
   })
