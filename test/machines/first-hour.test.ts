@@ -180,6 +180,12 @@ function story() {
       '/etc/netq/netq.yml',
     ])
     expect(await readable('cumulus')).toEqual([''])
+    // The backups have the secrets of the receivers.
+    for (const unit of ['netqd', 'netq-gui', 'netq-notifier', 'netq-history']) {
+      const pid = `$(systemctl show --value --property MainPID ${unit})`
+      expect(await root('ts03', `ls /proc/${pid}/root/var/log/backup`), unit).toBe('')
+    }
+    expect(await root('ts03', 'ls /var/log/backup')).toContain('appendonly.aof')
     for (const { name } of SERVERS) {
       // What root had made in the folders of the services would be here.
       const folders =
