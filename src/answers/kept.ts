@@ -87,7 +87,7 @@ export const pastQuestion: Question = {
         most: binaryAmount(most),
       }),
       ...file
-        .gaps()
+        .unknown()
         .map(({ from, until, why }) =>
           notes.of('changes-unknown', { from: isoSecond(from), until: isoSecond(until), why }),
         ),

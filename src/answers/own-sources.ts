@@ -1,6 +1,9 @@
+import { hostname } from 'node:os'
 import { serviceSecrets } from '../config/secrets.ts'
+import { DamagedPiece } from '../history/piece.ts'
 import type { ApiToken } from '../model/api-token.ts'
 import { clusterViewSchema } from '../model/cluster-view.ts'
+import { DAMAGED } from '../model/past-figures.ts'
 import { laneOf } from '../model/questions.ts'
 import type { ShowRequest } from '../model/requests.ts'
 import { ask } from '../platform/ask.ts'
@@ -42,17 +45,31 @@ export class OwnSources {
   private readonly past: Past
   private readonly statistics: Database
   private readonly servers: Sources['servers']
+  private readonly historySocket: string
 
   constructor({ paths, address }: Place) {
     this.own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
-    this.past = new Past(paths.history)
+    this.past = new Past(paths.history, address ?? hostname())
+    this.historySocket = paths.historySocket
     this.statistics = new Database(influxOf(paths))
     this.servers = () => ask(paths.ctsAuthSocket, '/v1/view', {}, undefined, { as: clusterViewSchema })
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  answer(question: DatedQuestion): Promise<Answer> {
-    return readable(despiteHangUps(() => this.answerOnce(question)))
+  async answer(question: DatedQuestion): Promise<Answer> {
+    for (const told = new Set<number>(); ; ) {
+      try {
+        const damages = this.past.damages()
+        const answered = await readable(despiteHangUps(() => this.answerOnce(question)))
+        // A piece that was left out meanwhile is missing in it, and no note says so.
+        if (this.past.damages() === damages) return answered
+      } catch (error) {
+        // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
+        if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
+        told.add(error.id)
+        await ask(this.historySocket, DAMAGED, { id: error.id }).catch(() => Promise.reject(error))
+      }
+    }
   }
 
   private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {

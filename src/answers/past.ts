@@ -51,17 +51,20 @@ export function rangeAsked(
 /** The past of this telemetry server, as its netq-history keeps it. */
 export class Past implements PastKept {
   private readonly path: string
+  private readonly server: string
   private file: HistoryFile | undefined
   /** Which file that is: netq-history puts one aside that is damaged. */
   private inode = 0
 
-  constructor(path: string) {
+  /** @param server its address or name, by which answers say whose past they are of */
+  constructor(path: string, server: string) {
     this.path = path
+    this.server = server
   }
 
   at(at: number, now: number): StoreReader {
     this.beginOf(at, now)
-    return new PastReader(this.opened(), at)
+    return new PastReader(this.opened(), at, this.server)
   }
 
   kept(now: number): KeptFile {
@@ -75,12 +78,13 @@ export class Past implements PastKept {
     const begin = this.beginOf(to, now)
     const file = this.opened()
     const since = Math.max(from, begin)
-    const gaps = file.gaps().filter((gap) => gap.from < to && gap.until > since)
+    const gaps = file.unknown().filter((gap) => gap.from < to && gap.until > since)
     return {
       from: since,
       to,
       file,
-      store: new PastReader(file, to),
+      server: this.server,
+      store: new PastReader(file, to, this.server),
       hosts: file.hostsBetween(since, to),
       notes: [
         ...(from < begin ? [notes.of('past-begins', { time: isoOf(begin) })] : []),
@@ -98,6 +102,11 @@ export class Past implements PastKept {
     if (begin !== undefined && at >= begin) return begin
     const since = begin === undefined ? {} : { since: isoOf(begin) }
     throw new Declined(refusals.of('before-the-past', { time: isoOf(at), ...since }))
+  }
+
+  /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
+  damages(): string {
+    return JSON.stringify(this.file?.damages() ?? [])
   }
 
   close(): void {

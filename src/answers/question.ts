@@ -75,6 +75,8 @@ export interface PastKept {
 /** As much of a while as is known here. */
 export interface KnownSpan extends Span {
   readonly file: HistoryFile
+  /** Whose past it is: an address or a name. */
+  readonly server: string
   /** The store as it was at its end. */
   readonly store: StoreReader
   /** What there was in it at any time. */

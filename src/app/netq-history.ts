@@ -8,6 +8,7 @@ import { Follower } from '../history/follower.ts'
 import { forgetOld, oldestKept } from '../history/forget.ts'
 import { othersBy } from '../history/others.ts'
 import { makeRoom } from '../history/room.ts'
+import { cutOut, leavingOut, Scrub } from '../history/scrub.ts'
 import { Daemon } from '../platform/daemon.ts'
 import { Loop } from '../platform/loop.ts'
 import { listenForGroup } from '../platform/sockets.ts'
@@ -29,9 +30,10 @@ export class HistoryDaemon extends Daemon {
     const own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     releasers.add('the connection to Redis', () => own.close())
     let follower = new Follower(own, file, log)
-    const step = async () => {
+    /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
+    const mending = (step: () => Promise<number> | number) => async () => {
       try {
-        return await follower.step()
+        return await leavingOut(step, file, log)
       } catch (error) {
         if (!isDamage(error)) throw error
         file.close()
@@ -40,7 +42,12 @@ export class HistoryDaemon extends Daemon {
         return 0
       }
     }
-    const following = new Loop('the past', log, step, () => manager.alive())
+    const following = new Loop(
+      'the past',
+      log,
+      mending(() => follower.step()),
+      () => manager.alive(),
+    )
     releasers.add('the look at the log', () => following.stop())
     const forgetting = new Loop('what is old of the past', log, async () => {
       const { redis, keys } = await own.get()
@@ -53,15 +60,28 @@ export class HistoryDaemon extends Daemon {
       return ROOM_MS
     })
     releasers.add('the look at the disk', () => clearing.stop())
-    const door = pastDoor(() => file, paths.history)
+    const scrub = new Scrub(log)
+    const scrubbing = new Loop(
+      'damage of the past',
+      log,
+      mending(() => scrub.step(file)),
+    )
+    releasers.add('the look for damage', () => scrubbing.stop())
+    const door = pastDoor(
+      () => file,
+      paths.history,
+      (id) => cutOut(file, id, log),
+    )
     await listenForGroup(door, paths.historySocket, undefined)
     releasers.add('the socket', () => {
       door.close()
       door.closeAllConnections()
     })
     const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
-    const filling = new Loop('the past of other servers', log, () =>
-      backfill.step(file, oldestKept(file, Date.now())),
+    const filling = new Loop(
+      'the past of other servers',
+      log,
+      mending(() => backfill.step(file, oldestKept(file, Date.now()))),
     )
     releasers.add('the look at the other servers', () => filling.stop())
     await manager.ready()

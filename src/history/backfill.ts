@@ -1,10 +1,12 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Gap } from '../model/rows.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import { isoSecond } from '../text/time.ts'
-import { type Excerpt, type PartsAsked, type Span, since } from './excerpt.ts'
+import { type Excerpt, isIn, type PartsAsked, type Span, since } from './excerpt.ts'
 import type { HistoryFile, PackedPiece } from './file.ts'
 import { KNOWN } from './keeper.ts'
-import { type Piece, packed, unpacked } from './piece.ts'
+import { type Damage, OPEN } from './ledger.ts'
+import { DamagedPiece, type Piece, packed, unpacked } from './piece.ts'
 import { forgetBefore } from './room.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
@@ -25,18 +27,23 @@ export interface Others {
 
 type Range = Pick<Gap, 'from' | 'until'>
 
+/** A gap; with `only`, one of a single table of one host. */
+interface Lack extends Gap {
+  readonly only?: Pick<Damage, 'host' | 'table'>
+}
+
 /** What is being had of another server, and how far that is. */
 interface Fetching extends Range {
   readonly server: string
   /** In which gap it is. */
-  readonly gap: Gap
+  readonly gap: Lack
   readonly after?: PartsAsked['after']
 }
 
 /**
  * Fills the gaps in the past of this server from those of the others: after it was away for longer than the
- * log reaches back, after it lost its disk, and where it takes the place of another one. Only what is settled
- * is given out, so the last quarter of an hour before a server came is there a quarter of an hour after that.
+ * log reaches back, after it lost its disk or a part of it, and where it takes the place of another one. Only
+ * what is settled is given out: the last quarter of an hour before a server came is there as much later.
  * A gap stays one until all of it is here, whatever dies meanwhile.
  */
 export class Backfill {
@@ -60,20 +67,40 @@ export class Backfill {
     const fetching = fetchingIn(file) ?? (await this.choose(file, oldest))
     if (!fetching) return IDLE_MS
     const { server, from, until, after } = fetching
+    const { only } = fetching.gap
     const begun = performance.now()
     try {
-      const asked = { what: 'parts', from, until, ...(after ? { after } : {}) } as const
-      const { parts, next } = await this.others.excerpt(server, asked)
+      const asked = {
+        what: 'parts',
+        from,
+        // What changed as a damage ends is in the next piece here, and would be there twice.
+        until: only && until === fetching.gap.until ? until - 1 : until,
+        ...(after ? { after } : {}),
+        ...(only ? { only } : {}),
+      } as const
+      const { parts, damages, next } = await this.others.excerpt(server, asked)
+      if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
+        throw new Error('that is damaged there, too, or too large')
       file.atomically(() => {
-        for (const part of parts) take(file, part, { from, until: fetching.gap.until })
+        const own = file.damages()
+        file.setDamages([
+          ...own,
+          ...damages.filter((one) => !own.some((other) => isDeepStrictEqual(one, other))),
+        ])
+        for (const part of parts.filter((one) => isIn(only, one)))
+          take(file, part, { from, until: fetching.gap.until })
         file.setFetching(next && JSON.stringify({ ...fetching, after: next }))
         if (next) return
-        clearRest(file, { from, until: fetching.gap.until })
+        clearRest(file, { from, until: fetching.gap.until }, only)
         known(file, fetching)
       })
       this.failures = 0
-      if (!next) this.log.info(`${server} gave the past from ${isoSecond(from)} to ${isoSecond(until)}`)
+      const what = only ? ` of the table ${only.table} of ${only.host}` : ''
+      if (!next)
+        this.log.info(`${server} gave the past${what} from ${isoSecond(from)} to ${isoSecond(until)}`)
     } catch (error) {
+      // One of this server's own is no fault of the other.
+      if (error instanceof DamagedPiece && error.id !== undefined) throw error
       if (++this.failures >= TRIES) {
         this.avoided.set(server, performance.now() + AVOIDED_MS)
         file.setFetching(undefined)
@@ -94,7 +121,7 @@ export class Backfill {
       try {
         const span = await this.others.span(server)
         for (const gap of gaps) {
-          const range = offered(gap, span, oldest)
+          const range = offered(gap, gap.only ? spanOfTable(span, gap.only) : span, oldest)
           if (range) offers.push({ server, gap, span, ...range })
         }
       } catch (error) {
@@ -107,14 +134,31 @@ export class Backfill {
     const { span, ...fetching } = best
     file.atomically(() => {
       file.setFetching(JSON.stringify(fetching))
-      for (const { host, since } of span.shortened)
-        if (since > fetching.from) file.setShortened(host, Math.min(since, fetching.gap.until))
-      const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
-      for (const { table, since } of span.tables)
-        if (since > Math.max(fetching.from, known.get(table) ?? 0))
-          file.setTableSince(table, Math.min(since, fetching.gap.until))
+      if (!fetching.gap.only) lackAlike(file, span, fetching)
     })
     return fetching
+  }
+}
+
+/** What the other server lacks of single hosts and tables, this one will lack, too. */
+function lackAlike(file: HistoryFile, span: Span, { from, gap }: Fetching): void {
+  for (const { host, since } of span.shortened)
+    if (since > from) file.setShortened(host, Math.min(since, gap.until))
+  const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
+  for (const { table, since } of span.tables)
+    if (since > Math.max(from, known.get(table) ?? 0)) file.setTableSince(table, Math.min(since, gap.until))
+}
+
+/** Of which time a server knows one table of one host. */
+function spanOfTable(span: Span, only: NonNullable<Lack['only']>): Span {
+  const shorter = [
+    ...span.shortened.filter(({ host }) => host === only.host),
+    ...span.tables.filter(({ table }) => table === only.table),
+  ]
+  return {
+    ...span,
+    begin: Math.max(span.begin, ...shorter.map(({ since }) => since)),
+    gaps: [...span.gaps, ...span.damages.filter((one) => isIn(only, one))].sort((a, b) => a.from - b.from),
   }
 }
 
@@ -123,14 +167,20 @@ function fetchingIn(file: HistoryFile): Fetching | undefined {
   if (text === undefined) return undefined
   const fetching = JSON.parse(text) as Fetching
   // It may be forgotten meanwhile, as too old.
-  return missing(file, 0).some(({ until }) => until === fetching.gap.until) ? fetching : undefined
+  const { until, only } = fetching.gap
+  return missing(file, 0).some((one) => one.until === until && isDeepStrictEqual(one.only, only))
+    ? fetching
+    : undefined
 }
 
 /** Of which time this server knows nothing. The time before its past begins is a gap from 0 on. */
-function missing(file: HistoryFile, oldest: number): Gap[] {
+function missing(file: HistoryFile, oldest: number): Lack[] {
   const begin = file.begin()
   if (begin === undefined) return []
-  return [{ from: 0, until: begin, why: 'this server was not there yet' }, ...file.gaps()].filter(
+  const damaged = file
+    .damages()
+    .flatMap(({ from, until, ...only }) => (until === OPEN ? [] : { from, until, why: '', only }))
+  return [{ from: 0, until: begin, why: 'this server was not there yet' }, ...file.gaps(), ...damaged].filter(
     ({ until }) => until > oldest,
   )
 }
@@ -143,10 +193,12 @@ export function offered(gap: Gap, { begin, settled, gaps }: Span, oldest: number
   const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
   const unknown = gaps.filter((one) => one.until > from && one.from < until)
   const ends = [...unknown.map((one) => one.from), until]
-  const ranges = [from, ...unknown.map((one) => one.until)].map((start, i) => ({
-    from: start,
-    until: ends[i]!,
-  }))
+  // One may lie within another.
+  let start = from
+  const ranges = ends.map((end, i) => {
+    start = Math.max(start, unknown[i - 1]?.until ?? 0)
+    return { from: start, until: end }
+  })
   const [longest] = ranges.sort((a, b) => b.until - b.from - (a.until - a.from))
   const length = longest!.until - longest!.from
   const isWhole = longest!.from === gap.from && longest!.until === gap.until
@@ -157,6 +209,18 @@ export function offered(gap: Gap, { begin, settled, gaps }: Span, oldest: number
 
 /** All of it is here now. What is left of the gap stays one. */
 function known(file: HistoryFile, { gap, from, until }: Fetching): void {
+  const { only } = gap
+  if (only) {
+    const others = file
+      .damages()
+      .filter((one) => !isIn(only, one) || one.from !== gap.from || one.until !== gap.until)
+    const left = [
+      { ...only, from: gap.from, until: from },
+      { ...only, from: until, until: gap.until },
+    ]
+    file.setDamages([...others, ...left.filter((one) => one.from < one.until)])
+    return
+  }
   if (gap.from === 0) file.setBegin(from)
   else {
     file.dropGap(gap)
@@ -170,7 +234,7 @@ function take(file: HistoryFile, part: PackedPiece, within: Range): void {
   const { host, table, ms, bytes } = part
   if (bytes.length === 0) forgetBefore(file, host, within.until)
   else {
-    // Also to see that it is whole: what is damaged here costs all of the past.
+    // Also to see that it is whole.
     const piece = unpacked(bytes)
     if (table === '') takeRecords(file, part, piece, within)
     if (!KNOWN.has(table) || ms < within.from || ms >= within.until) return
@@ -201,11 +265,11 @@ function clear(
 }
 
 /** Does the same where the other server knows nothing of a table or an agent: a lost master alone did. */
-function clearRest(file: HistoryFile, within: Range): void {
+function clearRest(file: HistoryFile, within: Range, only: Lack['only']): void {
   const { from } = within
-  for (const of of file.known())
+  for (const of of only ? [only] : file.known())
     if ([...file.packedBetween(of.host, of.table, from - 1, from)].length === 0) clear(file, of, within)
-  for (const host of file.agentsFirstSeen(within))
+  for (const host of only ? [] : file.agentsFirstSeen(within))
     takeRecords(file, { host, ms: from }, { base: new Map(), turns: [] }, within)
 }
 

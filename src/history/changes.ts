@@ -1,6 +1,6 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import type { HistoryFile } from './file.ts'
-import { AT_ONCE_MS, stateIn } from './past.ts'
+import { AT_ONCE_MS, damagedAt, stateIn } from './past.ts'
 import { type Piece, type State, type Turn, turn } from './piece.ts'
 import { Shelf } from './shelf.ts'
 import { turnsByTable } from './turns.ts'
@@ -54,7 +54,7 @@ export function eachTransition(
 
 /**
  * Tells which rows of these tables of a host differ between the two moments, whatever was meanwhile. Of a
- * table that is not kept since the first of them nothing is said.
+ * table that is not kept since the first of them, or is damaged at one, nothing is said.
  */
 export function eachDifference(
   file: HistoryFile,
@@ -65,9 +65,10 @@ export function eachDifference(
 ): void {
   file.atOnce(() => {
     const keptSince = file.keptSince(hostname)
+    const damaged = [from, to].flatMap((at) => damagedAt(file, at)).filter(({ host }) => host === hostname)
     const recent = turnsByTable(file.firstEntriesOf(hostname, to))
     for (const table of withRows(file, hostname, tables, recent)) {
-      if (keptSince(table) > from) continue
+      if (keptSince(table) > from || damaged.some((one) => one.table === table)) continue
       const turns = recentAt(file, { hostname, table }, to, recent(table))
       const first = file.pieceAt(hostname, table, from)
       const isOne = !file.hasPieceAfter(hostname, table, from, to)

@@ -2,7 +2,7 @@ import { renameSync, rmSync } from 'node:fs'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import { OtherVersion } from './database.ts'
 import { HistoryFile } from './file.ts'
-import { DamagedPiece } from './piece.ts'
+import { RottenFile } from './scrub.ts'
 
 /** SQLite's numbers for a file that is damaged, that is none of its own, and that cannot be opened. */
 const DAMAGED = new Set([11, 26, 14])
@@ -38,7 +38,7 @@ export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
 export function isDamage(error: unknown): boolean {
   const { errcode = 0 } = error as { errcode?: number }
   const isOther = error instanceof OtherVersion || error instanceof OtherStore
-  return isOther || error instanceof DamagedPiece || DAMAGED.has(errcode & 255)
+  return isOther || error instanceof RottenFile || DAMAGED.has(errcode & 255)
 }
 
 /** What the file has is no past of this server's store. */

@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http'
 import { type PastAnswer, questions } from '../model/cluster-wire.ts'
-import { FIGURES, type PastFigures } from '../model/past-figures.ts'
+import { DAMAGED, damagedPiece, FIGURES, type PastFigures } from '../model/past-figures.ts'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
 import { parsed } from '../model/wire.ts'
 import { textWithin } from '../platform/body.ts'
@@ -16,12 +16,19 @@ const QUESTION_BYTES = 4096
  * Answers what the other servers ask of this one's past. Their questions come by way of cts-auth, which alone
  * knows who they are.
  * @param path of the file
+ * @param onDamage is told the number of a piece that somebody cannot read
  */
-export function pastDoor(file: () => HistoryFile, path: string): Server {
+export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: number) => void): Server {
+  const answerAt = (url: string | undefined, text: string) => {
+    if (url === FIGURES) return figuresOf(file(), path)
+    if (url !== DAMAGED) return answerTo(file(), text)
+    onDamage(parsed(damagedPiece, text, 'that is no piece').id)
+    return {}
+  }
   return createServer(async (call, response) => {
     try {
       const text = (await textWithin(call, QUESTION_BYTES)) ?? ''
-      const answer = call.url === FIGURES ? figuresOf(file(), path) : answerTo(file(), text)
+      const answer = answerAt(call.url, text)
       response.setHeader('content-type', 'application/json')
       response.end(JSON.stringify(answer))
     } catch (error) {
@@ -35,16 +42,25 @@ export function pastDoor(file: () => HistoryFile, path: string): Server {
 function figuresOf(file: HistoryFile, path: string): PastFigures {
   const [begin, marks] = [file.begin(), file.marks()]
   if (begin === undefined || !marks) throw new Error('there is no past yet')
-  const unknownMs = file.gaps().reduce((ms, { from, until }) => ms + until - Math.max(from, begin), 0)
+  let [unknownMs, counted] = [0, begin]
+  for (const { from, until } of file.unknown().sort((a, b) => a.from - b.from)) {
+    unknownMs += Math.max(0, until - Math.max(from, counted))
+    counted = Math.max(counted, until)
+  }
   return { begin, until: marks.until, unknownMs, bytes: usedBytes(file), most: roomFor(file, path) }
 }
 
 function answerTo(file: HistoryFile, text: string): PastAnswer {
   const question = parsed(questions.past, text, 'that is no question about the past')
   if (question.what === 'span') return { ...spanOf(file) }
-  const { parts, ...next } = excerptOf(file, question)
+  const { parts, ...besides } = excerptOf(file, question)
   return {
-    parts: parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes).toString('base64') })),
-    ...next,
+    parts: parts.map(({ host, table, ms, bytes }) => ({
+      host,
+      table,
+      ms,
+      bytes: Buffer.from(bytes).toString('base64'),
+    })),
+    ...besides,
   }
 }

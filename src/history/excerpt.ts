@@ -1,6 +1,7 @@
 import type { PastQuestion } from '../model/cluster-wire.ts'
 import type { HistoryFile, PackedPiece } from './file.ts'
 import { KNOWN, SETTLED_MS } from './keeper.ts'
+import { type Damage, MOST_DAMAGES } from './ledger.ts'
 import { AT_ONCE_MS, stateIn } from './past.ts'
 import { type Piece, packed, type Turn, unpacked } from './piece.ts'
 import { turnsByTable } from './turns.ts'
@@ -28,20 +29,39 @@ export interface Span {
   readonly shortened: readonly { readonly host: string; readonly since: number }[]
   /** Tables of which it keeps less. */
   readonly tables: readonly { readonly table: string; readonly since: number }[]
+  readonly damages: readonly Damage[]
 }
 
 export function spanOf(file: HistoryFile): Span {
   const [gaps, begin, marks] = [file.gaps(), file.begin(), file.marks()]
-  if (begin === undefined || !marks) return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [] }
+  if (begin === undefined || !marks)
+    return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [], damages: [] }
+  const damages = damagesIn(file, { from: 0, until: marks.until }).sort((a, b) => a.until - b.until)
   return {
-    begin: Math.max(begin, gaps.at(-GAPS - 1)?.until ?? 0),
+    begin: Math.max(begin, gaps.at(-GAPS - 1)?.until ?? 0, damages.at(-MOST_DAMAGES - 1)?.until ?? 0),
     // By how far the log was followed, not by the clock: a lost master that is back after an hour still has
     // what it gave out last.
     settled: marks.until - SETTLED_MS,
     gaps: gaps.slice(-GAPS).map(({ from, until }) => ({ from, until })),
     shortened: file.shortened(),
     tables: file.tablesSince(),
+    damages: damages.slice(-MOST_DAMAGES),
   }
+}
+
+/** Whether something is of the one table that is asked for, or all are. */
+export const isIn = (only: PartsAsked['only'], { host, table }: Pick<Damage, 'host' | 'table'>) =>
+  !only || (only.host === host && only.table === table)
+
+/** As far as they lie in a while. */
+function damagesIn(
+  file: HistoryFile,
+  { from, until, only }: Pick<PartsAsked, 'from' | 'until' | 'only'>,
+): Damage[] {
+  return file
+    .damages()
+    .map((one) => ({ ...one, from: Math.max(one.from, from), until: Math.min(one.until, until) }))
+    .filter((one) => one.from < one.until && isIn(only, one))
 }
 
 /** Parts of the past of a while: host by host, table by table, each in the order of the log. */
@@ -51,6 +71,8 @@ export interface Excerpt {
    * without bytes was too large.
    */
   readonly parts: readonly PackedPiece[]
+  /** What is missing in that while. With each portion: a piece may be cut out between two. */
+  readonly damages: readonly Damage[]
   /** Absent: that is all. */
   readonly next?: Place
 }
@@ -60,24 +82,25 @@ export function excerptOf(file: HistoryFile, asked: PartsAsked, most = BYTES): E
   return file.atOnce(() => {
     const end = performance.now() + 5 * AT_ONCE_MS
     const parts: PackedPiece[] = []
+    const damages = damagesIn(file, asked)
     let bytes = 0
     for (const { part, after } of partsAfter(file, asked)) {
       parts.push(part.bytes.length > LARGEST ? { ...part, bytes: new Uint8Array() } : part)
       bytes += part.bytes.length
       if (after && (bytes >= most || parts.length >= PARTS || performance.now() > end))
-        return { parts, next: after }
+        return { parts, damages, next: after }
     }
-    return { parts }
+    return { parts, damages }
   })
 }
 
 function* partsAfter(
   file: HistoryFile,
-  { from, until, after }: PartsAsked,
+  { from, until, after, only }: PartsAsked,
 ): Generator<{ readonly part: PackedPiece; readonly after: Place | undefined }> {
-  for (let host: string | undefined = after?.host ?? ''; host !== undefined; host = file.nextHost(host)) {
+  for (const host of only ? [only.host] : hostsFrom(file, after?.host ?? '')) {
     const recent = turnsByTable(file.firstEntriesOf(host, until))
-    for (const table of ['', ...[...KNOWN].sort()]) {
+    for (const table of only ? [only.table] : ['', ...[...KNOWN].sort()]) {
       const isLast = host === after?.host && table === after.table
       if (host === after?.host && (table < after.table || (isLast && after.ms === undefined))) continue
       const place = { host, table, from, until, ...(isLast ? { next: after.ms! } : {}) }
@@ -90,6 +113,10 @@ function* partsAfter(
       if (held) yield { part: held, after: { host, table } }
     }
   }
+}
+
+function* hostsFrom(file: HistoryFile, first: string): Generator<string> {
+  for (let host: string | undefined = first; host !== undefined; host = file.nextHost(host)) yield host
 }
 
 interface While {
@@ -108,7 +135,7 @@ function* piecesOf(
 ): Generator<PackedPiece> {
   const waiting = file.hasPieceAfter(host, table, until) ? [] : recent
   const first = next === undefined ? file.pieceAt(host, table, from) : undefined
-  let held: PackedPiece | undefined
+  let held: (PackedPiece & { readonly id?: number }) | undefined
   if (next === undefined && (first || waiting.length > 0 || file.hasPieceAfter(host, table, from)))
     held = {
       host,
@@ -121,7 +148,7 @@ function* piecesOf(
     held = piece
   }
   if (!held) return
-  const { base, turns } = unpacked(held.bytes)
+  const { base, turns } = unpacked(held.bytes, held.id)
   const last = { base, turns: [...turns, ...waiting].filter(({ at }) => at <= until) }
   yield { ...held, bytes: packed(held.ms === from ? since(last, from) : last) }
 }

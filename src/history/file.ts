@@ -1,6 +1,6 @@
 import type { LogEntry } from '../model/batch.ts'
 import type { Gap } from '../model/rows.ts'
-import { Ledger } from './ledger.ts'
+import { AgentsKept } from './agents-kept.ts'
 import { type Piece, unpacked } from './piece.ts'
 
 /** What a file of another shape is not read with. */
@@ -36,11 +36,16 @@ export interface PackedPiece {
   readonly bytes: Uint8Array
 }
 
+/** The same with its number in the file. */
+export interface KeptPiece extends PackedPiece {
+  readonly id: number
+}
+
 /**
  * The file in which a server keeps the past: one process writes, others read. All in it is SQL with one
  * meaning each; what they mean together is in keeper.ts and past.ts.
  */
-export class HistoryFile extends Ledger {
+export class HistoryFile extends AgentsKept {
   /** Throws if it cannot be opened, or is no such file. */
   constructor(path: string, readOnly = false) {
     super(path, { readOnly, schema: SCHEMA, format: FORMAT })
@@ -81,15 +86,8 @@ export class HistoryFile extends Ledger {
 
   /** The first entries of a host, up to a moment, until they have so many bytes. */
   firstEntriesOf(host: string, until: number, bytes = Number.POSITIVE_INFINITY): HotEntry[] {
-    const found: HotEntry[] = []
-    let size = 0
-    for (const row of this.each('select * from entry where host = ? and ms <= ? order by id', host, until)) {
-      const entry = entryOf(row)
-      found.push(entry)
-      size += entry.text.length
-      if (size >= bytes) break
-    }
-    return found
+    const rows = this.each('select * from entry where host = ? and ms <= ? order by id', host, until)
+    return firstOf(rows, entryOf, ({ text }) => text.length, bytes)
   }
 
   /** Forgets the entries of a host up to this one: they are in pieces now. */
@@ -116,10 +114,10 @@ export class HistoryFile extends Ledger {
   /** The piece that a moment is in; undefined: there was no row of this table yet. */
   pieceAt(host: string, table: string, at: number): Piece | undefined {
     const [row] = this.all(
-      'select bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
+      'select id, bytes from piece where host = ? and tbl = ? and ms <= ? order by ms desc, id desc limit 1',
       ...[host, table, at],
     )
-    return row ? unpacked(row.bytes as Uint8Array) : undefined
+    return row ? unpacked(row.bytes as Uint8Array, Number(row.id)) : undefined
   }
 
   /** The pieces that begin after one moment, up to another, in order. They may not all fit in memory. */
@@ -129,17 +127,34 @@ export class HistoryFile extends Ledger {
     from: number,
     to: number,
   ): Generator<{ ms: number; piece: Piece }> {
-    for (const { ms, bytes } of this.packedBetween(host, table, from, to))
-      yield { ms, piece: unpacked(bytes) }
+    for (const { id, ms, bytes } of this.packedBetween(host, table, from, to))
+      yield { ms, piece: unpacked(bytes, id) }
   }
 
   /** The same as they are kept. */
-  *packedBetween(host: string, table: string, from: number, to: number): Generator<PackedPiece> {
+  *packedBetween(host: string, table: string, from: number, to: number): Generator<KeptPiece> {
     const rows = this.each(
-      'select ms, bytes from piece where host = ? and tbl = ? and ms > ? and ms <= ? order by ms, id',
+      'select * from piece where host = ? and tbl = ? and ms > ? and ms <= ? order by ms, id',
       ...[host, table, from, to],
     )
-    for (const { ms, bytes } of rows) yield { host, table, ms: Number(ms), bytes: bytes as Uint8Array }
+    for (const row of rows) yield pieceOf(row)
+  }
+
+  /** Those of all hosts whose numbers follow this one, until they have so many bytes. */
+  piecesAfter(id: number, bytes: number): KeptPiece[] {
+    const rows = this.each('select * from piece where id > ? order by id', id)
+    return firstOf(rows, pieceOf, (piece) => piece.bytes.length, bytes)
+  }
+
+  /** When the next piece of its table begins; undefined: it is the newest. */
+  endOfPiece({ id, host, table, ms }: KeptPiece): number | undefined {
+    const sql = 'select min(ms) as ms from piece where host = ? and tbl = ? and (ms, id) > (?, ?)'
+    const [{ ms: end } = {}] = this.all(sql, host, table, ms, id)
+    return typeof end === 'number' ? end : undefined
+  }
+
+  dropPiece(id: number): void {
+    this.run('delete from piece where id = ?', id)
   }
 
   /** @param bytes as `packed` makes them */
@@ -192,72 +207,12 @@ export class HistoryFile extends Ledger {
     return rows.map(({ host, tbl }) => ({ host: String(host), table: String(tbl) }))
   }
 
-  /** What was known of each agent at a moment, by its host; the host '' is the cluster. */
-  agentsAt(at: number, fits: (host: string) => boolean = () => true): Map<string, string> {
-    // From host to host by the index: an agent may have said something else every 15 s for a month.
-    const hosts = this.all(
-      `with recursive known(host) as (select min(host) from agent union all
-         select (select min(host) from agent where host > known.host) from known where known.host is not null)
-       select host from known where host is not null`,
-    )
-    const fitting = hosts.map(({ host }) => String(host)).filter(fits)
-    return new Map(
-      fitting.flatMap((host) => {
-        const record = this.agentAt(host, at)
-        return record === undefined ? [] : [[host, record] as const]
-      }),
-    )
-  }
-
-  /** The same of one agent; undefined: there was none. */
-  agentAt(host: string, at: number): string | undefined {
-    const sql = 'select record from agent where host = ? and ms <= ? order by ms desc limit 1'
-    const [{ record } = { record: '' }] = this.all(sql, host, at)
-    return record === '' ? undefined : String(record)
-  }
-
-  /** What was known of an agent in a while, the record that is valid at its beginning first. */
-  agentBetween(host: string, from: number, until: number, most: number): { ms: number; record: string }[] {
-    const rows = this.all(
-      `select ms, record from agent where host = ? and ms <= ? and ms >= coalesce(
-         (select max(ms) from agent where host = ? and ms <= ?), ?) order by ms limit ?`,
-      ...[host, until, host, from, from, most],
-    )
-    return rows.map(({ ms, record }) => ({ ms: Number(ms), record: String(record) }))
-  }
-
-  /** The hosts of which nothing is known before a while, and something in it. */
-  agentsFirstSeen({ from, until }: Pick<Gap, 'from' | 'until'>): string[] {
-    const sql = 'select host from agent group by host having min(ms) > ? and min(ms) < ?'
-    return this.all(sql, from, until).map(({ host }) => String(host))
-  }
-
-  /** Forgets what was known of an agent in a while. */
-  dropAgent(host: string, { from, until }: Pick<Gap, 'from' | 'until'>): void {
-    this.run('delete from agent where host = ? and ms >= ? and ms < ?', host, from, until)
-  }
-
   /** The first name after this one under which there is anything; undefined: there is none. */
   nextHost(after: string): string | undefined {
     const first = (table: string) => `select min(host) as host from ${table} where host > ?`
     const sql = `select min(host) as host from (${['agent', 'piece', 'entry'].map(first).join(' union all ')})`
     const [{ host } = {}] = this.all(sql, after, after, after)
     return typeof host === 'string' ? host : undefined
-  }
-
-  /** Whether a host has an agent, by what is known last. */
-  hasAgent(host: string): boolean {
-    return this.agentAt(host, Number.MAX_SAFE_INTEGER) !== undefined
-  }
-
-  /** The hosts that there were at a moment, or came until another. */
-  hostsBetween(from: number, to: number): string[] {
-    const rows = this.all(
-      `select distinct host from agent where ms <= ? and host != '' and record != '' and not exists
-         (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms and next.ms <= ?)`,
-      ...[to, from],
-    )
-    return rows.map(({ host }) => String(host))
   }
 
   /** Under which names there is something of the servers themselves, that is of no agent. */
@@ -272,10 +227,33 @@ export class HistoryFile extends Ledger {
     )
     return rows.map(({ host }) => String(host))
   }
+}
 
-  /** @param record '' for an agent that is no more */
-  addAgent(host: string, ms: number, record: string): void {
-    this.run('insert or replace into agent values (?, ?, ?)', host, ms, record)
+/** What is made of the first rows, until that has so many bytes. */
+function firstOf<T>(
+  rows: Iterable<Record<string, unknown>>,
+  made: (row: Record<string, unknown>) => T,
+  bytesOf: (one: T) => number,
+  bytes: number,
+): T[] {
+  const found: T[] = []
+  let size = 0
+  for (const row of rows) {
+    const one = made(row)
+    found.push(one)
+    size += bytesOf(one)
+    if (size >= bytes) break
+  }
+  return found
+}
+
+function pieceOf({ id, host, tbl, ms, bytes }: Record<string, unknown>): KeptPiece {
+  return {
+    id: Number(id),
+    host: String(host),
+    table: String(tbl),
+    ms: Number(ms),
+    bytes: bytes as Uint8Array,
   }
 }
 

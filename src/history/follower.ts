@@ -12,7 +12,7 @@ import { agentRecords, hostsOf } from './agents.ts'
 import { OtherStore } from './damaged.ts'
 import type { HistoryFile, HotEntry } from './file.ts'
 import { SETTLED_MS, seal, sealSome, TABLES } from './keeper.ts'
-import type { Marks } from './ledger.ts'
+import { type Marks, OPEN } from './ledger.ts'
 import { LogClock } from './log-clock.ts'
 import { baseOf } from './start.ts'
 
@@ -90,6 +90,9 @@ export class Follower {
       until: isAll ? Math.max(marks.until, now) : marks.until,
     })
     if (!isAll) return 0
+    // Not before all of the log is here: the other tables would lose what is left of it.
+    if (this.file.damages().some(({ until }) => until === OPEN))
+      return this.begin(opened, marks.restored, 'a part of its past was damaged')
     if (performance.now() - this.lookedAtAgents > AGENTS_MS) {
       // A master's clock may be set back; what is known last stays the last.
       await agentRecords(new LocalReader(this.own), this.file, Math.max(marks.until, now))
@@ -161,6 +164,9 @@ export class Follower {
       if (newest) this.file.append(newest)
       if (before) this.file.addGap({ from: before.until, until: begin, why: why ?? '' })
       else this.file.setBegin(begin)
+      this.file.setDamages(
+        this.file.damages().map((one) => (one.until === OPEN ? { ...one, until: begin } : one)),
+      )
       this.file.setMarks({
         ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin },
         store: digestOfStore(opened),

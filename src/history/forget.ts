@@ -82,6 +82,7 @@ export function forget(file: HistoryFile, before: number, host?: string): number
   pieces += file.run(`delete from piece where host in (${gone})`, before)
   file.run(`delete from agent where host in (${gone})`, before)
   file.run('delete from gap where until < ?', before)
+  file.setDamages(file.damages().filter(({ until }) => until >= before))
   file.run(
     "delete from mark where (name glob 'since:*' or name glob 'table:*') and cast(value as integer) < ?",
     before,

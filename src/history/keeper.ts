@@ -14,7 +14,7 @@ const TURNS = 500
 /** The same in letters, or half of its base, as a row may have a million of them: it has to fit in memory. */
 const LETTERS = 2 ** 20
 /** So many bytes of entries are packed at once. Anybody can send more than there is memory. */
-const AT_ONCE = 16 * 2 ** 20
+const AT_ONCE = 8 * 2 ** 20
 
 /** What is kept is of these; where there are others now, the past starts over (follower.ts). */
 export const TABLES = [...tables.map(({ name }) => name), ...OBSERVED].join(' ')

@@ -17,6 +17,17 @@ export interface Marks {
   readonly store?: string
 }
 
+/** A while of one table of one host of which nothing is known, as its piece was damaged (scrub.ts). */
+export interface Damage extends Pick<Gap, 'from' | 'until'> {
+  readonly host: string
+  readonly table: string
+}
+
+/** The end of the damage of a newest piece, until the past has begun again with the rows of now. */
+export const OPEN = Number.MAX_SAFE_INTEGER
+/** A file keeps so many at most. */
+export const MOST_DAMAGES = 1000
+
 /** What the file of the past says of itself: of which time it knows what. Times in ms since the epoch. */
 export class Ledger extends Database {
   marks(): Marks | undefined {
@@ -102,6 +113,33 @@ export class Ledger extends Database {
 
   dropGap({ from }: Pick<Gap, 'from'>): void {
     this.run('delete from gap where ms = ?', from)
+  }
+
+  damages(): Damage[] {
+    return JSON.parse(this.mark('damages') ?? '[]') as Damage[]
+  }
+
+  setDamages(all: readonly Damage[]): void {
+    this.setMark('damages', JSON.stringify(all))
+  }
+
+  /** Of which whiles something is not known: of all rows, or of one table of one host. */
+  unknown(): Gap[] {
+    const end = this.marks()?.until ?? 0
+    const damaged = this.damages().map(({ host, table, from, until }) => {
+      const why = `what it kept of the table ${table} of ${host} was damaged`
+      return { from, until: Math.min(until, Math.max(from, end)), why }
+    })
+    return [...this.gaps(), ...damaged]
+  }
+
+  /** As `keptSince`, and since when nothing of it is damaged, up to a moment. */
+  wholeSince(host: string, to: number): (table: string) => number {
+    const keptSince = this.keptSince(host)
+    const damages = this.damages().filter((one) => one.host === host && one.from < to)
+    const ends = (table: string) =>
+      damages.flatMap((one) => (one.table === table ? Math.min(one.until, to) : []))
+    return (table) => Math.max(keptSince(table), ...ends(table))
   }
 
   /** The hosts whose past was made shorter than that of the others, and since when it is there. */

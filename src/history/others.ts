@@ -23,9 +23,10 @@ export function othersBy(ctsAuthSocket: string): Others {
     async excerpt(server, question) {
       const answer = await asked(server, question)
       if (!('parts' in answer)) throw new Error('it answered another question')
-      const { parts, next } = answer
+      const { parts, damages, next } = answer
       return {
         parts: parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes, 'base64') })),
+        damages,
         ...(next ? { next } : {}),
       }
     },

@@ -8,7 +8,8 @@ import type { StoredRow } from '../tables/table.ts'
 import { isoSecond } from '../text/time.ts'
 import { CLUSTER, type PastAgent, type PastCluster } from './agents.ts'
 import type { HistoryFile } from './file.ts'
-import { type Piece, type State, type Turn, turn } from './piece.ts'
+import type { Damage } from './ledger.ts'
+import { DamagedPiece, type Piece, type State, type Turn, turn } from './piece.ts'
 import { turnsOfTable } from './turns.ts'
 
 /** Others are answered in between, while many hosts are read; milliseconds. */
@@ -18,9 +19,14 @@ export const AT_ONCE_MS = 10
 export class PastReader implements StoreReader {
   private readonly file: HistoryFile
   private readonly at: number
+  private readonly server: string
 
-  /** @param at ms since the epoch */
-  constructor(file: HistoryFile, at: number) {
+  /**
+   * @param at ms since the epoch
+   * @param server whose past it is, as answers name it
+   */
+  constructor(file: HistoryFile, at: number, server = 'this server') {
+    this.server = server
     this.file = file
     this.at = at
   }
@@ -28,10 +34,15 @@ export class PastReader implements StoreReader {
   async agents(fits: (hostname: string) => boolean = () => true): Promise<AgentRecord[]> {
     const found: AgentRecord[] = []
     const forgotten = forgottenAt(this.file, this.at)
+    const damaged = Map.groupBy(damagedAt(this.file, this.at), ({ host }) => host)
     const isAsked = (hostname: string) => hostname !== CLUSTER && fits(hostname)
     for (const [hostname, record] of this.file.agentsAt(this.at, isAsked)) {
       const { info, ...agent } = JSON.parse(record) as PastAgent
-      const unreadable = { ...info.unreadable, ...asUnreadable(forgotten, hostname, this.at) }
+      const unreadable = {
+        ...info.unreadable,
+        ...Object.fromEntries(damaged.get(hostname)?.map((damage) => notRead(damage, agent.skew)) ?? []),
+        ...asUnreadable(forgotten, hostname, this.at),
+      }
       const more = Object.keys(unreadable).length > 0 ? { unreadable } : {}
       found.push({ hostname, mark: 0, seen: this.at, ...agent, info: { ...info, ...more } })
     }
@@ -69,7 +80,7 @@ export class PastReader implements StoreReader {
     return {
       markerTime: Math.min(this.at, this.file.marks()?.until ?? 0),
       writableSince,
-      past: { at: this.at, ...(gap ? { gap } : {}) },
+      past: { at: this.at, server: this.server, ...(gap ? { gap } : {}) },
     }
   }
 
@@ -79,6 +90,9 @@ export class PastReader implements StoreReader {
   }
 
   async validations(): Promise<Scheduled[]> {
+    // No agent stands for them, of which it could be said.
+    if (damagedAt(this.file, this.at).some(({ table }) => table === 'cluster'))
+      throw new DamagedPiece(undefined)
     const rows = [...stateAt(this.file, 'cluster', 'cluster', this.at)]
     return rows.filter(([key]) => key.startsWith(VALIDATION)).map(([key, { row }]) => resultIn(key, row))
   }
@@ -125,6 +139,17 @@ function asUnreadable({ tables, hosts }: Forgotten, host: string, at: number): A
   const all = ofHost === undefined ? tables : new Map(shownNames.map((table) => [table, ofHost]))
   return Object.fromEntries([...all].map(([table, why]) => [table, { since: at, why, forgotten: true }]))
 }
+
+/** Of which tables nothing is known at a moment. */
+export const damagedAt = (file: HistoryFile, at: number) =>
+  file.damages().filter(({ from, until }) => from <= at && at < until)
+
+/** The rows of a damaged table are from before, as if the agent could not read it. Times by its clock. */
+const notRead = ({ table, from }: Damage, skew: number) =>
+  [
+    shownAs(table),
+    { since: from - skew, read: from - skew, why: 'its past is damaged on this server' },
+  ] as const
 
 /** The rows of a table of a host at a moment, by their keys. */
 export function stateAt(file: HistoryFile, host: string, table: string, at: number): State {

@@ -31,6 +31,7 @@ const LONGEST = 2 ** 29 - 24
 const NUMBERS = 48
 /** Most pieces have fewer bytes, and are then decompressed in one call. */
 const USUAL = 2 ** 17
+const UNPACKING = { maxOutputLength: LONGEST, chunkSize: USUAL }
 
 /** With a checksum, which zstd looks at: a damaged piece is an error, and no wrong row. */
 const WHOLE = { params: { [constants.ZSTD_c_checksumFlag]: 1 } }
@@ -78,9 +79,33 @@ function linesOf(all: readonly Turn[], most: number): string[] {
 /**
  * Throws a DamagedPiece if it is one. A question about all hosts unpacks millions of changes, so no text is
  * made of their numbers, and lines of one key share its text: a Map then finds it without reading it.
+ * @param id its number in the file
  */
-export function unpacked(bytes: Uint8Array): Piece {
-  const plain = new Reading(decompressed(bytes))
+export function unpacked(bytes: Uint8Array, id?: number): Piece {
+  try {
+    return pieceIn(new Reading(zstdDecompressSync(bytes, UNPACKING)))
+  } catch (error) {
+    throw isFromBytes(error) ? new DamagedPiece(id) : error
+  }
+}
+
+/** Whether it can be unpacked. */
+export function isWhole(bytes: Uint8Array): boolean {
+  try {
+    return unpacked(bytes) !== undefined
+  } catch (error) {
+    if (error instanceof DamagedPiece) return false
+    throw error
+  }
+}
+
+/** Where there is no memory for a piece, it may be whole: it must not be thrown away for that. */
+const isFromBytes = (error: unknown) =>
+  !['ERR_MEMORY_ALLOCATION_FAILED', 'ZSTD_error_memory_allocation'].includes(
+    (error as { code?: string }).code ?? '',
+  ) && !(error instanceof RangeError && !('code' in error))
+
+function pieceIn(plain: Reading): Piece {
   const [rows = 0, more = 0] = plain.numbers(2)
   const times = plain.numbers(2 * (rows + more))
   const places = plain.numbers(rows + more)
@@ -105,8 +130,7 @@ export function unpacked(bytes: Uint8Array): Piece {
   return { base, turns }
 }
 
-const [SPACE, ZERO] = [0x20, 0x30]
-const DAMAGED = 'a part of the past is damaged on this server; the other servers have their own'
+const [SPACE, ZERO, NINE] = [0x20, 0x30, 0x39]
 
 /** The text of a piece, from its beginning on. */
 class Reading {
@@ -120,18 +144,19 @@ class Reading {
   /** After each is a space, or the end of a line. */
   numbers(count: number): number[] {
     const { bytes } = this
+    const { length } = bytes
     const found: number[] = []
+    let { at } = this
     while (found.length < count) {
-      if (this.at >= bytes.length) throw new DamagedPiece(DAMAGED)
-      let end = this.at
+      if (at >= length) throw new Error('it ends within its numbers')
+      const begin = at
       let value = 0
-      for (; end < bytes.length && bytes[end]! > SPACE; end++) {
-        const digit = bytes[end]! - ZERO
-        value = digit >= 0 && digit <= 9 ? 10 * value + digit : Number.NaN
-      }
-      found.push(Number.isSafeInteger(value) ? value : Number(bytes.toString('latin1', this.at, end)))
-      this.at = end + 1
+      for (let byte = bytes[at]!; byte > SPACE; byte = ++at < length ? bytes[at]! : 0)
+        value = byte >= ZERO && byte <= NINE ? 10 * value + (byte - ZERO) : Number.NaN
+      found.push(value <= Number.MAX_SAFE_INTEGER ? value : Number(bytes.toString('latin1', begin, at)))
+      at++
     }
+    this.at = at
     return found
   }
 
@@ -141,15 +166,15 @@ class Reading {
   }
 }
 
-function decompressed(bytes: Uint8Array): Buffer {
-  try {
-    return zstdDecompressSync(bytes, { maxOutputLength: LONGEST, chunkSize: USUAL })
-  } catch {
-    throw new DamagedPiece(DAMAGED)
+export class DamagedPiece extends Error {
+  /** Its number in the file; undefined: it is in none. */
+  readonly id: number | undefined
+
+  constructor(id: number | undefined) {
+    super('a part of the past is damaged on this server; the other servers have their own')
+    this.id = id
   }
 }
-
-export class DamagedPiece extends Error {}
 
 /** Carries out on the state what became of a row. */
 export function turn(state: State, { at, changed, key, row }: Turn): void {

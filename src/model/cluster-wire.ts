@@ -80,11 +80,12 @@ const PARTS_AT_ONCE = 20_000
 /** A moment, in ms since the epoch, as is usual in the past. */
 const moment = z.int().min(0)
 /** Where a portion of the past ends; without `ms` at the end of the table. */
-const place = z.object({
-  host: z.string().max(253),
-  table: z.string().max(100),
-  ms: z.exactOptional(moment),
-})
+const tableOfHost = z.object({ host: z.string().max(253), table: z.string().max(100) })
+const damages = z
+  .array(tableOfHost.extend({ from: moment, until: moment }))
+  .max(1000)
+  .readonly()
+const place = tableOfHost.extend({ ms: z.exactOptional(moment) })
 
 /** Host names that servers speak of at a time. */
 const hostNames = z.array(z.string().max(253)).max(HOSTS_AT_ONCE)
@@ -144,6 +145,7 @@ export const answers = {
         .array(z.object({ table: name, since: moment }))
         .max(100)
         .readonly(),
+      damages,
     }),
     z.object({
       parts: z
@@ -156,6 +158,7 @@ export const answers = {
           }),
         )
         .max(PARTS_AT_ONCE),
+      damages,
       next: z.exactOptional(place),
     }),
   ]),
@@ -233,7 +236,13 @@ export const questions = {
   stats: z.object({ what: z.enum(['holding', 'points']), from: z.int(), to: z.int() }),
   past: z.discriminatedUnion('what', [
     z.object({ what: z.literal('span') }),
-    z.object({ what: z.literal('parts'), from: moment, until: moment, after: z.exactOptional(place) }),
+    z.object({
+      what: z.literal('parts'),
+      from: moment,
+      until: moment,
+      after: z.exactOptional(place),
+      only: z.exactOptional(tableOfHost),
+    }),
   ]),
 }
 

@@ -22,6 +22,9 @@ const lasting = (seconds: number) => ago(Math.round(seconds * 1000))
 /** A moment as it reads in a sentence; UTC, as on every screen. */
 const moment = z.string().max(40)
 
+/** Each server has a past of its own. */
+const by = ({ server }: { readonly server: string }) => `as ${server} has it`
+
 /** Some of many with their names, and how many more there are: notes must not push a table off the screen. */
 const some = <S extends z.ZodRawShape>(one: S) => ({
   hosts: z.array(z.object({ hostname: name, ...one })).readonly(),
@@ -67,23 +70,26 @@ export const notes = vocabulary({
   ),
 
   // The past.
-  'as-of': kind({ time: moment }, (f) => `PAST: this is how it was on ${f.time}.`),
+  'as-of': kind({ time: moment, server: text }, (f) => `PAST: this is how it was on ${f.time}, ${by(f)}.`),
   'past-unknown': kind(
     { from: moment, until: moment, why: text },
     (f) =>
       `PAST: what happened between ${f.from} and ${f.until} is not known on this server, as ${f.why}; this is from before.`,
   ),
   changes: kind(
-    { from: moment, until: moment },
-    (f) => `PAST: this is what changed between ${f.from} and ${f.until}.`,
+    { from: moment, until: moment, server: text },
+    (f) => `PAST: this is what changed between ${f.from} and ${f.until}, ${by(f)}.`,
   ),
   differences: kind(
-    { from: moment, until: moment },
-    (f) => `PAST: this is what was different on ${f.until} from how it was on ${f.from}.`,
+    { from: moment, until: moment, server: text },
+    (f) => `PAST: this is what was different on ${f.until} from how it was on ${f.from}, ${by(f)}.`,
   ),
   /** What is to be known of the earlier of two moments. */
   'of-earlier': kind({ time: moment, note: text }, (f) => `${f.note} That was on ${f.time}.`),
-  'changes-lately': plain('PAST: this is what changed in the last hour. Another while: between 3h and 2h'),
+  'changes-lately': kind(
+    { server: text },
+    (f) => `PAST: this is what changed in the last hour, ${by(f)}. Another while: between 3h and 2h`,
+  ),
   'past-kept': kind(
     { time: moment, days: amount, size: text, growth: text, most: text },
     (f) =>

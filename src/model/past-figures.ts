@@ -3,6 +3,10 @@ import { z } from 'zod'
 /** Where netq-history is asked for its figures. */
 export const FIGURES = '/v1/past/figures'
 
+/** Where it is told of a piece that cannot be read, by its number; it answers once that is left out. */
+export const DAMAGED = '/v1/past/damaged'
+export const damagedPiece = z.object({ id: z.int() })
+
 /** What netq-history says of the past that it keeps. Times in ms since the epoch. */
 export const pastFigures = z.object({
   begin: z.number(),

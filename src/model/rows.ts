@@ -87,7 +87,7 @@ export interface StoreHealth {
    * Of a moment of the past: of which, ms since the epoch, and the while in which it lies, if that is unknown
    * here.
    */
-  readonly past?: { readonly at: number; readonly gap?: Gap }
+  readonly past?: { readonly at: number; readonly server: string; readonly gap?: Gap }
 }
 
 /** A while of which a server knows nothing. Milliseconds since the epoch. */

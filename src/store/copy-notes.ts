@@ -18,8 +18,8 @@ export function copyNotes(copy: Copy, now: number): Note[] {
   return [...(copy.past ? pastNotes(copy.past) : []), ...ageNotes(copy, now)]
 }
 
-function pastNotes({ at, gap }: NonNullable<Copy['past']>): Note[] {
-  const known = notes.of('as-of', { time: isoSecond(at) })
+function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
+  const known = notes.of('as-of', { time: isoSecond(at), server })
   if (!gap) return [known]
   return [
     known,

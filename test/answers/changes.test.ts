@@ -45,7 +45,7 @@ describe('a show with changes', () => {
   it('has the newest first, and of each only what differs', async () => {
     const past = made()
     const { body, notes } = await past.ask({ question: 'bgp', args: changes })
-    expect(notesText(notes)).toMatch(/^PAST: this is what changed in the last hour\./)
+    expect(notesText(notes)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
     expect(body).toBe(`Matching bgp records:
 Hostname    Neighbor        VRF      ASN    Peer ASN    State                                   DB State    Last Changed
 ----------  --------------  -------  -----  ----------  --------------------------------------  ----------  --------------
@@ -115,7 +115,7 @@ describe('what is not known of a while', () => {
   it('is said: what was before the past, and in a gap of it', async () => {
     const past = made()
     expect(await told(past, between('4h', 'now'))).toBe(
-      'PAST: this is what changed between 2026-11-23T11:00:00Z and 2026-11-23T15:00:00Z.',
+      'PAST: this is what changed between 2026-11-23T11:00:00Z and 2026-11-23T15:00:00Z, as ts01 has it.',
     )
     expect(await told(past, between('1d', 'now'))).toContain(
       'PAST: it is kept on this server since 2026-11-23T10:00:00.000Z; what changed before is not known.',
@@ -218,7 +218,7 @@ describe('diff', () => {
     past.add(NOW - MINUTE, 'leaf01', { neighbor: [] })
     const { body, notes, exit } = await past.ask(diff('1h', 'now'))
     expect(notesText(notes)).toContain(
-      'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z.',
+      'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z, as ts01 has it.',
     )
     expect(body).toBe(`Table    Added    Removed    Changed
 -------  -------  ---------  ---------
@@ -298,7 +298,7 @@ describe('show events', () => {
       if (isPacked) for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) seal(past.file, host, NOW)
       const { body, notes } = await past.ask(events())
       expect(notesText(notes)).toBe(
-        'PAST: this is what changed in the last hour. Another while: between 3h and 2h',
+        'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
       )
       expect(body).toBe(`Matching events records:
 When    Severity    Type        Message

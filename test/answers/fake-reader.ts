@@ -132,7 +132,7 @@ export function show(
   request: ShowRequest,
   store: StoreReader,
   at: number,
-  past = new Past('/nowhere'),
+  past = new Past('/nowhere', 'ts01'),
   suppressions: readonly Suppression[] = [],
   servers: Sources['servers'] = async () => wellServers,
   said: Partial<Pick<Sources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},

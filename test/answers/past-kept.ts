@@ -7,6 +7,7 @@ import { hostsOf } from '../../src/history/agents.ts'
 import { HistoryFile } from '../../src/history/file.ts'
 import { lineOf } from '../../src/model/batch.ts'
 import type { ShowRequest } from '../../src/model/requests.ts'
+import type { StoreReader } from '../../src/model/rows.ts'
 import { tableNamed } from '../../src/tables/index.ts'
 import { keyOf, type Row } from '../../src/tables/table.ts'
 import { FakeReader, NOW, show } from './fake-reader.ts'
@@ -22,7 +23,7 @@ export class PastMade {
   constructor(begin: number) {
     this.folder = mkdtempSync(join(tmpdir(), 'past-'))
     this.file = new HistoryFile(join(this.folder, 'history.db'))
-    this.kept = new Past(join(this.folder, 'history.db'))
+    this.kept = new Past(join(this.folder, 'history.db'), 'ts01')
     this.file.setBegin(begin)
     this.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
@@ -55,7 +56,7 @@ export class PastMade {
     hostsOf(this.file, [entry])
   }
 
-  ask(request: ShowRequest): Promise<Answer> {
-    return show(request, new FakeReader([]), NOW, this.kept)
+  ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<Answer> {
+    return show(request, store, at, this.kept)
   }
 }

@@ -91,7 +91,7 @@ it('says so where a page has a fault, and shows the others', async () => {
 
 it('shows the topology of another moment', async () => {
   const page = await look('/topology?around=30m')
-  await page.getByText('PAST: this is how it was on 2026-11-23T14:30:00Z.').waitFor()
+  await page.getByText('PAST: this is how it was on 2026-11-23T14:30:00Z, as ts01 has it.').waitFor()
   expect(await links(page)).toEqual(['20 up', '1 down'])
   expect(await page.getByText('silent').count()).toBe(0)
 })
@@ -141,7 +141,7 @@ it('shows the columns that are chosen, also in the CSV, and leads to another tim
   const slider = page.getByLabel('How long ago')
   await slider.focus()
   await slider.press('ArrowLeft')
-  await page.getByText('PAST: this is how it was on 2026-11-23T14:55:00Z.').waitFor()
+  await page.getByText('PAST: this is how it was on 2026-11-23T14:55:00Z, as ts01 has it.').waitFor()
   expect(page.url()).toContain('around=2026-11-23T14%3A55%3A00Z')
 })
 
@@ -179,7 +179,7 @@ it('has the events on a line of time, and each leads to the network as it was th
   await page.getByRole('searchbox').fill('server02')
   await expect.poll(() => events.count()).toBe(1)
   await events.getByRole('link', { name: '11-23 12:00:00' }).click()
-  await page.getByText('PAST: this is how it was on 2026-11-23T12:00:00Z.').waitFor()
+  await page.getByText('PAST: this is how it was on 2026-11-23T12:00:00Z, as ts01 has it.').waitFor()
   await expect.poll(() => links(page)).toEqual(['20 up', '1 down'])
   await page.getByRole('link', { name: 'Events' }).click()
   await page.getByText('this is what changed between 2026-11-23T06:00:00Z and 2026-11-23T12:00:00Z').waitFor()

@@ -1,48 +1,11 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Backfill, offered } from '../../src/history/backfill.ts'
-import { eachTransition, type Transition } from '../../src/history/changes.ts'
-import { excerptOf, spanOf } from '../../src/history/excerpt.ts'
+import { offered } from '../../src/history/backfill.ts'
+import { spanOf } from '../../src/history/excerpt.ts'
 import { HistoryFile } from '../../src/history/file.ts'
-import { SETTLED_MS, seal } from '../../src/history/keeper.ts'
-import { stateAt } from '../../src/history/past.ts'
-import { HOSTS, steps, TABLES, written } from './random.ts'
-
-const said: string[] = []
-const tell = (text: string) => void said.push(text)
-const log = { info: tell, warning: tell, error: tell, debug: tell }
-
-/** Has a server take all that another one can give. */
-async function filled(file: HistoryFile, other: HistoryFile, until: number, most?: number): Promise<void> {
-  const others = {
-    servers: async () => ['ts02'],
-    span: async () => ({ ...spanOf(other), settled: until }),
-    async excerpt(_: string, asked: Parameters<typeof excerptOf>[1]) {
-      const found = excerptOf(other, asked, most)
-      // It goes on with its own work between two portions.
-      for (const host of HOSTS) seal(other, host, until)
-      return found
-    },
-  }
-  const backfill = new Backfill(others, log)
-  while ((await backfill.step(file, 0)) < 5000);
-}
-
-function rowsAt(file: HistoryFile, at: number) {
-  const rows = HOSTS.flatMap((host) =>
-    TABLES.flatMap((table) =>
-      [...stateAt(file, host, table, at)].map(([key, { row }]) => [`${host} ${table} ${key}`, row] as const),
-    ),
-  )
-  return Object.fromEntries(rows)
-}
-
-function changesOf(file: HistoryFile, to: number) {
-  const changes: Omit<Transition, 'changed'>[] = []
-  for (const host of HOSTS)
-    eachTransition(file, host, TABLES, { from: 0, to }, ({ changed, ...change }) => changes.push(change))
-  return changes
-}
+import { SETTLED_MS } from '../../src/history/keeper.ts'
+import { changesOf, filled, rowsAt } from './copies.ts'
+import { steps, written } from './random.ts'
 
 const about = fc.tuple(steps, fc.nat(), fc.nat(), fc.constantFrom(1, 2 ** 20))
 
@@ -96,7 +59,7 @@ test('a lost master that is back gives nothing out of what it had last', () => {
 test('of a gap that is had, which another server knows; what it will know soon is waited for', () => {
   const HOUR_MS = 3_600_000
   const gap = { from: 10 * HOUR_MS, until: 20 * HOUR_MS, why: '' }
-  const span = { begin: 0, settled: 30 * HOUR_MS, gaps: [], shortened: [], tables: [] }
+  const span = { begin: 0, settled: 30 * HOUR_MS, gaps: [], shortened: [], tables: [], damages: [] }
   const of = (other: Partial<typeof span>, oldest = 0) => {
     const range = offered(gap, { ...span, ...other }, oldest)
     return range && [range.from / HOUR_MS, range.until / HOUR_MS]

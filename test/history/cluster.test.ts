@@ -13,6 +13,7 @@ import { redisForReader } from '../../src/store/own-redis.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { sample } from '../support/thorough.ts'
 import { until } from '../support/until.ts'
+import { spoil } from './copies.ts'
 
 let cluster: TestCluster
 beforeAll(async () => {
@@ -50,7 +51,10 @@ async function shownAt(name: string, at: number): Promise<string[]> {
     sentence?: string
   }
   if (sentence !== undefined) throw new Error(sentence)
-  expect(notes[0]).toMatchObject({ code: 'as-of', facts: { time: `${time.slice(0, 19)}Z` } })
+  expect(notes[0]).toMatchObject({
+    code: 'as-of',
+    facts: { time: `${time.slice(0, 19)}Z`, server: cluster.named(name).address },
+  })
   return link.map(({ hostname, interface: name, mtu }) => `${hostname} ${name} ${mtu}`).sort()
 }
 
@@ -97,6 +101,22 @@ test('a server that came later has the past of before it from another one', asyn
       expect(await shownAt(name, formerly + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
       return true
     })
+})
+
+test('a piece that the disk has damaged ends no answer, and comes back from another server', async () => {
+  const file = new HistoryFile(cluster.named('ts02').paths.history)
+  try {
+    spoil(file, file.piecesAfter(0, 1e6).find(({ host, ms }) => host === 'leaf99' && ms === formerly)!.id)
+  } finally {
+    file.close()
+  }
+  const asked = ['leaf99', 'show', 'interfaces', 'around', new Date(formerly + HOUR_MS).toISOString()]
+  const { out, err, status } = await cluster.netq('ts02', ...asked)
+  expect(status).toBe(0)
+  // It may be mended already.
+  expect(out + err).toMatch(/swp1|UNREADABLE: link of leaf99 .*its past is damaged on this server/)
+  await until('it is whole again', async () => (await shownAt('ts02', formerly + HOUR_MS)).length > 0)
+  expect(await shownAt('ts02', formerly + HOUR_MS)).toEqual(['leaf99 swp1 9216'])
 })
 
 test('through lost masters the three servers have one past, which is what the log says', async () => {

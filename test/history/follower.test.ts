@@ -9,11 +9,13 @@ import { HistoryFile } from '../../src/history/file.ts'
 import { Follower } from '../../src/history/follower.ts'
 import { LogClock } from '../../src/history/log-clock.ts'
 import { PastReader } from '../../src/history/past.ts'
+import { cutOut } from '../../src/history/scrub.ts'
 import { lineOf } from '../../src/model/batch.ts'
 import { timeOfEntry } from '../../src/model/entry-id.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { startStore } from '../support/redis.ts'
 import { smallDisk } from '../support/small-disk.ts'
+import { spoil } from './copies.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
@@ -207,6 +209,34 @@ test('a restore is a change: the past before it stays', async () => {
   expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500'])
   expect(await mtusAt(file.marks()!.until)).toEqual(['leaf01 swp1 1234'])
   expect(file.gaps().map(({ why }) => why)).toEqual(['a backup was restored'])
+})
+
+test('where the newest piece of a table is damaged, the rest stays, and it goes on with the rows of now', async () => {
+  const [push, other] = [await agent('leaf01'), await agent('leaf02')]
+  await push(put(1500), put(1500, 'swp2'))
+  await other(put(1400))
+  const follower = new Follower({ get: async () => ({ redis: store.admin, keys }) }, file, log)
+  await followed(follower)
+  const begun = file.begin()!
+  await later()
+  await push(put(9000))
+  const unread = await other(put(1300))
+  await later()
+  await other(put(1400))
+  const { id } = file.piecesAfter(0, 1e6).find(({ host }) => host === 'leaf01')!
+  spoil(file, id)
+  cutOut(file, id, log)
+  await followed(follower)
+  const now = file.marks()!.until
+  expect((await mtusAt(now)).sort()).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500', 'leaf02 swp1 1400'])
+  expect(await mtusAt(begun)).toEqual(['leaf02 swp1 1400'])
+  expect(await mtusAt(unread)).toContain('leaf02 swp1 1300')
+  const damaged = async (at: number) =>
+    (await new PastReader(file, at).agents()).map(({ info }) => Object.keys(info.unreadable ?? {}))
+  expect([await damaged(begun), await damaged(now)]).toEqual([
+    [['link'], []],
+    [[], []],
+  ])
 })
 
 test('a server that joins a cluster does not take what it kept before for the past of that', async () => {

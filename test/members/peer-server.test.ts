@@ -17,7 +17,7 @@ import { freshAddresses } from '../support/addresses.ts'
 
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
-const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [] }
+const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [], damages: [] }
 let folder: string
 let mine: Identity
 let theirs: Identity

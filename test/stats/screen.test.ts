@@ -33,7 +33,12 @@ async function shown(args: Record<string, string | true>, hostname?: string, end
   const { body, notes: known } = await answer(
     request,
     {
-      ...{ store: reader, past: new Past('/nowhere'), statistics: database, suppressions: async () => [] },
+      ...{
+        store: reader,
+        past: new Past('/nowhere', 'ts01'),
+        statistics: database,
+        suppressions: async () => [],
+      },
       ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody },
     },
     now,
@@ -109,7 +114,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
       {
         ...{
           store: new FakeReader(agents, { link: links }),
-          past: new Past('/nowhere'),
+          past: new Past('/nowhere', 'ts01'),
           statistics: database,
         },
         ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody, suppressions: nobody },

@@ -114,11 +114,18 @@ export function knownLately(
   const known = past.between({ from, to: Math.min(to, now) }, now)
   // The last hour of a moment that is past is none of now.
   const isLately = !range && asked.args.around !== true
-  const about = isLately ? notes.of('changes-lately') : notes.of('changes', timesOf(known))
+  const about = isLately
+    ? notes.of('changes-lately', { server: known.server })
+    : notes.of('changes', timesOf(known))
   return { known, notes: [about, ...known.notes, ...notKept(known, tables, fitting(asked.hostname))] }
 }
 
-export const timesOf = ({ from, to }: Span) => ({ from: isoSecond(from), until: isoSecond(to) })
+/** Of which while an answer is, and by whose past. */
+export const timesOf = ({ from, to, server }: Span & Pick<KnownSpan, 'server'>) => ({
+  from: isoSecond(from),
+  until: isoSecond(to),
+  server,
+})
 
 /**
  * Undefined where what was sent as a row is none.

@@ -90,7 +90,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   )
   const ofThen = await agentsNotes({ store: before, to: range.from }, tables, fits)
   const about = [
-    notes.of('differences', timesOf(range)),
+    notes.of('differences', timesOf({ ...range, server: known.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...notKept(known, tables, fits),
     ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),

@@ -151,10 +151,10 @@ async function lookBack(
 }
 
 /** Since when all of these rows are kept. */
-function keptSince({ file, from }: KnownSpan, hosts: ReadonlySet<string>, tables: ReadonlySet<string>) {
+function keptSince({ file, from, to }: KnownSpan, hosts: ReadonlySet<string>, tables: ReadonlySet<string>) {
   let latest = from
   for (const host of hosts) {
-    const ofTable = file.keptSince(host)
+    const ofTable = file.wholeSince(host, to)
     for (const table of tables) latest = Math.max(latest, ofTable(table))
   }
   return latest

@@ -84,7 +84,11 @@ function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
 function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
   const end = file.marks()?.until ?? 0
   if (end < to - SLACK_MS) return `the past ends ${ago(to - end)} ago`
-  const begins = [known.from, file.keptSince(hostname)(link.name), ...file.gaps().map(({ until }) => until)]
+  const begins = [
+    known.from,
+    file.wholeSince(hostname, to)(link.name),
+    ...file.gaps().map(({ until }) => until),
+  ]
   const begin = Math.max(...begins.filter((ms) => ms <= to))
   if (begin <= from) return undefined
   // A port that was the same since before the hour, or is new since then, has lost no link unseen.
