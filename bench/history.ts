@@ -56,9 +56,9 @@ async function followed(trials: number, findings: Findings): Promise<void> {
           '1/s',
           (changes / (performance.now() - begun)) * 1000,
         )
-        const { cpuSeconds, residentBytes } = usageOf(pidOf(master, 'netq-history'))
+        const { cpuSeconds, mostResidentBytes } = usageOf(pidOf(master, 'netq-history'))
         findings.add('processor a change, netq-history', 'us', ((cpuSeconds - used) / changes) * 1e6)
-        findings.add('resident, netq-history', 'MB', residentBytes / 1e6)
+        findings.add('resident at most, netq-history', 'MB', mostResidentBytes / 1e6)
       }
       const [kept = 0, not = 0] = rates
       findings.pair(
