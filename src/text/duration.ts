@@ -12,15 +12,11 @@ export const span = (ms: number) =>
  */
 export function ago(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
-  const parts: [number, string][] = [
-    [Math.floor(seconds / 86_400), 'd'],
-    [Math.floor(seconds / 3600) % 24, 'h'],
-    [Math.floor(seconds / 60) % 60, 'm'],
-    [seconds % 60, 's'],
+  const [minutes, hours, days] = [
+    Math.floor(seconds / 60),
+    Math.floor(seconds / 3600),
+    Math.floor(seconds / 86_400),
   ]
-  const first = parts.findIndex(([count, unit]) => count > 0 || unit === 's')
-  return parts
-    .slice(first)
-    .map(([count, unit]) => `${count}${unit}`)
-    .join(':')
+  const longer = `${days > 0 ? `${days}d:` : ''}${hours > 0 ? `${hours % 24}h:` : ''}`
+  return `${longer}${minutes > 0 ? `${minutes % 60}m:` : ''}${seconds % 60}s`
 }

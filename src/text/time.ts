@@ -70,13 +70,23 @@ function parseEpoch(text: string): number | undefined {
 }
 
 const lastDay = { begin: Number.NaN, text: '' }
-const padded = (number: number, digits = 2) => String(Math.floor(number)).padStart(digits, '0')
+const padded = (count: number, digits: number) =>
+  Array.from({ length: count }, (_, i) => String(i).padStart(digits, '0'))
+/** The parts of a time as texts; made when they are first needed, as every command loads this file. */
+let texts: { readonly minutes: string[]; readonly seconds: string[]; readonly ms: string[] } | undefined
+
+function partsAsTexts(): NonNullable<typeof texts> {
+  const two = padded(60, 2)
+  const minutes = two.slice(0, 24).flatMap((hour) => two.map((minute) => `T${hour}:${minute}:`))
+  return { minutes, seconds: two, ms: padded(1000, 3).map((ms) => `.${ms}Z`) }
+}
 
 /** As `toISOString` has it, which took a quarter of a query over a million changes. @param ms from 1970 on */
 export function isoMillisecond(ms: number): string {
   const since = ms % 86_400_000
   if (ms - since !== lastDay.begin)
     Object.assign(lastDay, { begin: ms - since, text: new Date(ms).toISOString().split('T')[0] })
-  const time = `${padded(since / 3_600_000)}:${padded((since / 60_000) % 60)}:${padded((since / 1000) % 60)}`
-  return `${lastDay.text}T${time}.${padded(since % 1000, 3)}Z`
+  texts ??= partsAsTexts()
+  const [minute, second] = [Math.floor(since / 60_000), Math.floor(since / 1000) % 60]
+  return lastDay.text + texts.minutes[minute] + texts.seconds[second] + texts.ms[Math.floor(since) % 1000]
 }
