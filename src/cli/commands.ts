@@ -144,6 +144,16 @@ const nodeCommands: readonly Command[] = [
 
 const shellCommands: readonly Command[] = [
   {
+    usage: `[<hostname>] ${ownLines.query.usage.replace('[json|csv]', 'parquet <file>')}`,
+    summary: 'Write the answer to a query as a file of Parquet, for pandas, DuckDB and the like',
+    values: { file: { about: 'a path; an earlier file of Parquet there is replaced' } },
+    where: 'here',
+    async run(args, context) {
+      const { writeParquet } = await import('./parquet.ts')
+      return writeParquet(args, context)
+    },
+  },
+  {
     usage: 'resolve [vrf <vrf>|vlan <1-4096>] [around <text-time>]',
     summary: 'Write behind each address in a text whose it is: ip route | netq resolve',
     where: 'here',

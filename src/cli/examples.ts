@@ -127,6 +127,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
         'how often each link went down since yesterday',
       ],
       ['query "select * from bgp" around 2h csv', 'all sessions of 2 hours ago, for a spreadsheet'],
+      ['query "select * from link_changes" between 1d and now parquet links.parquet', 'for pandas or DuckDB'],
     ],
   },
   regexp: {

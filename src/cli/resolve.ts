@@ -2,7 +2,7 @@ import { EXIT } from '../model/exit.ts'
 import type { Arguments } from '../tables/table.ts'
 import { withNames } from '../text/addresses.ts'
 import { printable } from '../text/table.ts'
-import { ask } from './ask.ts'
+import { askJson } from './ask-json.ts'
 import type { Context } from './command.ts'
 import { written } from './io.ts'
 
@@ -69,27 +69,24 @@ class Names {
   }
 
   private async learn(addresses: readonly string[]): Promise<void> {
-    const { io, commands } = this.context
-    const command = commands.find((one) => 'question' in one && one.question === 'resolve')
-    if (command?.where !== 'netqd') throw new Error('there is no question for that')
-    const parts: Buffer[] = []
-    const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
-    // What is to be known of all answers is said once.
+    const { io } = this.context
+    // What is to be known of all answers is said once, though its ages go on.
     const err = async (text: string) => {
-      if (this.said.has(text)) return
-      this.said.add(text)
+      const timeless = text.replace(/\b\d+[dhms]\b:?/g, '')
+      if (this.said.has(timeless)) return
+      this.said.add(timeless)
       await io.err(text)
     }
-    // The answer is for this program; why there is none is for people.
-    const question = {
-      ...command,
-      request: (given: Arguments) => command.request({ ...given, json: true }),
-    }
     const args = { ...this.args, addresses: addresses.join(',') }
-    this.status = await ask(question, args, { ...this.context, io: { ...io, out, err } })
-    if (this.status !== EXIT.done) return
-    const { owners } = JSON.parse(Buffer.concat(parts).toString()) as { owners: readonly Owner[] }
-    const byAddress = Map.groupBy(owners, ({ address }) => address)
+    const answer = await askJson<{ owners: readonly Owner[] }>('resolve', args, {
+      ...this.context,
+      io: { ...io, err },
+    })
+    if (typeof answer === 'number') {
+      this.status = answer
+      return
+    }
+    const byAddress = Map.groupBy(answer.owners, ({ address }) => address)
     for (const address of addresses) this.known.set(address, ownerText(byAddress.get(address) ?? []))
   }
 }

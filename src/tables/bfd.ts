@@ -22,6 +22,10 @@ export const bfd: Table = {
     ...[...ends, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
     ...['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
   ],
+  types: {
+    integer: ['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
+    boolean: ['multihop'],
+  },
   keys,
   parse: ([output]) =>
     distinct(

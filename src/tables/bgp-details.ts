@@ -26,6 +26,18 @@ export const bgpDetails: Table = {
     ...['configuredHoldTime', 'configuredKeepalive', 'sentFamilies', 'receivedFamilies', 'stalePathTimes'],
     ...['timesEstablished', 'timesDropped', 'lastReset', 'lastResetReason', 'bfd'],
   ],
+  types: {
+    integer: [
+      'holdTime',
+      'keepalive',
+      'configuredHoldTime',
+      'configuredKeepalive',
+      'timesEstablished',
+      'timesDropped',
+      'lastReset',
+    ],
+    list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+  },
   keys,
   // FRR tells how long ago that was, in whole seconds.
   approximate: { lastReset: 5 },

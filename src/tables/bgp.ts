@@ -26,6 +26,7 @@ export const bgpPrefixes: Table = {
   name: 'bgp-prefixes',
   sources: [summarySource],
   fields: [...keys, 'pfxRx', 'prefixes'],
+  types: { list: ['prefixes'] },
   keys,
   parse: ([output]) =>
     distinct(
@@ -44,6 +45,7 @@ export const bgp: Table = {
   name: 'bgp',
   sources: [summarySource, failedSource],
   fields: [...keys, 'peerHostname', 'asn', 'peerAsn', 'state', 'reason'],
+  types: { integer: ['asn', 'peerAsn'] },
   keys,
   parse: ([output, failed]) => {
     const reasonOf = reasonsOf(failed)

@@ -43,6 +43,7 @@ export const clag: Table = {
     ...['sysMac', 'role', 'state', 'peer', 'peerRole', 'peerInterface', 'peerIp', 'backup', 'backupIp'],
     ...['anycastIp', 'dual', 'single', 'down'],
   ],
+  types: { list: ['dual', 'single', 'down'] },
   keys: ['sysMac'],
   parse: ([output]) => (output === undefined ? [] : clagRows(output)),
   shows: [showOf('clag'), showOf('mlag')],

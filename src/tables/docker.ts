@@ -62,6 +62,7 @@ const container: Table = {
   name: 'docker-container',
   sources: [containerSource, networkSource],
   fields: ['name', 'state', 'ip', 'ipMasq', 'network', 'serviceName', 'image', 'ports'],
+  types: { boolean: ['ipMasq'], list: ['ip', 'network', 'ports'] },
   keys: ['name'],
   parse([containers, networks]) {
     const byName = new Map(networksOf(networks).map((one) => [textOf(one, 'Name')!, one]))
@@ -135,6 +136,7 @@ const network: Table = {
   name: 'docker-network',
   sources: [networkSource, containerSource],
   fields: ['name', 'driver', 'scope', 'subnets', 'ipMasq', 'containers'],
+  types: { integer: ['containers'], boolean: ['ipMasq'], list: ['subnets'] },
   keys: ['name'],
   parse([networks, containers]) {
     const running = listOf(containers, containerSource.argv, ['Id']).filter(
@@ -181,6 +183,7 @@ const service: Table = {
   name: 'docker-service',
   sources: [serviceSource],
   fields: ['name', 'mode', 'running', 'wanted', 'image', 'ports'],
+  types: { integer: ['running', 'wanted'], list: ['ports'] },
   keys: ['name'],
   parse([services]) {
     if (!services || isNoManager(services)) return []
@@ -237,6 +240,7 @@ const summary: Table = {
   name: 'docker-summary',
   sources: [infoSource],
   fields: ['version', 'installed', 'running', 'images', 'swarm'],
+  types: { integer: ['installed', 'running', 'images'] },
   keys: ['version'],
   parse([info]) {
     if (!info) return []

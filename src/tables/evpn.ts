@@ -33,6 +33,11 @@ export const evpn: Table = {
     ...[...keys, 'type', 'vrf', 'interface', 'svi', 'vtepIp', 'inKernel', 'rd', 'exportRt', 'importRt'],
     ...['remoteVteps', 'multicastGroup', 'routerMac', 'advertiseAll', 'advertiseGateway', 'duplicates'],
   ],
+  types: {
+    integer: ['vni'],
+    boolean: ['inKernel', 'advertiseAll', 'advertiseGateway'],
+    list: ['exportRt', 'importRt', 'remoteVteps', 'duplicates'],
+  },
   keys,
   parse: ([vnis, told, macs, ips]) => {
     const routed = routedIn(told)

@@ -57,6 +57,11 @@ export const link: Table = {
     ...['vlans', 'pvid', 'vni', 'vtep', 'mode', 'tableId', 'kind'],
     ...['lacp', 'active', 'local', 'remote', 'learning'],
   ],
+  types: {
+    integer: ['mtu', 'pvid', 'vni', 'tableId'],
+    boolean: ['learning'],
+    list: ['members', 'vlans', 'active'],
+  },
   keys,
   parse: ([interfaces, vlans]) => {
     if (interfaces === undefined) return []

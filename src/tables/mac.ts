@@ -72,6 +72,7 @@ export const mac: Table = {
   name: 'mac',
   sources,
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
+  types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
   keys,
   parse: parseWhole(followed, { sources, keys, needs: 1 }),
   followed,

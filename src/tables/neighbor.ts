@@ -35,6 +35,7 @@ export const neighbor: Table = {
   name: 'neighbor',
   sources,
   fields: ['ipAddress', 'interface', 'macAddress', 'vrf', 'remote'],
+  types: { boolean: ['remote'] },
   keys,
   parse: parseWhole(followed, { sources, keys, needs: 1 }),
   followed,

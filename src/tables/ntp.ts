@@ -41,6 +41,7 @@ export const ntp: Table = {
   name: 'ntp',
   sources: [source],
   fields: ['ntpApp', 'ntpSync', 'currentServer', 'stratum'],
+  types: { integer: ['stratum'] },
   keys: ['ntpApp'],
   parse: ([output]) => (output === undefined ? [] : ntpRows(output)),
   shows: [

@@ -29,6 +29,11 @@ export const ospf: Table = {
     ...[...keys, 'vrf', 'area', 'type', 'state', 'neighbors', 'neighborStates', 'neighborAddresses'],
     ...['routerId', 'address', 'cost', 'mtu', 'helloInterval', 'deadInterval', 'passive'],
   ],
+  types: {
+    integer: ['cost', 'mtu', 'helloInterval', 'deadInterval'],
+    boolean: ['passive'],
+    list: ['neighbors', 'neighborStates', 'neighborAddresses'],
+  },
   keys,
   parse: ([own, heard, own6, heard6]) =>
     distinct(keys, [...interfacesOf2(own, heard), ...interfacesOf3(own6, heard6)]),

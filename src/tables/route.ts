@@ -85,6 +85,7 @@ export const route: Table = {
   name: 'route',
   sources,
   fields: ['vrf', 'prefix', 'type', 'metric', 'origin', 'protocol', 'nexthops'],
+  types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
   keys,
   parse: parseWhole(followed, { sources, keys, needs: 2 }),
   followed,

@@ -17,6 +17,7 @@ export const rule: Table = {
   name: 'rule',
   sources,
   fields: ['version', 'priority', 'packets', 'action', 'protocol'],
+  types: { integer: ['version', 'priority'] },
   keys,
   parse: (outputs) =>
     distinct(

@@ -114,6 +114,7 @@ export const services: Table = {
   name: 'services',
   sources: [systemdSource, frrSource, commandSource],
   fields: [...keys, 'pid', 'enabled', 'active', 'monitored', 'status', 'since'],
+  types: { integer: ['pid', 'since'], boolean: ['enabled', 'active', 'monitored'] },
   keys,
   parse: ([systemd, frr, commands]) =>
     distinct(keys, [...unitRows(systemd ?? ''), ...frrRows(frr ?? ''), ...commandRows(commands ?? '')]),

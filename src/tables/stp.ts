@@ -39,6 +39,7 @@ export const stp: Table = {
     ...['bridge', 'protocol', 'bridgeId', 'rootId', 'rootPort', 'rootCost', 'forwarding', 'blocked'],
     'topologyChanges',
   ],
+  types: { integer: ['rootCost', 'topologyChanges'], list: ['forwarding', 'blocked'] },
   keys,
   parse: ([interfaces, mstp]) =>
     interfaces === undefined ? [] : distinct(keys, stpRows(interfacesOf(interfaces), mstp ?? '')),

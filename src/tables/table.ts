@@ -12,6 +12,9 @@ export type Item = Readonly<Record<string, unknown>>
 /** A value of a field. Rows are flat but for lists, so that equality is equality of their JSON text. */
 export type Value = string | number | boolean | readonly string[] | null
 
+/** What the values of a field are; a list is one of texts. */
+export type FieldType = 'text' | 'integer' | 'boolean' | 'list'
+
 /** A row as the agent makes it and the store keeps it: fields by their camelCase name, in declared order. */
 export type Row = Readonly<Record<string, Value>>
 
@@ -244,6 +247,8 @@ export interface Table {
   readonly sources: readonly Source[]
   /** Field names in the order in which rows carry them; every row has exactly these. */
   readonly fields: readonly string[]
+  /** The fields that are no texts, by what they are. Any field may be null. */
+  readonly types?: Readonly<Partial<Record<Exclude<FieldType, 'text'>, readonly string[]>>>
   /** The fields that identify a row on its host. */
   readonly keys: readonly string[]
   /**
@@ -270,6 +275,10 @@ export interface Table {
    * type.
    */
   happening?(change: Change): Happening | undefined
+}
+
+export function typeOfField({ types = {} }: Table, field: string): FieldType {
+  return (['integer', 'boolean', 'list'] as const).find((type) => types[type]?.includes(field)) ?? 'text'
 }
 
 /**

@@ -18,6 +18,7 @@ export const vlan: Table = {
   name: 'vlan',
   sources: [interfaceSource, vlanSource],
   fields: ['interface', 'vlans', 'svis', 'ports'],
+  types: { list: ['vlans', 'svis', 'ports'] },
   keys,
   parse: ([interfaces, vlans]) =>
     interfaces === undefined

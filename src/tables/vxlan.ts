@@ -33,6 +33,7 @@ export const vxlan: Table = {
   name: 'vxlan',
   sources: [interfaceSource, vlanSource, tunnelSource, floodSource],
   fields: ['vni', 'interface', 'protocol', 'vtepIp', 'vlan', 'replicationList'],
+  types: { integer: ['vni', 'vlan'], list: ['replicationList'] },
   keys,
   parse: ([interfaces, vlans, tunnels, flooding]) =>
     interfaces === undefined

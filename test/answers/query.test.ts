@@ -13,7 +13,13 @@ const session = (peerName: string, state: string) => ({
   ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
   reason: state === 'failed' ? 'Interface down' : null,
 })
-const port = (name: string, state: string) => ({ interface: name, state, mtu: 9216, members: ['a', 'b'] })
+const port = (name: string, state: string) => ({
+  interface: name,
+  state,
+  mtu: 9216,
+  members: ['a', 'b'],
+  learning: true,
+})
 
 const reader = new FakeReader([agent('leaf01'), agent('leaf02')], {
   bgp: [stored('leaf01', session('swp51', 'established')), stored('leaf02', session('swp52', 'failed'))],
@@ -94,7 +100,8 @@ it.each([
 ])('is the same from the fields that are loaded as from all: %s', (sql) => {
   const rowsWith = (fields: readonly string[]) => [1, 2, 2].map((n) => fields.map(() => `v${n}`))
   const whole = new DatabaseSync(':memory:', { returnArrays: true })
-  for (const { name, fields } of views) {
+  for (const { name, fields: typed } of views) {
+    const fields = Object.keys(typed)
     whole.exec(`create table ${name} (${fields})`)
     const insert = whole.prepare(`insert into ${name} values (${fields.map(() => '?')})`)
     for (const row of rowsWith(fields)) insert.run(...row)
@@ -104,6 +111,32 @@ it.each([
   const expected = whole.prepare(sql).all()
   expect(expected).not.toEqual([])
   expect(said(sql, loaded)[2]).toEqual({ rows: expected })
+})
+
+it('knows the types of the tables: a number may be typed in quotes, and JSON has lists and truth', async () => {
+  expect(await rows("select count(*) as n from link where mtu = '9216' and mtu > '999'")).toEqual([{ n: 2 }])
+  const sql =
+    "select members, learning, mtu, mtu / 2.5 as part, vni, lastChanged from link where state = 'up'"
+  const { columns, query } = JSON.parse((await ask(sql, { json: true })).body)
+  expect(columns.map(({ type }: { type: string }) => type).join(' ')).toBe(
+    'list boolean integer real integer time',
+  )
+  expect(query).toMatchObject([{ members: ['a', 'b'], learning: true, mtu: 9216, vni: null }])
+})
+
+it('calls a column a text that has values of several types', async () => {
+  const sql = "select members from link where state = 'up' union all select 7"
+  expect(JSON.parse((await ask(sql, { json: true })).body)).toMatchObject({
+    columns: [{ name: 'members', type: 'text' }],
+    query: [{ members: '["a","b"]' }, { members: 7 }],
+  })
+})
+
+it('takes no text for a list that is none of texts: any host can send one', async () => {
+  const deep = `${'['.repeat(50_000)}${']'.repeat(50_000)}`
+  const hostile = new FakeReader([agent('leaf01')], { link: [stored('leaf01', { members: deep })] })
+  const request = { question: 'query', args: { sql: 'select members from link', json: true } } as const
+  expect(JSON.parse((await show(request, hostile, NOW)).body).query).toEqual([{ members: deep }])
 })
 
 it('answers from what changed, and says of which time', async () => {
@@ -143,14 +176,14 @@ it('names what there is to ask of', async () => {
   const { body } = await show({ question: 'query-tables', args: {} }, reader, NOW)
   expect(body).toMatch(/^bgp +hostname, vrf, peerName +BGP sessions/m)
   const fields = await show({ question: 'query-fields', args: { table: 'link_changes' } }, reader, NOW)
-  expect(fields.body).toMatch(/^interface +yes$/m)
-  expect(fields.body).toMatch(/^stateBefore +no$/m)
+  expect(fields.body).toMatch(/^interface +text +yes$/m)
+  expect(fields.body).toMatch(/^mtuBefore +integer +no$/m)
   const none = show({ question: 'query-fields', args: { table: 'lnk' } }, reader, NOW)
   await expect(none).rejects.toThrow('There is no table lnk. To see them: netq query show tables')
 })
 
 it('every field can be named without quotes, and each table answers', async () => {
-  for (const { name, fields } of views)
+  for (const [name, fields] of views.map((view) => [view.name, Object.keys(view.fields)] as const))
     expect(said(`select ${fields.join(', ')} from ${name}`)).toMatchObject([
       { reads: { [name]: fields } },
       { columns: fields },
@@ -236,7 +269,7 @@ it.each([
         Array.from({ length: 500 }, () => [1]),
       )
   }
-  const query = { sql, views: { link: ['hostname'] } }
+  const query = { sql, views: { link: { hostname: 'text' } } } as const
   const answered = queried(query, put, { seconds: 1, memory: 100 })
   await expect(answered).rejects.toThrow(Declined)
   if (limit === '1 s') await expect(answered).rejects.toThrow('more than 1 s')

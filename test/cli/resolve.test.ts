@@ -27,7 +27,9 @@ beforeAll(async () => {
   program = Program.make()
   daemon = await Daemon.listen(pathsUnder(program.root).netqdSocket, async ({ body }, response) => {
     response.setHeader('content-type', 'application/json')
-    response.end((await show(body as ShowRequest, reader, NOW)).body)
+    const request = body as ShowRequest
+    // Of a copy that is a minute old.
+    response.end((await show(request, reader, request.args.around ? NOW + 60_000 : NOW)).body)
   })
 })
 afterAll(async () => {
@@ -68,6 +70,11 @@ it('gives the text back where no server answers, and says why there are no names
   const { status, out, err } = await program.run(['resolve'], { NETQ_ROOT: '/nowhere' }, '10.0.0.11\n')
   expect({ status, out }).toEqual({ status: 3, out: '10.0.0.11\n' })
   expect(err).toContain('netqd on this server does not answer')
+})
+
+it('says what is to be known of the names', async () => {
+  const { out, err } = await resolve('10.0.0.11\n', 'around', '1h')
+  expect({ out, err }).toEqual({ out: '10.0.0.11 (leaf01:lo)\n', err: expect.stringMatching(/^STALE: .*\n/) })
 })
 
 it('answers without a text, too', async () => {

@@ -96,6 +96,14 @@ function story() {
   it('answer SQL, in a process that gives up all rights before it reads the query', async () => {
     const { out, err } = await machine.system('netq', 'query', 'select hostname, status from agents', 'csv')
     expect(out + err).toBe('hostname,status\nts01,Fresh\n')
+    const written = await machine.system(
+      'netq',
+      'query',
+      'select * from agents',
+      'parquet',
+      '/tmp/agents.parquet',
+    )
+    expect(written).toMatchObject({ status: 0, out: '/tmp/agents.parquet has 1 row.\n' })
   })
 
   it("judge by an operator's query", async () => {

@@ -6,7 +6,7 @@ import { find } from '../../src/cli/find.ts'
 import { notes } from '../../src/model/note.ts'
 import type { ShowRequest } from '../../src/model/requests.ts'
 import { tables } from '../../src/tables/index.ts'
-import { keyOf, type Row, type Table } from '../../src/tables/table.ts'
+import { keyOf, type Row, type Table, typeOfField } from '../../src/tables/table.ts'
 import { agent, FakeReader, NOW, show, stored } from '../answers/fake-reader.ts'
 import { nameOf, outputsOf, partsOf, rowsOf, shownFiles } from './shown.ts'
 
@@ -43,10 +43,12 @@ describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (
     expect(known).toEqual(expect.arrayContaining([...outputs.keys()]))
   })
 
-  it('makes rows with the declared fields, one a key', () => {
+  it('makes rows with the declared fields and types, one a key', () => {
     for (const table of told) {
       const rows = rowsOf(table, outputs)
       for (const row of rows) expect(Object.keys(row)).toEqual(table.fields)
+      expect(rows.flatMap((row) => mistyped(table, row))).toEqual([])
+      expect(table.fields).toEqual(expect.arrayContaining(Object.values(table.types ?? {}).flat()))
       expect(new Set(rows.map((row) => keyOf(table, row))).size).toBe(rows.length)
     }
   })
@@ -61,7 +63,7 @@ describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (
         const rows = parsed(table, changed)
         for (const row of rows) {
           expect(Object.keys(row)).toEqual(table.fields)
-          for (const one of Object.values(row)) expect(isValue(one)).toBe(true)
+          expect(mistyped(table, row)).toEqual([])
         }
       }),
       { numRuns: 50 },
@@ -99,10 +101,15 @@ function parsed(table: Table, texts: readonly string[]): Row[] {
   }
 }
 
-function isValue(value: unknown): boolean {
-  return Array.isArray(value)
-    ? value.every((one) => typeof one === 'string')
-    : value === null || ['string', 'number', 'boolean'].includes(typeof value)
+/** The fields of a row that are not what its table declares. */
+function mistyped(table: Table, row: Row): string[] {
+  const wrong = Object.entries(row).filter(([field, value]) => {
+    const type = typeOfField(table, field)
+    if (value === null) return false
+    if (type === 'list') return !Array.isArray(value) || value.some((one) => typeof one !== 'string')
+    return typeof value !== { text: 'string', integer: 'number', boolean: 'boolean' }[type]
+  })
+  return wrong.map(([field, value]) => `${table.name}.${field}: ${JSON.stringify(value)}`)
 }
 
 /** An output with one value of its JSON replaced, or, where it is none, one line. */

@@ -16,7 +16,9 @@ export function continuations(sql: string): string[] {
   const named = views.filter(({ name }) => words.some((word, at) => word === name && isTable(at)))
   const names = isTable(words.length)
     ? views.map(({ name }) => name)
-    : (named.length > 0 ? named : views.filter(({ ofChanges }) => !ofChanges)).flatMap(({ fields }) => fields)
+    : (named.length > 0 ? named : views.filter(({ ofChanges }) => !ofChanges)).flatMap(({ fields }) =>
+        Object.keys(fields),
+      )
   const all = [...new Set(names)].filter((name) => name.startsWith(begun)).map((name) => before + name)
   // Of a single one the shells would close the quote, though the query goes on.
   return all.length === 1 ? [all[0]!, `${all[0]} `] : all

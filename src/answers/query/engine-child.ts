@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { programs } from '../../platform/services.ts'
-import type { Loaded, Query, Said, Value } from './engine.ts'
+import type { Loaded, Query, Said } from './engine.ts'
+import type { Value } from './types.ts'
 
 /** What a query may take, with all that is loaded for it; of memory in MiB. */
 const LIMITS = { seconds: 25, memory: 512 }
@@ -13,6 +14,8 @@ const TOGETHER = 500
 
 export interface Found {
   readonly columns: readonly string[]
+  /** The type of each as SQLite has it; null of one that is computed. */
+  readonly declared: readonly (string | null)[]
   readonly rows: readonly (readonly Value[])[]
   /** Whether there are more. */
   readonly isCut: boolean
@@ -81,11 +84,11 @@ export async function queried(
         await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies Loaded)}\n`)
     })
     await send('\n')
-    const { columns = [] } = await heard()
+    const { columns = [], declared = [] } = await heard()
     const rows: (readonly Value[])[] = []
     for (;;) {
       const { rows: more = [], isCut } = await heard()
-      if (isCut !== undefined) return { columns, rows, isCut, compares }
+      if (isCut !== undefined) return { columns, declared, rows, isCut, compares }
       for (const row of more) rows.push(row)
     }
   } finally {

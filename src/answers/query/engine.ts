@@ -1,10 +1,12 @@
 import { constants, DatabaseSync, type StatementSync } from 'node:sqlite'
 import { jsonText } from '../../text/json-text.ts'
+import { DECLARED, type Value } from './types.ts'
+import type { Fields } from './views.ts'
 
 /** What the program netq-query is told first: the query, and what it may name with its fields. */
 export interface Query {
   readonly sql: string
-  readonly views: Readonly<Record<string, readonly string[]>>
+  readonly views: Readonly<Record<string, Fields>>
 }
 
 /** What it says: one of these a line, in this order, or a problem in the place of the next. */
@@ -16,6 +18,8 @@ export interface Said {
   /** With `reads`: whether it goes through rows more than once, as a join, a subquery and a window do. */
   readonly compares?: boolean
   readonly columns?: readonly string[]
+  /** With `columns`: the type of each as it was declared; null of one that is computed. */
+  readonly declared?: readonly (string | null)[]
   readonly rows?: readonly (readonly Value[])[]
   /** The end. Whether there are more rows. */
   readonly isCut?: boolean
@@ -26,7 +30,6 @@ export interface Said {
 
 /** Rows of a view, with the fields that were asked for in their order. */
 export type Loaded = readonly [view: string, rows: readonly (readonly unknown[])[]]
-export type Value = string | number | null
 
 /** Letters of an answer, at most. */
 const LETTERS = 32 * 2 ** 20
@@ -96,8 +99,10 @@ class Engine {
       limits: { length: LONGEST, exprDepth: 250, compoundSelect: 50 },
     })
     this.database.exec('pragma temp_store = memory')
-    for (const [name, fields] of Object.entries(views))
-      this.database.exec(`create table "${name}" (${fields.map((field) => `"${field}"`).join(', ')})`)
+    for (const [name, fields] of Object.entries(views)) {
+      const columns = Object.entries(fields).map(([field, type]) => `"${field}" ${DECLARED[type]}`)
+      this.database.exec(`create table "${name}" (${columns.join(', ')})`)
+    }
     this.database.setAuthorizer((action) =>
       this.isOwn || ALLOWED.has(action) ? constants.SQLITE_OK : constants.SQLITE_DENY,
     )
@@ -115,7 +120,10 @@ class Engine {
     return statement
   }
 
-  /** @param line a Loaded; SQLite reads it, as it is the fastest at that */
+  /**
+   * @param line a Loaded. SQLite reads it, as it is the fastest at that: in 0.8 us a row, and 1.7 by
+   * json_each, which makes a text of each row again
+   */
   load(line: string): void {
     const name = line.slice(2, line.indexOf('"', 2))
     let insert = this.inserts.get(name)
@@ -125,7 +133,7 @@ class Engine {
       this.isOwn = true
       insert = this.database.prepare(
         `insert into "${name}" (${fields.map((field) => `"${field}"`).join(', ')})
-           select ${values.join(', ')} from json_each(?, '$[1]')`,
+           select ${values.join(', ')} from jsonb_each(?, '$[1]')`,
       )
       this.isOwn = false
       this.inserts.set(name, insert)
@@ -149,7 +157,9 @@ class Engine {
     for (const { opcode, p1: cursor, p2: page } of program) {
       const name = opcode === 'OpenRead' ? names.get(page) : undefined
       if (name === undefined) continue
-      const read = (columns.get(cursor) ?? []).flatMap(({ p2 }) => this.views[name]![Number(p2)] ?? [])
+      const read = (columns.get(cursor) ?? []).flatMap(
+        ({ p2 }) => Object.keys(this.views[name]!)[Number(p2)] ?? [],
+      )
       // Where only the number of rows matters, they need a field all the same.
       this.reads[name] = [...new Set(['hostname', ...(this.reads[name] ?? []), ...read])]
     }
@@ -157,7 +167,8 @@ class Engine {
 }
 
 function tellRows(statement: StatementSync, say: (said: Said) => void): void {
-  say({ columns: statement.columns().map(({ name }) => name) })
+  const columns = statement.columns()
+  say({ columns: columns.map(({ name }) => name), declared: columns.map(({ type }) => type) })
   let [letters, waiting] = [0, 0]
   let rows: Value[][] = []
   for (const found of statement.iterate() as Iterable<unknown>) {

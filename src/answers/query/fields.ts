@@ -43,14 +43,18 @@ export const queryTablesQuestion: Question = {
 /** The fields of one of them. */
 export const queryFieldsQuestion: Question = {
   name: ownLines['query-fields'].name,
-  command: { line: ownLines['query-fields'], records: recordsWith({ field: text, key: flag }) },
+  command: { line: ownLines['query-fields'], records: recordsWith({ field: text, type: text, key: flag }) },
   async answer(asked, _, now) {
     const name = word(asked.args, 'table') ?? ''
     const view = views.find((one) => one.name === nameHere(name))
     if (!view) throw new Declined(refusals.of('no-table', { table: printable(name) }))
-    const all = view.fields.map((field) => ({ field, key: view.keys.includes(field) }))
+    const all = Object.entries(view.fields).map(([field, type]) => ({
+      field,
+      type,
+      key: view.keys.includes(field),
+    }))
     return answerOf(
-      listingOf({ field: 'Field', key: 'Key' }, all),
+      listingOf({ field: 'Field', type: 'Type', key: 'Key' }, all),
       asked,
       [],
       { markerTime: now, writableSince: 0 },

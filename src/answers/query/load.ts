@@ -162,9 +162,9 @@ function changeWith(fields: readonly string[]): (change: Change) => unknown[] {
     if (field === 'hostname') return ({ hostname }) => hostname
     if (field === 'lastChanged') return ({ changed }) => timeOf(changed)
     if (field === 'dbState') return dbState
-    const of = (end: string) => field.slice(0, -end.length)
-    if (field.endsWith(BEFORE)) return ({ before }) => before?.row[of(BEFORE)] ?? null
-    if (field.endsWith(AFTER)) return ({ after }) => after?.row[of(AFTER)] ?? null
+    const [was, is] = [field.slice(0, -BEFORE.length), field.slice(0, -AFTER.length)]
+    if (field.endsWith(BEFORE)) return ({ before }) => before?.row[was] ?? null
+    if (field.endsWith(AFTER)) return ({ after }) => after?.row[is] ?? null
     return ({ before, after }) => (after ?? before)!.row[field] ?? null
   })
   return (change) => values.map((value) => value(change))

@@ -9,7 +9,9 @@ const FIELDS = {
 
 const folded = (name: string) => name.toLowerCase().replaceAll('_', '')
 const names: ReadonlyMap<string, string> = new Map([
-  ...views.flatMap(({ name, fields }) => [name, ...fields]).map((name) => [folded(name), name] as const),
+  ...views
+    .flatMap(({ name, fields }) => [name, ...Object.keys(fields)])
+    .map((name) => [folded(name), name] as const),
   ...Object.entries({ ...TABLES, ...FIELDS }),
 ])
 

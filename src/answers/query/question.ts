@@ -1,4 +1,5 @@
 import { notes as allNotes, type Note } from '../../model/note.ts'
+import type { QueryColumn } from '../../model/query-column.ts'
 import { ownLines } from '../../model/questions.ts'
 import { Declined } from '../../model/refusal.ts'
 import { word } from '../../tables/arguments.ts'
@@ -6,9 +7,11 @@ import { cellOf } from '../../tables/columns.ts'
 import { clipped, printable } from '../../text/table.ts'
 import type { Listing } from '../listing.ts'
 import { answerOf, type Question } from '../question.ts'
+import { oneOf, text } from '../schema.ts'
 import { type Found, queried } from './engine-child.ts'
 import { type About, Loading } from './load.ts'
 import { sqlOf } from './netql.ts'
+import { DECLARED, inJson, typeOfColumn } from './types.ts'
 import { viewFields } from './views.ts'
 
 /** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
@@ -16,7 +19,16 @@ export const queryQuestion: Question = {
   name: ownLines.query.name,
   command: {
     line: ownLines.query,
-    records: { name: 'query', fields: {} },
+    records: {
+      name: 'query',
+      fields: {},
+      beside: {
+        columns: {
+          type: 'array',
+          items: { type: 'object', properties: { name: text, type: oneOf(...Object.keys(DECLARED)) } },
+        },
+      },
+    },
   },
   async answer(asked, from, at) {
     let about: About | undefined
@@ -37,8 +49,9 @@ export const queryQuestion: Question = {
     const cut = found.isCut ? [allNotes.of('query-cut', { rows: found.rows.length })] : []
     const notes = [...readAs, ...about!.notes, ...cut]
     if (asked.args.csv === true) return { text: csvOf(found), notes }
-    const listing = listingOf(found, isCut)
-    return answerOf(listing, asked, notes, health, at, unreadable)
+    const columns = columnsOf(found)
+    const answer = answerOf(listingOf(found, columns, isCut), asked, notes, health, at, unreadable)
+    return 'json' in answer ? { ...answer, json: { columns, ...answer.json } } : answer
   },
 }
 
@@ -48,15 +61,31 @@ const namesUnknown = (error: unknown) =>
   error.reason.code === 'bad-query' &&
   /^no such /.test(error.reason.facts.problem)
 
-function listingOf({ columns, rows, isCut }: Found, isMissing: boolean): Listing {
-  const names = distinctNames(columns)
+function columnsOf({ columns, declared, rows }: Found): QueryColumn[] {
+  return distinctNames(columns).map((name, i) => ({
+    name,
+    type: typeOfColumn(
+      declared[i] ?? null,
+      rows.map((row) => row[i] ?? null),
+    ),
+  }))
+}
+
+function listingOf(
+  { columns: heads, rows, isCut }: Found,
+  columns: readonly QueryColumn[],
+  isMissing: boolean,
+): Listing {
   return {
     name: 'query',
     count: rows.length,
     isCut: isCut || isMissing,
-    heads: columns,
+    heads,
     cells: () => rows.map((row) => row.map(cellOf)),
-    records: () => rows.map((row) => Object.fromEntries(names.map((name, i) => [name, row[i]]))),
+    records: () =>
+      rows.map((row) =>
+        Object.fromEntries(columns.map(({ name, type }, i) => [name, inJson(row[i] ?? null, type)])),
+      ),
   }
 }
 
@@ -72,7 +101,7 @@ function distinctNames(columns: readonly string[]): string[] {
 
 /** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
 function csvOf({ columns, rows }: Found): string {
-  const cellIn = (text: string) => (/[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text)
+  const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const lines = [columns, ...rows.map((row) => row.map(cellOf))]
   return lines.map((cells) => `${cells.map((cell) => cellIn(printable(cell))).join(',')}\n`).join('')
 }

@@ -1,11 +1,15 @@
+import type { ColumnType } from '../../model/query-column.ts'
 import { COUNTERS } from '../../stats/names.ts'
 import { shownAs, tables } from '../../tables/index.ts'
-import type { Table } from '../../tables/table.ts'
+import { type Table, typeOfField } from '../../tables/table.ts'
+
+/** In their order, with what their values are. */
+export type Fields = Readonly<Record<string, ColumnType>>
 
 /** What a query can name. Its fields have the names that they have in JSON. */
 export interface View {
   readonly name: string
-  readonly fields: readonly string[]
+  readonly fields: Fields
   /** Those of them that identify a row. */
   readonly keys: readonly string[]
   readonly about: string
@@ -21,11 +25,15 @@ export const [BEFORE, AFTER] = ['Before', 'After']
 /** What identifies a row of a table among those of all hosts. */
 const keysOf = (table: Table) => ['hostname', ...table.keys]
 
+/** These fields of a table, with each of these endings. */
+const typed = (table: Table, fields: readonly string[], ends = ['']): Fields =>
+  Object.fromEntries(fields.flatMap((field) => ends.map((end) => [field + end, typeOfField(table, field)])))
+
 /** How the rows are. */
 function rowsOf(table: Table): View {
   return {
     name: table.name.replaceAll('-', '_'),
-    fields: ['hostname', ...table.fields, 'lastChanged'],
+    fields: { hostname: 'text', ...typed(table, table.fields), lastChanged: 'time' },
     keys: keysOf(table),
     about: table.shows[0]?.summary ?? `what completes ${shownAs(table.name)}`,
     table,
@@ -38,12 +46,12 @@ function changesOf(table: Table): View {
   const others = table.fields.filter((field) => !table.keys.includes(field))
   return {
     name: `${name}_changes`,
-    fields: [
-      ...keysOf(table),
-      'dbState',
-      ...others.flatMap((field) => [field + BEFORE, field + AFTER]),
-      'lastChanged',
-    ],
+    fields: {
+      ...typed(table, keysOf(table)),
+      dbState: 'text',
+      ...typed(table, others, [BEFORE, AFTER]),
+      lastChanged: 'time',
+    },
     keys: [...keysOf(table), 'lastChanged'],
     about: `what became of the rows of ${name}`,
     table,
@@ -53,14 +61,20 @@ function changesOf(table: Table): View {
 
 export const AGENTS: View = {
   name: 'agents',
-  fields: ['hostname', 'status', 'version', 'lastHeard'],
+  fields: { hostname: 'text', status: 'text', version: 'text', lastHeard: 'time' },
   keys: ['hostname'],
   about: 'The agents, and whether each is heard of',
 }
 
 export const STATISTICS: View = {
   name: 'interface_stats',
-  fields: ['hostname', 'interface', ...COUNTERS, 'samples', 'firstSample', 'lastSample'],
+  fields: {
+    hostname: 'text',
+    interface: 'text',
+    ...Object.fromEntries([...COUNTERS, 'samples'].map((field) => [field, 'integer'])),
+    firstSample: 'time',
+    lastSample: 'time',
+  },
   keys: ['hostname', 'interface'],
   about: 'What the interfaces counted; of the last 5 minutes',
 }
