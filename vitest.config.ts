@@ -33,9 +33,10 @@ export default defineConfig(({ mode }) => ({
     testTimeout: 240_000,
     hookTimeout: 240_000,
     expect: { poll: { timeout: 60_000 } },
-    // Three: a cluster under load takes half a core while a test waits, so four leave nothing for the work
-    // (docs/tests.md). Booted machines have one network between them.
-    maxWorkers: mode === 'machines' ? 1 : 3,
+    // A cluster under load takes half a core while a test waits, so more leave nothing for the work. The two
+    // files with a network of FRR mostly wait (docs/tests.md).
+    // Booted machines have one network between them.
+    maxWorkers: mode === 'machines' ? 1 : 4,
     // A process for each file cost 0.35 s of a core each, to load the same modules again (docs/tests.md).
     isolate: mode === 'machines',
     sequence: { sequencer: LongestFirst },
