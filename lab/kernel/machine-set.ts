@@ -40,8 +40,8 @@ export class KernelSet {
   /** Makes the network. Needs root. */
   create(): void {
     process.on('exit', this.remover)
-    execFileSync('ip', ['netns', 'add', this.namespace])
-    const on = (...words: string[]) => execFileSync('ip', ['-n', this.namespace, ...words])
+    ip('netns', 'add', this.namespace)
+    const on = (...words: string[]) => ip('-n', this.namespace, ...words)
     on('link', 'add', 'br0', 'type', 'bridge')
     on('link', 'set', 'br0', 'up')
     for (const { name } of SERVERS) {
@@ -57,6 +57,9 @@ export class KernelSet {
   remove(): void {
     process.off('exit', this.remover)
     for (const machine of this.machines) machine.remove()
-    if (existsSync(`/run/netns/${this.namespace}`)) execFileSync('ip', ['netns', 'delete', this.namespace])
+    if (existsSync(`/run/netns/${this.namespace}`)) ip('netns', 'delete', this.namespace)
   }
 }
+
+/** Throws if it fails, or does not end: a device that is still in use holds it up. */
+const ip = (...words: string[]) => execFileSync('ip', words, { timeout: 60_000 })

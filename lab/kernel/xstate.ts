@@ -58,7 +58,10 @@ export function xstateLibrary(): string {
   const [source, fresh] = [`${kept}.${process.pid}.c`, `${kept}.${process.pid}`]
   try {
     writeFileSync(source, SOURCE)
-    const run = spawnSync('gcc', ['-O2', '-shared', '-fPIC', '-o', fresh, source], { encoding: 'utf8' })
+    const run = spawnSync('gcc', ['-O2', '-shared', '-fPIC', '-o', fresh, source], {
+      encoding: 'utf8',
+      timeout: 120_000,
+    })
     if (run.status !== 0)
       throw new Error(`gcc could not compile for linux.uml: ${run.error?.message ?? run.stderr}`)
     renameSync(fresh, kept)
