@@ -133,6 +133,18 @@ describe('what is typed becomes an edit', () => {
     })
   })
 
+  test('the log-in to the mail server', () => {
+    const typed = {
+      name: 'noc',
+      'mail-server': 'm',
+      sender: 's@x',
+      receiver: 'a@x',
+      user: 'u',
+      password: 'p q',
+    }
+    expect(edit('email', typed)).toMatchObject({ keys: { user: 'u', password: 'p q' } })
+  })
+
   test.each([
     [{ ip: '10.0.0.9' }, 'udp://10.0.0.9:514'],
     [{ ip: '10.0.0.9', '1-65535': '601', tcp: true }, 'tcp://10.0.0.9:601'],

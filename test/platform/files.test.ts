@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import {
+import fs, {
   chownSync,
   closeSync,
   lstatSync,
@@ -14,9 +14,10 @@ import {
   watch,
   writeFileSync,
 } from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest'
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { openTheirs, readIfThere, replaceFile } from '../../src/platform/files.ts'
 import { skip } from '../setup/skip.ts'
 import { smallDisk } from '../support/small-disk.ts'
@@ -50,6 +51,26 @@ describe('replacing a file', () => {
     expect(readFileSync(path, 'utf8')).toBe('two')
     expect(statSync(path).mode & 0o777).toBe(0o640)
     expect(readdirSync(join(folder, 'a'))).toEqual(['b'])
+  })
+
+  it('has the text on the disk before it takes the name, and the name after: no test can cut the power', () => {
+    const done: string[] = []
+    const { fsyncSync, renameSync } = fs
+    vi.spyOn(fs, 'fsyncSync').mockImplementation((file) => {
+      done.push(fs.fstatSync(file).isDirectory() ? 'folder' : `${fs.fstatSync(file).size} bytes`)
+      fsyncSync(file)
+    })
+    vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {
+      done.push('name')
+      renameSync(from, to)
+    })
+    syncBuiltinESMExports()
+    onTestFinished(() => {
+      vi.restoreAllMocks()
+      syncBuiltinESMExports()
+    })
+    replaceFile(join(folder, 'file'), 'one')
+    expect(done).toEqual(['3 bytes', 'name', 'folder'])
   })
 
   it('removes what a killed writer has left, and not what another one writes now', () => {
