@@ -41,6 +41,8 @@ if [ -e /etc/lab/frr.conf ]; then
   echo 0 >/proc/sys/net/ipv6/icmp/ratelimit
   install -o frr -g frr -m 640 /etc/lab/frr.conf /etc/frr/frr.conf
   sed -i -f /etc/lab/daemons /etc/frr/daemons
+  # After 20 s, as usual, it would end a start that a busy machine has not finished, before the configuration is read.
+  echo 'watchfrr_options="--restart-timeout=300"' >>/etc/frr/daemons
   /usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1 || { cat /var/log/frr-start.log >&2; exit 1; }
 fi
 mkdir -p /run/lldpd

@@ -117,7 +117,10 @@ sed -i 's/^bgpd=no/bgpd=yes/' /etc/frr/daemons
 configuration leaf1 65001 10.0.0.5 >/etc/frr/frr.conf
 configuration leaf2 65002 10.0.0.6 >/etc/frr/leaf2/frr.conf
 touch /etc/frr/leaf2/vtysh.conf
-chown -R frr:frr /etc/frr /run/frr/leaf2
-systemctl start frr
+chown -R frr:frr /etc/frr /run/frr
+# Not by FRR's unit: its watchfrr ends a start after 20 s, which took longer here, and the daemons then ran without
+# their configuration.
+for daemon in zebra bgpd; do /usr/lib/frr/$daemon -d -A 127.0.0.1; done
+vtysh -b
 for daemon in zebra bgpd; do ip netns exec leaf2 /usr/lib/frr/$daemon -N leaf2 -d -A 127.0.0.1; done
 ip netns exec leaf2 vtysh -N leaf2 -b
