@@ -4,7 +4,7 @@ import type { HistoryFile } from './file.ts'
 import { MOST_DAMAGES, OPEN } from './ledger.ts'
 import { DamagedPiece, isWhole } from './piece.ts'
 
-/** Bytes that are looked at in a second: a hundredth of a core, and 3.6 GB in an hour. */
+/** Bytes that are looked at in a second: 3.8 GB in an hour. */
 const BYTES = 2 ** 20
 const [SECOND_MS, DAY_MS] = [1000, 86_400_000]
 
