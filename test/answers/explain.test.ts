@@ -32,7 +32,7 @@ describe('netq check bgp explain', () => {
     const past = made(begin)
     past.add(begin, 'leaf01', { bgp: session('established'), link: port('swp51') })
     past.add(begin, 'spine01', { link: [port('swp1'), port('swp2')] })
-    past.add(NOW - 20 * MINUTE, 'spine01', { link: port('swp2', { mtu: 1500 }) })
+    past.add(Math.max(begin, NOW - 20 * MINUTE), 'spine01', { link: port('swp2', { mtu: 1500 }) })
     past.add(NOW - 601 * SECOND, 'spine01', { link: port('swp1', { state: 'down', adminState: 'down' }) })
     past.add(NOW - 600 * SECOND, 'leaf01', { bgp: session('failed', 'Interface down') })
     past.add(NOW - 5 * MINUTE, 'leaf01', { bgp: session('failed', 'Hold Timer Expired') })
@@ -59,6 +59,30 @@ When    Hostname    Table    What            Change
 10m:0s  leaf01      bgp      swp51(spine01)  state: established -> failed, reason: Interface down
 10m:1s  spine01     link     swp1            state: up -> down, admin state: up -> down
 `)
+  })
+
+  const since = NOW - 620 * SECOND
+  it.each<[string, number, (past: PastMade) => void, string[]]>([
+    ['all', NOW - 60 * MINUTE, () => {}, []],
+    ['the past begins in it', since, () => {}, ['past-begins']],
+    [
+      'a gap ends in it',
+      NOW - 60 * MINUTE,
+      ({ file }) => file.addGap({ from: since - MINUTE, until: since, why: 'it was away' }),
+      ['changes-unknown'],
+    ],
+    [
+      'the other end is forgotten',
+      NOW - 60 * MINUTE,
+      (p) => p.file.setShortened('spine01', since),
+      ['forgotten'],
+    ],
+    ['a table is forgotten', NOW - 60 * MINUTE, (p) => p.file.setTableSince('route', since), ['forgotten']],
+  ])('says what it knows of the minute before: %s', async (_, begin, lose, codes) => {
+    const past = broken(begin)
+    lose(past)
+    const { notes } = await check(past, 'bgp', { explain: true })
+    expect(notes.map(({ code }) => code)).toEqual(['as-of', ...codes])
   })
 
   it('says that it failed before the past was kept', async () => {

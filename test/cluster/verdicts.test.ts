@@ -50,12 +50,11 @@ let cluster: TestCluster
 let agents: Agent[] = []
 beforeAll(async () => {
   cluster = new TestCluster()
-  for (const server of cluster.servers) {
-    server.extras = ['netq-history']
-    // It would be started again where it was killed, as soon as it is asked.
-    server.netqdWhenAsked = false
-  }
+  // It would be started again where it was killed, as soon as it is asked.
+  for (const server of cluster.servers) server.netqdWhenAsked = false
   await cluster.form()
+  // Else the first rows of the agents are changes on one server, and were there before on another.
+  await cluster.keepPast()
   agents = [...network.agents.keys()].map((host) => agentOn(host, cluster))
   for (const agent of agents) agent.start()
 })
@@ -120,11 +119,6 @@ function differences({ checks, notes = [] }: Answer, right: readonly Checked[]):
 
 test('the three servers judge alike before, in and after a failover', async () => {
   await allSay({ agents: 'passed', bgp: 'passed', mtu: 'unknown', ospf: 'unknown' })
-  await until('all of them keep the past of that', async () => {
-    for (const name of NAMES)
-      expect((await cluster.netq(name, 'check', 'bgp', 'around', 'now')).status, name).toBe(EXIT.done)
-    return true
-  })
   network.change('leaf02', 'swp51', { mtu: 1500 })
   network
     .drop('bgp', ({ hostname }) => hostname === 'leaf02')

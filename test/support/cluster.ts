@@ -97,6 +97,23 @@ export class TestCluster extends LabCluster {
       }
   }
 
+  /**
+   * Starts netq-history on the servers of a formed cluster, and waits until each past has begun. One that
+   * runs before its server joins begins once more after that, and nothing shows when.
+   */
+  async keepPast(): Promise<void> {
+    const keep = async (server: LabServer) => {
+      server.extras = [...server.extras, 'netq-history']
+      await server.services.start('netq-history')
+      await until(`${server.name} keeps the past`, async () => {
+        const { status, err } = await this.netq(server.name, 'show', 'past')
+        if (status !== 0) throw new Error(err)
+        return true
+      })
+    }
+    await Promise.all(this.servers.map(keep))
+  }
+
   async settled(name: string): Promise<void> {
     await until(`all servers are ok on ${name}`, () => this.allOk(this.named(name)))
   }
@@ -154,7 +171,7 @@ export class TestCluster extends LabCluster {
    */
   async verdict(names: readonly string[], shortened = false): Promise<string> {
     await this.quiet()
-    const verdicts = new Map<string, string>()
+    const verdicts = new Map(names.map((name) => [name, `${name} could not be checked`]))
     await until('the servers hold everything', async () => {
       for (const name of names) {
         const { lost, duplicated, faults } = await this.history.check(this.named(name), shortened)

@@ -2,7 +2,7 @@ import { newestOf } from '../../history/changes.ts'
 import { type Note, notes } from '../../model/note.ts'
 import { shownTables } from '../../tables/index.ts'
 import { lldp } from '../../tables/lldp.ts'
-import { type Changed, changedIn } from '../changes/between.ts'
+import { type Changed, changedIn, notKept } from '../changes/between.ts'
 import type { KnownSpan } from '../question.ts'
 import type { Check, Test } from './check.ts'
 import type { Evidence } from './evidence.ts'
@@ -63,15 +63,19 @@ export async function explain(
   }
   const { reach, why } = back
   const isOpen = failed.some((found) => !begun.has(found))
-  const oldest = isOpen ? reach : Math.min(...[...begun.values()].map(({ at }) => at))
+  const first = Math.min(...[...begun.values()].map(({ at, changed }) => Math.min(at, changed))) - BEFORE_MS
+  const ends = new Set([...begun.keys()].flatMap((found) => endsOf(found, evidence)))
+  const oldest = isOpen ? Math.min(reach, first) : first
   return {
     begun,
     reach,
     changes: await changesBefore(begun, evidence, known),
     notes: [
-      ...known.notes.filter(
-        (note) => note.code === 'changes-unknown' && Date.parse(note.facts.until) >= oldest,
+      // Of all that the past lacks, what lies in the time that was looked at.
+      ...known.notes.filter((note) =>
+        note.code === 'changes-unknown' ? Date.parse(note.facts.until) >= oldest : first < known.from,
       ),
+      ...(begun.size > 0 ? notKept({ ...known, from: first }, shownTables, (host) => ends.has(host)) : []),
       ...(isOpen ? [notes.of('failed-before', { time: new Date(reach).toISOString(), why })] : []),
     ],
   }
