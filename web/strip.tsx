@@ -9,12 +9,20 @@ const HOUR_MS = 3_600_000
 /** How high what came of an hour is drawn: without a colour, too, the worst is seen first. */
 const HEIGHTS: Readonly<Record<string, number>> = { passed: 0.3, unknown: 0.6, failed: 1 }
 const ORDER = Object.keys(HEIGHTS)
+const LACKS = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten', 'stale']
 
 /** What came of a check in each hour, the last one at the end; undefined: it was not made. */
 export type Strip = readonly (string | undefined)[]
 
-/** How the scheduled checks went in the last day, by their names; empty where the past is not kept. */
-export function useStrips(around: string | undefined): ReadonlyMap<string, Strip> {
+interface Strips {
+  /** By the names of the checks; empty where the past is not kept. */
+  readonly strips: ReadonlyMap<string, Strip>
+  /** What is not known of that day: such an hour is drawn like one in which no check was made. */
+  readonly notes: readonly string[]
+}
+
+/** How the scheduled checks went in the last day. */
+export function useStrips(around: string | undefined): Strips {
   const until = useMemo(() => momentOf(around ?? 'now', Date.now()), [around])
   const span =
     around === undefined
@@ -26,7 +34,11 @@ export function useStrips(around: string | undefined): ReadonlyMap<string, Strip
   return useMemo(() => {
     const rows = answer && until !== undefined ? rowsIn(answer, 'validation-history') : []
     const byName = Map.groupBy(rows, ({ name }) => String(name))
-    return new Map([...byName].map(([name, own]) => [name, stripOf(own, until!)]))
+    const lacks = rows.length === 0 ? [] : (answer?.notes ?? []).filter(({ code }) => LACKS.includes(code))
+    return {
+      strips: new Map([...byName].map(([name, own]) => [name, stripOf(own, until!)])),
+      notes: lacks.map(({ sentence }) => `Of the bars of the last day: ${sentence}`),
+    }
   }, [answer, until])
 }
 

@@ -48,7 +48,7 @@ interface Overview extends Answer {
 function All({ questions }: { readonly questions: readonly Question[] }) {
   const { around } = useAddress()
   const { answer, refusal, waiting } = useAnswer<Overview>(addressOf('/api/v1/check-all'))
-  const strips = useStrips(around)
+  const { strips, notes: ofStrips } = useStrips(around)
   if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
   if (!answer) return <Waiting />
   const checks = [...answer.checks].sort((a, b) => ORDER.indexOf(a.verdict) - ORDER.indexOf(b.verdict))
@@ -64,7 +64,7 @@ function All({ questions }: { readonly questions: readonly Question[] }) {
         ))}
       </div>
       {waiting && <Waiting />}
-      <Notes notes={notesOf(answer, around)} />
+      <Notes notes={[...notesOf(answer, around), ...ofStrips]} />
       <ul class="checks" aria-label="Checks">
         {checks.map((one) => (
           <li key={one.check}>
@@ -106,7 +106,8 @@ function One({ question }: { readonly question: Question }) {
   const plain = useAnswer<Explained>(isPlain ? addressOf(asked) : undefined, round)
   const { answer, refusal, waiting } = isPlain ? plain : explained
   const name = question.name.replace('check-', '')
-  const strip = useStrips(around).get(name)
+  const { strips, notes: ofStrips } = useStrips(around)
+  const strip = strips.get(name)
   const again = () => {
     setRound(round + 1)
     // The copy of this server may have it a moment later.
@@ -129,7 +130,7 @@ function One({ question }: { readonly question: Question }) {
       {refusal && <Notes notes={[refusal.message]} grade="bad" />}
       {waiting && <Waiting />}
       {answer && why !== undefined && <Notes notes={[why]} />}
-      {answer && <Notes notes={notesOf(answer, around)} />}
+      {answer && <Notes notes={[...notesOf(answer, around), ...(strip ? ofStrips : [])]} />}
       <ul class="tests" aria-label="Tests">
         {answer?.tests.map((test) => (
           <li key={test.number}>

@@ -16,7 +16,7 @@ export interface Wired {
   readonly wiring: Wiring
   readonly notes: readonly string[]
   /** Who was heard by LLDP and is not any more, by the rows for which that was asked. */
-  readonly lost: { readonly of: string; readonly changes: Answer }
+  readonly lost: { readonly of: string; readonly changes: Answer; readonly isSure: boolean }
 }
 
 /** Who is wired to whom, now or at the moment of the page. It is made of questions that everybody can ask. */
@@ -43,8 +43,7 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
     answerTo('bgp'),
   ])
   const [agents, lldp, down, bgp] = answers
-  const of = JSON.stringify(lldp.lldp)
-  const lost = before?.lost.of === of ? before.lost : { of, changes: await changesBefore(lldp) }
+  const lost = await lostOf(lldp, before?.lost)
   const uncompared = { notes: ((await blueprint).notes ?? []).filter(({ code }) => code === 'not-compared') }
   const notes = [...answers, lost.changes, uncompared].flatMap((answer) => notesOf(answer, around))
   return {
@@ -59,6 +58,18 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
     notes: [...new Set(notes)],
     lost,
   }
+}
+
+/**
+ * It is asked again when the neighbours are others, and once more after that: the past learns of a broken
+ * cable a moment later than the rows of now.
+ */
+async function lostOf(lldp: Answer, before: Wired['lost'] | undefined): Promise<Wired['lost']> {
+  const of = JSON.stringify(lldp.lldp)
+  if (before?.of === of && before.isSure) return before
+  const changes = await changesBefore(lldp)
+  const isWhole = !changes.notes?.some(({ code }) => code === 'stale' || code === 'no-changes')
+  return { of, changes, isSure: before?.of === of && isWhole }
 }
 
 /** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */

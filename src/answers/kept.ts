@@ -2,6 +2,7 @@ import { sizesOf } from '../history/room.ts'
 import { GB, pastBytes, pastDays } from '../model/limits.ts'
 import { notes } from '../model/note.ts'
 import { ownLines } from '../model/questions.ts'
+import { ageNotes } from '../store/copy-notes.ts'
 import { shownAs, shownNames } from '../tables/index.ts'
 import { binaryAmount } from '../text/amount.ts'
 import { byNature } from '../text/natural.ts'
@@ -55,7 +56,13 @@ export const retentionQuestion: Question = {
         ]),
       records: () => tables,
     }
-    return answerOf(listing, asked, [], { ...NOTHING, markerTime: now }, now)
+    return answerOf(
+      listing,
+      asked,
+      ageNotes(await past.at(now, now).health(), now),
+      { ...NOTHING, markerTime: now },
+      now,
+    )
   },
 }
 
@@ -91,6 +98,7 @@ export const pastQuestion: Question = {
         .map(({ from, until, why }) =>
           notes.of('changes-unknown', { from: isoSecond(from), until: isoSecond(until), why }),
         ),
+      ...ageNotes(await past.at(now, now).health(), now),
       ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
     ]
     const listing = {

@@ -3,12 +3,12 @@ import { type Note, notes } from '../model/note.ts'
 import { ownLines } from '../model/questions.ts'
 import type { Scheduled } from '../model/validation.ts'
 import { resultIn, VALIDATION } from '../model/validation-happening.ts'
-import { copyNotes } from '../store/copy-notes.ts'
+import { ageNotes, copyNotes } from '../store/copy-notes.ts'
 import { nameAsked, word } from '../tables/arguments.ts'
 import { ago } from '../text/duration.ts'
 import { globMatcher } from '../text/glob.ts'
 import { byNature } from '../text/natural.ts'
-import { MOST, sinceYesterday, timesOf, WITHIN_MS } from './changes/between.ts'
+import { MOST, notKept, sinceYesterday, timesOf, WITHIN_MS } from './changes/between.ts'
 import { VERDICTS } from './checks/answer.ts'
 import type { Listing } from './listing.ts'
 import { rangeAsked } from './past.ts'
@@ -67,6 +67,8 @@ export const validationHistoryQuestion: Question = {
     const told = [
       notes.of('changes', timesOf(known)),
       ...known.notes,
+      ...notKept(known, [], (host) => host === OF_SERVERS),
+      ...ageNotes(await known.store.health(), known.to),
       ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
       ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
     ]

@@ -57,11 +57,12 @@ export const notes = vocabulary({
   'no-copy': plain(
     "STALE: this server has never had the master's data; an empty answer does not mean that there is nothing.",
   ),
-  stale: kind(
-    { seconds: amount },
-    (f) =>
-      `STALE: this is as of ${lasting(f.seconds)} ago: nothing has reached this server from the master since ` +
-      "(or this server's clock is ahead).",
+  stale: kind({ seconds: amount, ofPast: optional(flag) }, (f) =>
+    f.ofPast
+      ? `STALE: the last ${lasting(f.seconds)} of this are missing in the past of this server: its ` +
+        'netq-history does not run or is behind, or nothing reaches this server from the master.'
+      : `STALE: this is as of ${lasting(f.seconds)} ago: nothing has reached this server from the master ` +
+        "since (or this server's clock is ahead).",
   ),
   'clock-behind': kind(
     { seconds: amount },

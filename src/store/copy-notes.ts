@@ -27,12 +27,13 @@ function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
   ]
 }
 
-function ageNotes(copy: Copy, now: number): Note[] {
+/** Of that, only whether the copy reaches up to this moment. */
+export function ageNotes(copy: Copy, now: number): Note[] {
   const seconds = (now - copy.markerTime) / 1000
   if (copy.isMaster && isStale(copy, now))
     return [notes.of('no-writes', copy.markerTime > 0 ? { seconds } : {})]
   if (copy.markerTime <= 0) return [notes.of('no-copy')]
-  if (isStale(copy, now)) return [notes.of('stale', { seconds })]
+  if (isStale(copy, now)) return [notes.of('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
   if (copy.markerTime - now > MARK_STALE_MS) return [notes.of('clock-behind', { seconds: -seconds })]
   return []
 }

@@ -65,6 +65,14 @@ it('a node that cannot be judged any more has not healed', async () => {
   expect(exit).toBe(2)
 })
 
+it('a failure is not new where the past knows nothing of then', async () => {
+  const past = upgraded()
+  past.file.setTableSince('bgp', NOW - HOUR / 2)
+  const { body, exit } = await compare(past, 'bgp', onlySessions)
+  expect(body).toContain('0 new, 2 not judged then, 0 not judged any more, 0 still failing, 0 healed')
+  expect(exit).toBe(2)
+})
+
 it('what one test cannot judge, then and now, hides nothing of what another one judges', async () => {
   const past = new PastMade(NOW - 2 * HOUR)
   onTestFinished(() => past.close())

@@ -161,7 +161,7 @@ describe('what is not known of a while', () => {
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
     const past = made()
     past.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW - 10 * MINUTE })
-    expect(await told(past, between('1h', 'now'))).toContain('STALE: this is as of 10m:0s ago')
+    expect(await told(past, between('1h', 'now'))).toContain('STALE: the last 10m:0s of this are missing')
     expect(await told(past, between('1h', 'now'), 'leaf99')).toContain('UNKNOWN: no agent called leaf99')
   })
 
@@ -351,6 +351,18 @@ it('show retention says since when each table is kept, for how long at most, and
     ...{ bytes: expect.any(Number), bytesPerDay: expect.any(Number) },
   })
 })
+
+it.each(['past', 'retention', 'validation-history', 'changes'])(
+  'show %s says that the past has ended, and not that the store has',
+  async (question) => {
+    const past = made()
+    past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR })
+    const { notes } = await past.ask({ question, args: {} })
+    expect(notesText(notes)).toMatch(
+      /^STALE: the last 1h:0m:0s of this are missing .* netq-history does not run/m,
+    )
+  },
+)
 
 it('show past says since when it is kept, and which hosts take the room', async () => {
   const { body, notes } = await made().ask({ question: 'past', args: {} })

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { packed } from '../../src/history/piece.ts'
-import { NOW, SECOND, show } from './fake-reader.ts'
+import { agent, FakeReader, NOW, SECOND, show, stored } from './fake-reader.ts'
 import { PastMade } from './past-kept.ts'
 
 const MINUTE = 60 * SECOND
@@ -52,6 +52,33 @@ it.each([
   past.close()
   expect(exit).toBe(status)
   expect(/^leaf01 +how often it lost links: the past begins 10m:0s ago/m.test(body)).toBe(status === 2)
+})
+
+it('a port that changed just before the past began may have done so all the time', async () => {
+  const begin = NOW - MINUTE
+  const past = new PastMade(begin)
+  const kept = (name: string, changed: number) =>
+    [name, { taken: begin, changed, row: JSON.stringify({ ...swp1('up'), interface: name }) }] as const
+  const base = new Map([kept('swp1', begin - 20 * SECOND), kept('swp2', NOW - 600 * MINUTE)])
+  past.file.addPiece({ host: 'leaf01', table: 'link', ms: begin, bytes: packed({ base, turns: [] }) })
+  past.add(NOW - 30 * SECOND, 'leaf01', { link: swp1('down') })
+  const { body, exit } = await flapsIn(past)
+  past.close()
+  expect(body).toMatch(/^leaf01 +how often it lost links: the past begins 1m:0s ago/m)
+  expect(exit).toBe(2)
+})
+
+it('nothing has passed while the past has no times', async () => {
+  const past = pastOf(NOW - 120 * MINUTE, times([50]))
+  past.file.addGap({ from: NOW - 20 * MINUTE, until: NOW + 20 * MINUTE, why: 'the clock was set back' })
+  const now = new FakeReader([agent('leaf01')], { link: [stored('leaf01', swp1('up'), NOW - MINUTE)] })
+  const { body, exit } = await past.ask(
+    { question: 'check-interfaces', args: { include: true, tests: '4' } },
+    now,
+  )
+  past.close()
+  expect(body).toMatch(/^leaf01 +how often it lost links: the clock was set back/m)
+  expect(exit).toBe(2)
 })
 
 it('fails where links were lost five times in the last hour, and nowhere else', async () => {

@@ -2,7 +2,7 @@ import { newestOf, type Span, type Transition } from '../../history/changes.ts'
 import { forgottenAt } from '../../history/past.ts'
 import { type Note, notes } from '../../model/note.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
-import { copyNotes } from '../../store/copy-notes.ts'
+import { ageNotes } from '../../store/copy-notes.ts'
 import { storedRow } from '../../store/stored-row.ts'
 import { shownAs, tableNamed } from '../../tables/index.ts'
 import type { StoredRow, Table } from '../../tables/table.ts'
@@ -161,11 +161,11 @@ export async function agentsNotes(
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
 ): Promise<Note[]> {
-  const [agents, { past: _, ...health }] = await Promise.all([store.agents(fits), store.health()])
+  const [agents, health] = await Promise.all([store.agents(fits), store.health()])
   const names = new Set(tables.map(({ name }) => shownAs(name)))
   const unreadable = unreadableOf(agents).filter(({ table, forgotten }) => names.has(table) && !forgotten)
   return [
-    ...copyNotes(health, to),
+    ...ageNotes(health, to),
     ...agentNotes(agents, health, to, ['Rotten', 'Waiting']),
     ...unreadableNotes(unreadable, to),
     ...[...names].flatMap((name) => leftOutNotes(agents, name)),

@@ -15,8 +15,10 @@ import { type Found, identityOf, type Result, unique } from './judge.ts'
 import { type Judgement, judgement } from './judgement.ts'
 
 /** What has become of a thing that a check judged at two moments, the worst first. */
-const FATES = ['new', 'not judged any more', 'still failing', 'healed'] as const
+const FATES = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
 type Fate = (typeof FATES)[number]
+/** It is counted only where there is any: most pasts know the earlier moment. */
+const SELDOM: Fate = 'not judged then'
 
 interface Fated {
   readonly fate: Fate
@@ -33,7 +35,7 @@ export interface Comparison {
   readonly records: readonly object[]
   /** What is to be known of then. */
   readonly notes: readonly Note[]
-  /** 1 if something fails that did not, 2 if something cannot be judged any more, or nothing could be. */
+  /** 1 if something fails that did not, 2 if that cannot be said of something, or of anything. */
   readonly exit: number
 }
 
@@ -70,7 +72,7 @@ export async function against(
     .sort((a, b) => FATES.indexOf(a.fate) - FATES.indexOf(b.fate))
   const count = (fate: Fate) => compared.filter((one) => one.fate === fate).length
   const nothing = results.every(({ counts }) => counts.things === 0)
-  const isOpen = nothing || count('not judged any more') > 0
+  const isOpen = nothing || count('not judged then') + count('not judged any more') > 0
   return {
     text: screenOf(compared, then, nothing),
     records: compared.map(comparedRecord),
@@ -89,8 +91,13 @@ function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
   const fails = among([...now.failed, ...now.suppressed])
   const wasOpen = among(before.open)
   const isOpen = among(now.open)
+  const fateOfFailure = (found: Found): Fate => {
+    if (failed(found)) return 'still failing'
+    // It may have failed for weeks.
+    return wasOpen({ ...found, about: {} }) || wasOpen(found) ? 'not judged then' : 'new'
+  }
   return [
-    ...now.failed.map((found): Fated => ({ found, fate: failed(found) ? 'still failing' : 'new' })),
+    ...now.failed.map((found): Fated => ({ found, fate: fateOfFailure(found) })),
     ...unique(now.open.filter((found) => !wasOpen(found))).map(
       (found): Fated => ({ found, fate: 'not judged any more' }),
     ),
@@ -122,7 +129,10 @@ function among(all: readonly Found[]): (found: Found) => boolean {
 }
 
 function screenOf(compared: readonly Compared[], then: number, nothing: boolean): string {
-  const counts = FATES.map((fate) => `${compared.filter((one) => one.fate === fate).length} ${fate}`)
+  const counts = FATES.flatMap((fate) => {
+    const { length } = compared.filter((one) => one.fate === fate)
+    return length === 0 && fate === SELDOM ? [] : `${length} ${fate}`
+  })
   const summary = `Compared with ${isoSecond(then)}: ${counts.join(', ')}.\n`
   if (nothing) return `${summary}There was nothing to judge.\n`
   if (compared.length === 0) return summary

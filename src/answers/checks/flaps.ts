@@ -84,17 +84,17 @@ function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
 function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
   const end = file.marks()?.until ?? 0
   if (end < to - SLACK_MS) return `the past ends ${ago(to - end)} ago`
-  const begins = [
-    known.from,
-    file.wholeSince(hostname, to)(link.name),
-    ...file.gaps().map(({ until }) => until),
-  ]
+  const gaps = file.gaps().filter((gap) => gap.from < to)
+  const lasting = gaps.find(({ until }) => until > to)
+  if (lasting) return lasting.why
+  const begins = [known.from, file.wholeSince(hostname, to)(link.name), ...gaps.map(({ until }) => until)]
   const begin = Math.max(...begins.filter((ms) => ms <= to))
   if (begin <= from) return undefined
-  // A port that was the same since before the hour, or is new since then, has lost no link unseen.
-  const isOpen = [...stateAt(file, hostname, link.name, begin).values()].some(({ changed, row }) => {
+  const changes = [...stateAt(file, hostname, link.name, begin).values()].flatMap(({ changed, row }) => {
     const stored = storedRow(hostname, { taken: begin, changed, row })
-    return stored && isPort(stored) && changed > from && changed < begin - SLACK_MS
+    return stored && isPort(stored) ? changed : []
   })
+  // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
+  const isOpen = changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - SLACK_MS)
   return isOpen ? `the past begins ${ago(to - begin)} ago` : undefined
 }

@@ -1,7 +1,7 @@
 import { eachTransition } from '../../history/changes.ts'
 import type { Note } from '../../model/note.ts'
 import type { AgentRecord, StoreHealth } from '../../model/rows.ts'
-import { copyNotes } from '../../store/copy-notes.ts'
+import { ageNotes, copyNotes } from '../../store/copy-notes.ts'
 import { storedRow } from '../../store/stored-row.ts'
 import { shownAs } from '../../tables/index.ts'
 import type { StoredRow } from '../../tables/table.ts'
@@ -95,8 +95,8 @@ export class Loading {
     const tables = all.map(({ table }) => table!)
     const { known, notes } = knownLately(this.asked, tables, this.from.past, this.at)
     // Where netq-history is behind, the rows of now may be fresh all the same.
-    const { markerTime } = await known.store.health()
-    this.notes.push(...notes, ...(this.asked.args.around === true ? [] : copyNotes({ markerTime }, known.to)))
+    const health = await known.store.health()
+    this.notes.push(...notes, ...(this.asked.args.around === true ? [] : ageNotes(health, known.to)))
     this.changed = known.hosts.filter(fitting(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)
