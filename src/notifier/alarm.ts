@@ -25,6 +25,8 @@ export class Alarm {
   /** The stop that was told, and whose end is to be told. */
   told: Stop | undefined
   private since: number | undefined
+  /** The last mark when the trouble was first seen: a later look may have one of after its end already. */
+  private mark = 0
 
   /** @param told by an earlier life of this process */
   constructor(told?: Stop) {
@@ -40,6 +42,7 @@ export class Alarm {
     if (reason === undefined) {
       const { told } = this
       this.since = undefined
+      this.mark = 0
       this.told = undefined
       return (
         told &&
@@ -47,8 +50,9 @@ export class Alarm {
       )
     }
     this.since ??= now
+    this.mark ||= lastMark
     if (this.told || now - this.since < PATIENCE_MS) return undefined
-    const since = lastMark > 0 ? lastMark : this.since
+    const since = this.mark || this.since
     this.told = { since, reason }
     return writesEvent({ taken: true, reason: null, since: 0 }, { taken: false, reason, since }, since, now)
   }

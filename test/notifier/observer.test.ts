@@ -232,6 +232,12 @@ describe('the alarm', () => {
     expect(end?.message).toContain('1m:2s')
   })
 
+  test('a stop that ends as it is told has the name that the other servers gave it', () => {
+    const alarm = new Alarm()
+    alarm.judge(stop, NOW, NOW + 2000)
+    expect(alarm.judge(stop, NOW + 10_000, NOW + 10_100)).toMatchObject({ id: `writes-${NOW}` })
+  })
+
   test('a process that was restarted in between tells the end only', () => {
     const alarm = new Alarm({ since: NOW, reason: stop! })
     expect(alarm.judge(stop, NOW, NOW + 20_000)).toBeUndefined()
