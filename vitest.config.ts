@@ -27,7 +27,13 @@ export default defineConfig(({ mode }) => ({
     include: ['test/**/*.test.ts'],
     // They boot machines for minutes: `npm run test:machines`.
     exclude: mode === 'machines' ? [] : ['test/machines/**'],
-    setupFiles: ['test/setup/share.ts', 'test/setup/transcript.ts', 'test/setup/spent.ts'],
+    setupFiles: [
+      'test/setup/share.ts',
+      'test/setup/given-back.ts',
+      'test/setup/seed.ts',
+      'test/setup/transcript.ts',
+      'test/setup/spent.ts',
+    ],
     globalSetup: ['test/setup/leaks.ts'],
     // Servers that elect a master need seconds; a machine with other work on it needs several times as many.
     testTimeout: 240_000,

@@ -1,7 +1,7 @@
 /**
  * Whether the long loops run whole: `NETQ_TEST_THOROUGH=1 npm test`. The figures in docs/ are from such runs.
  */
-const thorough = process.env.NETQ_TEST_THOROUGH === '1'
+export const thorough = process.env.NETQ_TEST_THOROUGH === '1'
 
 /** All of these, or, in a run that is not thorough, so many spread over them; says so. */
 export function sample<T>(what: string, all: readonly T[], count: number): T[] {
