@@ -26,14 +26,10 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
   await progress.step('an agent collects the state of this host', async () => {
     await cluster.netq(undefined, 'config', 'add', 'server', ...cluster.addresses)
     await cluster.netq(undefined, 'config', 'restart', 'agent')
-    await until(
-      'this host is shown',
-      async () => {
-        const { out } = await cluster.netq('ts01', hostname(), 'show', 'interfaces', 'count')
-        return /Count of matching link records: [1-9]/.test(out)
-      },
-      20_000,
-    )
+    await until('this host is shown', async () => {
+      const { out } = await cluster.netq('ts01', hostname(), 'show', 'interfaces', 'count')
+      return /Count of matching link records: [1-9]/.test(out)
+    })
   })
   const history = new History()
   const agents = Array.from({ length: AGENTS }, (_, i) => {
@@ -51,39 +47,34 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
   try {
     for (const { agent } of agents) agent.start()
     await progress.step(`${AGENTS} agents push ${AGENTS * CHANGES_PER_SECOND} changes a second`, async () => {
-      await until('the first change is acknowledged', () => history.acknowledged() > 0, 10_000)
+      await until('the first change is acknowledged', () => history.acknowledged() > 0)
       await new Promise((resolve) => setTimeout(resolve, BEFORE_MS))
     })
     const master = await cluster.master()
-    if (!master) throw new Error('there is no master to kill')
     const killed = Date.now()
     const gap = await progress.step(
       `the master's server, ${master.name}, is killed; writes are acknowledged again`,
       async () => {
         await master.kill()
         const dead = Date.now()
-        await until('a change is acknowledged', () => history.acknowledgedSince(dead), 30_000)
+        await until('a change is acknowledged', () => history.acknowledgedSince(dead))
         await new Promise((resolve) => setTimeout(resolve, AFTER_MS))
         return history.longestGap(killed - 500, Date.now())
       },
     )
     await progress.step(`${master.name} is started again, and has caught up`, async () => {
       await master.start()
-      await until('all three servers are ok', () => cluster.allOk(master), 30_000)
+      await until('all three servers are ok', () => cluster.allOk(master))
     })
     for (const { quiet } of agents) quiet()
     const verdict = await progress.step(
       'all three servers hold every acknowledged change once, in order',
       async () => {
-        await until('everything is acknowledged', () => history.complete(), 10_000)
-        await until(
-          'all three servers hold the same',
-          async () => {
-            const verdicts = await Promise.all(cluster.servers.map((server) => history.check(server)))
-            return verdicts.every((one) => one.lost === 0)
-          },
-          10_000,
-        ).catch(() => {})
+        await until('everything is acknowledged', () => history.complete())
+        await until('all three servers hold the same', async () => {
+          const verdicts = await Promise.all(cluster.servers.map((server) => history.check(server)))
+          return verdicts.every((one) => one.lost === 0)
+        }).catch(() => {})
         return worst(await Promise.all(cluster.servers.map((server) => history.check(server))))
       },
     )

@@ -108,18 +108,24 @@ export class LabCluster {
   /** The page's command on each of these servers, as soon as its cts-auth answers. */
   async toldOfEachOther(addresses: readonly string[] = this.addresses): Promise<void> {
     for (const { name } of this.servers.filter(({ address }) => addresses.includes(address))) {
-      await until(
-        `add server works on ${name}`,
-        async () => {
-          return (await this.netq(name, 'config', 'ts', 'add', 'server', ...addresses)).status === 0
-        },
-        30_000,
-      )
+      await until(`add server works on ${name}`, async () => {
+        return (await this.netq(name, 'config', 'ts', 'add', 'server', ...addresses)).status === 0
+      })
     }
   }
 
-  /** The name of the server that all three agree to be the master, or undefined. */
-  async master(): Promise<LabServer | undefined> {
+  /** The master, once there is one that is ok: a report that comes late is enough for one look to fail. */
+  async master(): Promise<LabServer> {
+    let master: LabServer | undefined
+    await until('there is a master', async () => {
+      master = await this.masterNow()
+      return master !== undefined
+    })
+    return master!
+  }
+
+  /** The master that is ok by the first server that answers, or undefined. */
+  async masterNow(): Promise<LabServer | undefined> {
     for (const server of this.servers) {
       const { out, status } = await this.netq(server.name, 'config', 'ts', 'show', 'server', 'json')
       if (status !== 0) continue

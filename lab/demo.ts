@@ -119,7 +119,7 @@ async function demonstrate(
   ]) {
     process.stdout.write(`\nts01$ netq ${words.join(' ')}\n${(await cluster.netq('ts01', ...words)).out}`)
   }
-  const master = (await cluster.master()) ?? cluster.servers[0]!
+  const master = (await cluster.masterNow()) ?? cluster.servers[0]!
   process.stdout.write(`
 It runs. From a second terminal, in this folder:
   bin/netq show interfaces                     what the agents see

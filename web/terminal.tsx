@@ -122,7 +122,7 @@ export function Terminal() {
         ref={screen}
         onClick={() => String(getSelection()) === '' && input.current?.focus()}
       >
-        <div role="log" aria-label="Answers">
+        <div role="log" aria-label="Answers" aria-busy={isBusy}>
           {entries.length === 0 && (
             <p class="quiet">
               Type <code>show agents</code>, or <code>help</code>. Tab completes a word, the arrows bring

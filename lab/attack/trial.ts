@@ -68,7 +68,7 @@ async function attackAsIs(
   attack: AttackName,
   { from, ms }: { readonly from: string; readonly ms: number },
 ): Promise<Finding> {
-  const master = (await cluster.master())!
+  const master = await cluster.master()
   const others = cluster.addresses.filter((ip) => ip !== master.address)
   const begun = Date.now()
   const target = { servers: [master.address, ...others], agents: history.hosts, from, ms }

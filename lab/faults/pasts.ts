@@ -56,11 +56,11 @@ export class Pasts {
     last: string,
     restored: boolean,
   ): Promise<string[]> {
+    const late = () => servers.filter(({ paths }) => isBefore(cursorIn(paths.history), last))
+    await until('the pasts have all of the log', () => late().length === 0, FOLLOWED_MS).catch(() => {})
+    if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
     const pasts = servers.map(({ name, paths }) => ({ name, file: new HistoryFile(paths.history, true) }))
     try {
-      const late = () => pasts.filter(({ file }) => isBefore(file.marks()?.cursor ?? '0-0', last))
-      await until('the pasts have all of the log', () => late().length === 0, FOLLOWED_MS).catch(() => {})
-      if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
       const round = { from: this.end, to: timeOfEntry(last) }
       this.end = round.to
       const chosen = this.random
@@ -78,6 +78,19 @@ export class Pasts {
     } finally {
       for (const { file } of pasts) file.close()
     }
+  }
+}
+
+/** The file is opened for each look: a server that has just joined puts its own aside, and begins another. */
+function cursorIn(path: string): string {
+  let file: HistoryFile | undefined
+  try {
+    file = new HistoryFile(path, true)
+    return file.marks()?.cursor ?? '0-0'
+  } catch {
+    return '0-0'
+  } finally {
+    file?.close()
   }
 }
 

@@ -28,7 +28,7 @@ beforeAll(async () => {
   // Or what attacks port 9002 would find nobody there.
   await Promise.all(cluster.servers.map((server) => server.answersQuestions()))
   await cluster.load(5)
-  await (await cluster.master())!.services.start('netq-notifier')
+  await (await cluster.master()).services.start('netq-notifier')
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
 })
 afterAll(() => cluster.end())

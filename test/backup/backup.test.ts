@@ -298,7 +298,8 @@ describe('on a single server', () => {
     const marked = await marker()
     await server.services.kill('redis')
     await until('Redis is back', async () => (await marker()) >= marked)
-    expect(await mine.faultsIn(server, whole)).toEqual([])
+    // What it had not written yet, the agents send again.
+    await expect.poll(() => mine.faultsIn(server, whole)).toEqual([])
 
     const other = new TestCluster()
     other.servers.splice(1)

@@ -97,7 +97,7 @@ it('a token that is made on any server is good on all, through the loss of the m
   const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']
   expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
 
-  const master = (await cluster.master())!
+  const master = await cluster.master()
   const left = NAMES.filter((name) => name !== master.name)
   await master.kill()
   await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
@@ -105,7 +105,9 @@ it('a token that is made on any server is good on all, through the loss of the m
   const followed = await begun(address, '/api/v1/stream?question=agents', { token })
   const events = text(followed)
   await until('one of the others is the master and takes the edit', async () => {
-    return (await ts(left[0]!, 'del', 'api-token', 'dashboard')).status === 0
+    const { status, err } = await ts(left[0]!, 'del', 'api-token', 'dashboard')
+    // The try before may have been carried out, and not confirmed in time.
+    return status === 0 || err.startsWith('There is no token dashboard')
   })
   await until('both others refuse it', async () => {
     return (await statuses(left, token)).join() === '401,401'
@@ -160,6 +162,7 @@ it('every question has the same answer over REST as the command has on the same 
 
 it('the examples of docs/rest.md do what they say', async () => {
   const token = await made('ts01', 'docs')
+  await until('ts01 takes it', async () => (await statuses(['ts01'], token))[0] === 200)
   const folder = mkdtempSync(join(tmpdir(), 'curl-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'token'), `${token}\n`)

@@ -116,7 +116,10 @@ async function losesItsDisk(name: string): Promise<void> {
     typed = /netq (config ts trust server \S+ fingerprint \S+)$/m.exec(out)?.[1] ?? ''
     return status === 1 && typed !== ''
   })
-  expect((await cluster.addServers(other)).out).toContain(`netq ${typed}`)
+  // It may still take the server for one that is away.
+  await until(`${other} says the same`, async () =>
+    (await cluster.addServers(other)).out.includes(`netq ${typed}`),
+  )
   const believed = await cluster.netq(other, ...typed.split(' '))
   const third = cluster.servers.find((one) => one !== lost && one.name !== other)!
   expect(believed).toMatchObject({

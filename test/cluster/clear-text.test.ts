@@ -100,10 +100,7 @@ test('refused: a lost master is replaced, comes back, and hands over, all over T
   const { master } = await cluster.agreed(names)
   const first = cluster.servers.find(({ address }) => address === master)!
   await first.kill()
-  await until('there is another master', async () => {
-    const next = await cluster.master()
-    return next !== undefined && next !== first
-  })
+  await until('there is another master', async () => (await cluster.master()) !== first)
   await first.startAgain()
   await cluster.agreed(names)
   await everywhere('refused')
@@ -137,8 +134,9 @@ test('refused: all stop and start again, and a new server takes the place of ano
   expect(await set('ts04', 'allowed')).toMatchObject({ status: 0 })
   await everywhere('allowed', now)
   await cluster.agreed(now)
-  expect(await inClear(added.address, REDIS_PORT)).toBe('PONG')
-  expect(await inClear(added.address, SENTINEL_PORT)).toBe('PONG')
+  // The Sentinels follow once all three Redis have changed.
+  for (const port of [REDIS_PORT, SENTINEL_PORT])
+    await until(`${port} answers in clear text`, async () => (await inClear(added.address, port)) === 'PONG')
   expect(await cluster.verdict(now)).toBe('')
 })
 

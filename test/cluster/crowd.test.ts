@@ -120,7 +120,7 @@ describe('on a Redis', () => {
     })
     expect(alive(few)).toBe(10)
     expect(alive(many)).toBeGreaterThan(30)
-    expect(watch.figures.redis!.ended).toBe(80 - alive(many))
+    await expect.poll(() => 80 - alive(many)).toBe(watch.figures.redis!.ended)
     expect(logged.join('')).toMatch(/\.91 holds 80 of \d+ connections of Redis here, and others need room/)
   })
 

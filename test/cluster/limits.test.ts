@@ -75,8 +75,8 @@ test('an agent that sends more than it may waits and says why, is shown so every
     agents: { limit: unknown; spooledBatches: number }[]
   }
   expect(agents[0]!.limit).toMatchObject({ code: 'changes', facts: { limit: 1 } })
-  const metrics = await (await fetch(`http://${cluster.addresses[1]}:9003/metrics`)).text()
-  expect(metrics).toMatch(/^netq_agents_limited\{limit="changes"\} [12]$/m)
+  const metrics = async () => (await fetch(`http://${cluster.addresses[1]}:9003/metrics`)).text()
+  await expect.poll(metrics).toMatch(/^netq_agents_limited\{limit="changes"\} [12]$/m)
   const since = Date.now()
   await typed('ts02', 'config ts set limit changes default')
   await until(

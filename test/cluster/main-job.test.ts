@@ -124,7 +124,7 @@ describe('after a crash', () => {
   })
 
   test('a master that is killed and started again at once never comes back as the master of an older copy', async () => {
-    const server = (await cluster.master())!
+    const server = await cluster.master()
     await server.kill()
     await server.start()
     await until('all are ok', () => cluster.allOk(cluster.named('ts02')))

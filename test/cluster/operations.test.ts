@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { VERSION } from '../../src/version.ts'
+import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { until } from '../support/until.ts'
 
@@ -43,7 +44,13 @@ describe('netq config ts', () => {
 
   test('show history has a stop of all, after which the same server is the master', async () => {
     const [a] = cluster.addresses as [string, string, string]
-    await Promise.all(cluster.servers.map((server) => server.kill()))
+    const [master, ...replicas] = cluster.servers
+    await Promise.all(replicas.map((server) => server.kill()))
+    // Redis puts a write to its file off while the disk is busy: a replica that has more is rightly elected.
+    await until('the master has written all that it gave out', async () =>
+      /^aof_buffer_length:0\b/m.test(String(await adminOf(master!, 'redis', 'INFO', 'persistence'))),
+    )
+    await master!.kill()
     await Promise.all(cluster.servers.map((server) => server.start()))
     await until('the stop is in the history, once', async () => {
       const { changes } = JSON.parse((await ts('ts02', 'show', 'history', 'json')).out) as {
@@ -115,6 +122,7 @@ describe('netq config ts', () => {
   })
 
   test('show history names every change of master with its reason and its write gap', async () => {
+    const begun = Date.now() / 1000
     const [a, b, c] = cluster.addresses as [string, string, string]
     await cluster.load()
     await cluster.addServers('ts01', [b, a, c])
@@ -131,17 +139,26 @@ describe('netq config ts', () => {
     )
     await until('the changes are in the history', async () => {
       const { changes } = JSON.parse((await ts('ts03', 'show', 'history', 'json')).out) as {
-        changes: { from: string; to: string; why: string; time: number; gapSeconds: number | null }[]
+        changes: {
+          from: string
+          to: string
+          why: string
+          time: number
+          gapSeconds: number | null
+          stopSeconds: number | null
+        }[]
       }
       const [crash, switchover] = changes
       expect(changes.at(-1)).toMatchObject({ from: '', to: a, why: 'started as a single server' })
       expect(switchover).toMatchObject({ from: a, to: b, why: 'switchover' })
       expect(crash).toMatchObject({ from: b, why: 'failover: the master was lost' })
-      for (const { gapSeconds } of [switchover!, crash!]) {
-        expect(gapSeconds).toBeGreaterThan(0)
-        expect(gapSeconds).toBeLessThan(20)
+      // In seconds, and no longer than this test.
+      for (const { gapSeconds, stopSeconds, time } of [switchover!, crash!]) {
+        expect(gapSeconds ?? stopSeconds).toBeGreaterThan(0)
+        expect(gapSeconds ?? stopSeconds).toBeLessThan(Date.now() / 1000 - begun + 2)
+        expect(time).toBeGreaterThan(begun - 2)
+        expect(time).toBeLessThan(Date.now() / 1000 + 2)
       }
-      expect(Math.abs(crash!.time - Date.now() / 1000)).toBeLessThan(60)
       return true
     })
     await cluster.named('ts02').start()

@@ -17,6 +17,16 @@ function filesBelow(folder: string): string[] {
     .map((entry) => join(entry.parentPath, entry.name))
 }
 
+/** undefined: it is gone, as what is written has another name at first. */
+function lookAt(file: string): { text: string; mode: number } | undefined {
+  try {
+    return { mode: statSync(file).mode, text: readFileSync(file, 'latin1') }
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
+}
+
 test('nothing secret is in a file that others may read, in a log, in a process list or on a screen', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
   // A switchover, so that Redis and Sentinel have written their configurations again by themselves.
@@ -29,9 +39,10 @@ test('nothing secret is in a file that others may read, in a log, in a process l
   let looked = 0
   for (const { paths } of cluster.servers) {
     for (const file of filesBelow(paths.root)) {
+      const { text, mode } = lookAt(file) ?? {}
+      if (text === undefined || mode === undefined) continue
       looked += 1
-      const secret = found(readFileSync(file, 'latin1')) || file === paths.identityKey
-      const mode = statSync(file).mode
+      const secret = found(text) || file === paths.identityKey
       if (secret) expect(mode & 0o007, `${file} may be read by everyone`).toBe(0)
       if (secret) expect(file, 'a log holds a secret').not.toContain('/var/log/')
     }

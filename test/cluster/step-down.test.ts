@@ -55,7 +55,7 @@ describe('what runs with the settings of another version', () => {
   })
 
   test('is restarted with those of this one, one server at a time, and nothing is lost', async () => {
-    const master = (await cluster.master())!
+    const master = await cluster.master()
     await cluster.load()
     const before = new Map<string, string>()
     for (const { name, paths, services } of cluster.servers) {
@@ -89,7 +89,7 @@ describe('what runs with the settings of another version', () => {
 })
 
 test('to step down is refused at once where no server could take over, and the master stays it', async () => {
-  const master = (await cluster.master())!
+  const master = await cluster.master()
   await Promise.all(cluster.servers.map((one) => (one === master ? undefined : one.kill())))
   await until('the replicas are gone', async () => {
     const { name, address } = master

@@ -52,7 +52,8 @@ describe('HA is turned off', () => {
     const one = cluster.named('ts01')
     for (const name of ['ts02', 'ts03']) await signal(cluster.named(name), 'redis', 'SIGSTOP')
     const waits = new Promise<void>((resolve) => {
-      whenLogged(one, /commit: no replica/, resolve)
+      // The second, if it has seen the replicas fall behind before it came to write the list.
+      whenLogged(one, /commit: no replica|waiting for a replica that can confirm/, resolve)
     })
     const answer = turnOff('ts01')
     await waits

@@ -19,7 +19,7 @@ afterAll(() => consoles.end())
 
 /** The master, and two others. */
 async function roles(): Promise<[LabServer, LabServer, LabServer]> {
-  const master = (await consoles.cluster.master())!
+  const master = await consoles.cluster.master()
   return [master, ...consoles.cluster.servers.filter((server) => server !== master)] as [
     LabServer,
     LabServer,
@@ -46,7 +46,7 @@ it('makes another server the master by a button, and shows it on all three conso
     .getByText(`${master.address} is the master now; ${next.address} is to be the master.`, { exact: true })
     .waitFor()
   expect(await obstaclesOn(page)).toEqual([])
-  expect((await consoles.cluster.master())?.address).toBe(master.address)
+  expect((await consoles.cluster.master()).address).toBe(master.address)
 
   await action.getByRole('button', { name: `Make ${next.address} the master` }).click()
   await action.getByText('Done', { exact: true }).waitFor()
@@ -152,6 +152,7 @@ it('has a terminal that runs netq, with completion, and nothing else', async () 
     await line.press('Enter')
     await page.locator('.typed').last().filter({ hasText: typed }).waitFor()
     await until(`${typed} is answered`, async () => (await last.textContent()) !== '')
+    await page.locator('[role=log][aria-busy=false]').waitFor()
     return (await last.textContent())!
   }
   for (const typed of ['ls -la', 'sh', '$(id)', '| id', '__complete show', '--on ts01 show agents'])

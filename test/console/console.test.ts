@@ -154,6 +154,10 @@ it('shows what the network tells as text, also by SQL, and judges it', async () 
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
   consoles.agent('leaf01', link, names.map(interfaceNamed))
   const [server] = consoles.cluster.servers as [LabServer]
+  // The page asks once.
+  await until('the server has them', async () =>
+    (await consoles.cluster.netq(server.name, 'leaf01', 'show', 'interfaces', 'count')).out.endsWith(': 3\n'),
+  )
   const { page, wrong } = await consoles.visitor(server)
   await page.getByRole('link', { name: 'Network' }).click()
   await page.getByRole('cell', { name: 'leaf01' }).waitFor()
@@ -216,7 +220,7 @@ it('says on each page that netqd does not answer, and where else that page is', 
 })
 
 it('shows who is the master, also while it is lost, and says so where nobody answers', async () => {
-  const master = (await consoles.cluster.master())!
+  const master = await consoles.cluster.master()
   const [watched, third] = consoles.cluster.servers.filter((server) => server !== master) as [
     LabServer,
     LabServer,

@@ -114,12 +114,12 @@ test.each([
           () => true,
         ),
       )
-      // 0.9 s, and what a busy machine adds.
-      for (const ask of [() => store.figures(), () => store.since('10.0.0.5', 'master', 9)]) {
-        const asked = performance.now()
-        expect(await ask().catch(() => undefined)).toBeUndefined()
-        expect(performance.now() - asked).toBeLessThan(1500)
-      }
+      // 0.9 s; one question may be late for the machine's sake, but not all.
+      for (const ask of [() => store.figures(), () => store.since('10.0.0.5', 'master', 9)])
+        await until('it is given up in time', async () => {
+          const asked = performance.now()
+          return (await ask().catch(() => undefined)) === undefined && performance.now() - asked < 1500
+        })
     } finally {
       process.kill(pid, 'SIGCONT')
     }

@@ -145,9 +145,11 @@ test('through lost masters the three servers have one past, which is what the lo
     await lost.startAgain()
   }
   process.stdout.write(`${kills.length} masters killed in ${Math.round((Date.now() - begin) / 1000)} s\n`)
-  await cluster.agreed(NAMES)
+  const { master } = await cluster.agreed(NAMES)
   await cluster.quiet()
-  const moments = [...(await truth('ts01'))].filter(([at]) => at > begin)
+  // One of the replicas may still lack what was acknowledged last.
+  const { name: whole } = cluster.servers.find(({ address }) => address === master)!
+  const moments = [...(await truth(whole))].filter(([at]) => at > begin)
   const last = moments.at(-1)!
   for (const name of NAMES)
     await until(`${name} has all of it`, async () => {
@@ -173,7 +175,10 @@ test('through lost masters the three servers have one past, which is what the lo
   const diffs = await Promise.all(NAMES.map((name) => cluster.netq(name, 'diff', ...ends, 'link')))
   expect(diffs[0]).toMatchObject({ status: 1, out: expect.stringMatching(/^link +\d+ +0 +\d+$/m) })
   for (const { out } of diffs) expect(out).toBe(diffs[0]!.out)
-  expect((await cluster.netq('ts02', 'diff', ends[1]!, 'now')).status).toBe(0)
+  await until('nothing has changed since', async () => {
+    expect(await cluster.netq('ts02', 'diff', ends[1]!, 'now')).toMatchObject({ status: 0 })
+    return true
+  })
 
   const added = await cluster.netq('ts02', 'config', 'ts', 'add', 'moment', 'before-load', ends[0]!)
   expect(added).toMatchObject({ status: 0, err: '' })

@@ -55,7 +55,7 @@ function node() {
     renameSync(`${vtysh}.new`, vtysh)
   }
   const ofVtysh = (table: Table): Table => ({ ...table, sources: [{ argv: [vtysh], triggers: [] }] })
-  const start = () => {
+  const start = (timeoutMs = 700) => {
     mkdirSync(join(folder, 'root'), { recursive: true })
     const agent = new Agent({
       paths: pathsUnder(join(folder, 'root')),
@@ -72,7 +72,7 @@ function node() {
           parts,
           log: { ...makeLog(host, 'error'), warning: () => {} },
           periodMs: 100,
-          timeoutMs: 700,
+          timeoutMs,
         }),
     })
     agent.start()
@@ -206,7 +206,7 @@ test.each([
   await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
   answers(lines)
   await expect.poll(() => text(), often).toMatch(/^UNREADABLE: bgp of /)
-  expect(await text()).toMatch(why)
+  await expect.poll(() => text(), often).toMatch(why)
 })
 
 test('a program that is missing after it was there does so too, until the agent is told that it is meant', async () => {
@@ -238,9 +238,11 @@ test('bgpd hangs when the agent starts: no sessions are not none, and those of b
   await agent.stop()
 
   answers(HANGS)
-  start()
+  const patient = start(600_000)
   // From its first heartbeat on, before the reading has failed.
   await expect.poll(() => text(), often).toContain('it has not been read yet since the agent was started')
+  await patient.stop()
+  start()
   await expect.poll(() => text(), often).toContain('was killed')
   const again = await json()
   expect(again.bgp).toHaveLength(5)

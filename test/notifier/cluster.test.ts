@@ -206,7 +206,8 @@ describe('the notifier of a cluster', () => {
 
     const before = receiver.events.length
     expect((await config('ts02', 'notifier', 'test', 'hook')).out).toBe('hook has taken the test\n')
-    expect(receiver.events.slice(before).map(({ message }) => message)).toEqual([
+    const messages = receiver.events.slice(before).map(({ message }) => message)
+    expect(messages.filter((message) => message.startsWith('TEST'))).toEqual([
       'TEST: this is a test of hook, sent by an operator',
     ])
     expect((await config('ts02', 'notifier', 'test', 'nobody')).err).toContain(

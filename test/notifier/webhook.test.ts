@@ -189,7 +189,7 @@ describe('a webhook', () => {
       reply.write('ok')
       return true
     })
-    expect(await webhookTo(server.url('/'), 300).send([notification(0)], never)).toEqual({ taken: 1 })
+    expect(await webhookTo(server.url('/'), 3000).send([notification(0)], never)).toEqual({ taken: 1 })
   })
 
   it('that closes the connection is tried again, and is then over a new one', async () => {

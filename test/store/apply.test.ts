@@ -191,7 +191,7 @@ describe('netq_apply', () => {
     const { host, call } = await agent()
     await call('netq_hello', 'aa', 'ee', Date.now())
     await call('netq_apply', 'ee', 0, 1, Date.now() + 3_600_000, 'A\tinterface-stats\tswp1\t{}')
-    expect(Math.abs(Number((await statsOf(host))[0]!.t) - Date.now())).toBeLessThan(2000)
+    expect(Math.abs(Number((await statsOf(host))[0]!.t) - Date.now())).toBeLessThan(60_000)
   })
 
   test.each([

@@ -15,10 +15,14 @@ test('keeps one connection to a Sentinel that does not answer, however often it 
   process.on('warning', note)
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
   const end = Date.now() + 2500
+  const whys = new Set<string>()
+  // A look that this process is late for has another reason.
   while (Date.now() < end) {
-    await expect(finder.find()).rejects.toThrow(`${c}: ${c}:${REDIS_PORT} refused the connection`)
+    whys.add(await finder.find().then(() => 'found', String))
     expect(silent.size).toBeLessThanOrEqual(2)
   }
+  expect(whys).not.toContain('found')
+  expect([...whys].join()).toContain(`${c}: ${c}:${REDIS_PORT} refused the connection`)
   finder.close()
   await until('all connections are closed', () => [silent, ...others].every(({ size }) => size === 0))
   process.off('warning', note)

@@ -15,19 +15,21 @@ let store: Awaited<ReturnType<typeof startStore>>
 let root: string
 let own: OwnRedis
 const paths = () => pathsUnder(root)
-const limits = { connectMs: 300, commandMs: 500 }
+const reader = (limits = PATIENT) =>
+  redisForReader({
+    paths: paths(),
+    address: store.address,
+    secrets: () => serviceSecrets(paths()),
+    ...limits,
+  })
+const PATIENT = { connectMs: 60_000, commandMs: 60_000 }
 
 beforeEach(async () => {
   store = await startStore()
   root = mkdtempSync(join(tmpdir(), 'or-'))
   mkdirSync(dirname(paths().secrets), { recursive: true })
   writeSecrets(paths(), store.secrets.key)
-  own = redisForReader({
-    paths: paths(),
-    address: store.address,
-    secrets: () => serviceSecrets(paths()),
-    ...limits,
-  })
+  own = reader()
 })
 afterEach(async () => {
   own.close()
@@ -63,7 +65,7 @@ test('nothing is open until somebody asks; all who ask get one connection, as th
     paths: paths(),
     address: store.address,
     secrets: () => store.secrets,
-    ...limits,
+    ...PATIENT,
   })
   expect(await (await notifier.get()).redis.ping()).toBe('PONG')
   expect(await connections()).toBe(1)
@@ -115,6 +117,9 @@ test('no secrets, or damaged ones, are a sentence, and no connection of before i
 })
 
 test('Redis hangs: neither an open connection nor a new one is waited for past its limits', async () => {
+  own = reader({ connectMs: 300, commandMs: 500 })
+  const answers = () => until('it answers', async () => (await (await own.get()).redis.ping()) === 'PONG')
+  await answers()
   const { redis } = await own.get()
   await whileItHangs(async () => {
     await expect(redis.ping()).rejects.toThrow(/^\S+ did not answer within [\d.]+ s$/)
@@ -126,7 +131,7 @@ test('Redis hangs: neither an open connection nor a new one is waited for past i
       `${store.address}:6379 did not answer in time`,
     ])
   })
-  expect(await (await own.get()).redis.ping()).toBe('PONG')
+  await answers()
   await until('one is left', async () => (await connections()) === 1)
 })
 

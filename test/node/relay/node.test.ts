@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../lab/server.ts'
 import { SHOW_PORT } from '../../../src/model/requests.ts'
+import { ask } from '../../../src/platform/ask.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
 import { childServices, type Services } from '../../../src/platform/services.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -63,6 +64,14 @@ it('netq on a node shows what the configured servers know, and changes nothing t
     out: '',
     err: 'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.\n',
   })
+
+  // The node knows the first whom it meets, and stays with the first that answers: here that is the same one.
+  for (const { name, paths } of servers)
+    await until(`${name} is in order`, async () => {
+      const request = { question: 'interfaces', args: { json: true } }
+      const { notes } = await ask<{ notes: { code: string }[] }>(paths.netqdSocket, '/v1/show', request)
+      return notes.map(({ code }) => code).join() === 'no-agents'
+    })
 
   // The page's own words.
   expect(await netq('config', 'add', 'server', ...addresses)).toEqual({

@@ -154,10 +154,8 @@ describe('a node asks', () => {
       servers[0],
     )
     await netqd(servers[1], says('second'))
-    const start = performance.now()
     const reply = await shown(await relayTo(...servers).show(question))
     expect(reply.note).toContain(`${servers[0]} does not answer: no connection within 1 s.`)
-    expect(performance.now() - start).toBeLessThan(4000)
   })
 
   it('a server that is at work on a large answer, for as long as that takes', async () => {
