@@ -66,6 +66,7 @@ import { onlyAdministratorsChange } from '../server/machine/access.ts'
 import { Callers } from '../server/machine/callers.ts'
 import { logInApi } from '../server/machine/log-in.ts'
 import { Sessions } from '../server/machine/sessions.ts'
+import { ensureDoorCertificate } from '../server/members/door-certificate.ts'
 import { loadIdentity } from '../server/members/identity.ts'
 import { localAddresses, ownAddress } from '../server/members/own-address.ts'
 import { PeerClient } from '../server/members/peer-client.ts'
@@ -109,6 +110,7 @@ export class CtsAuth extends Daemon<CtsAuthParts> {
 async function start(parts: CtsAuthParts): Promise<void> {
   const { paths, given, log, manager, releasers } = parts
   const identity = loadIdentity(paths, log.warning)
+  const doorFingerprint = ensureDoorCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)
   state.load(log.warning)
   const address = given ?? (await ownAddress(state, log))
@@ -146,8 +148,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const controller = new Controller({
     self,
     version: VERSION,
-    fingerprint,
-    certificate,
+    shown: { fingerprint, certificate, doorFingerprint },
     services,
     local,
     state,

@@ -22,7 +22,7 @@ export interface PinnedQuestion {
    * Certificates are self-made: who asks says whether this one (its SHA-256) is the server's. Throws a
    * sentence if not; nothing is sent then.
    */
-  readonly judge: (fingerprint: string | undefined) => void
+  readonly judge: (fingerprint: string | undefined, socket: Socket) => void
   /** The certificate was taken, and the question is being sent. */
   readonly onConnected?: () => void
   /**
@@ -63,7 +63,7 @@ export class PinnedHttps {
     call.on('error', reject)
     call.once('socket', (socket) => {
       try {
-        judge(fingerprintOn(socket))
+        judge(fingerprintOn(socket), socket)
       } catch (error) {
         return giveUp(error as Error)
       }

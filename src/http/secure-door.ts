@@ -27,9 +27,8 @@ export interface SecureDoorParts {
 }
 
 /**
- * A port of a telemetry server to which everybody on the network may connect: HTTPS, with the certificate by
- * which the other servers know this one too, so that an operator has one fingerprint to compare. cts-auth
- * makes it at its first start.
+ * A port of a telemetry server to which everybody on the network may connect: HTTPS, with the certificate
+ * that cts-auth makes for it at its first start (server/members/door-certificate.ts).
  */
 export class SecureDoor {
   private readonly parts: SecureDoorParts
@@ -45,10 +44,11 @@ export class SecureDoor {
    * @returns after how many milliseconds to look again
    */
   async look(): Promise<number> {
-    const { identityCertificate, identityKey } = this.parts.paths
-    const made = statSync(identityCertificate, { throwIfNoEntry: false })?.mtimeMs
+    const { door } = this.parts.paths
+    const made = statSync(door, { throwIfNoEntry: false })?.mtimeMs
     if (made === undefined || made === this.shown) return LOOK_MS
-    const pair = { key: readFileSync(identityKey), cert: readFileSync(identityCertificate) }
+    const pem = readFileSync(door)
+    const pair = { key: pem, cert: pem }
     if (this.server) this.server.setSecureContext(pair)
     else this.server = await this.open(pair)
     this.shown = made

@@ -195,6 +195,8 @@ export interface ServerReport {
   readonly fingerprint: string
   /** The certificate of that fingerprint, as PEM. Absent: its Redis cannot be spoken with over TLS. */
   readonly certificate?: string
+  /** Of the certificate on 9002 and 9443. Absent: version 0.1.0, which shows the other one there. */
+  readonly doorFingerprint?: string
   /** What its clock said when it made this, ms since the epoch. Absent: version 0.1.0. */
   readonly clock?: number
   /**

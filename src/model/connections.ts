@@ -18,6 +18,8 @@ export interface Connections {
 
 /** Whose certificates they show over TLS. */
 export const STORE_SUBJECT = 'CN=netq-telemetry-store'
+/** The same of netqd and the console. */
+export const DOOR_SUBJECT = 'CN=netq-telemetry-door'
 
 /** Addresses that are named at a time. */
 export const MOST_HELD = 20

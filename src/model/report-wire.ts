@@ -117,6 +117,7 @@ const fields = z.object({
   version: name,
   fingerprint: name,
   certificate: z.exactOptional(z.string().max(4000)),
+  doorFingerprint: z.exactOptional(name),
   clock: z.exactOptional(z.number()),
   ownAdmin: z.exactOptional(z.boolean()),
   desired: z.exactOptional(

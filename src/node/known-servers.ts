@@ -26,15 +26,16 @@ export class KnownServers {
   /**
    * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
    * known from now on.
+   * @param own of the certificate that this one has signed: a node of version 0.1.0 wrote that down
    */
-  check(address: string, fingerprint: string | undefined): void {
+  check(address: string, fingerprint: string | undefined, own = fingerprint): void {
     if (!fingerprint) throw new Error('it showed no certificate')
     const pinned = this.pinned(address)
     if (pinned === fingerprint) {
       this.refused.delete(address)
       return
     }
-    if (pinned !== undefined) {
+    if (pinned !== undefined && pinned !== own) {
       const sentence = `its certificate is not the one of the first time, ${pinned}, but ${fingerprint}: if it was reinstalled, remove its line from ${this.file}`
       if (this.refused.get(address) !== fingerprint) this.log.error(`${address} is refused: ${sentence}`)
       this.refused.set(address, fingerprint)

@@ -19,7 +19,9 @@ export function pathsUnder(root: string) {
     identityCopy: at('var/lib/cts/identity.pem'),
     secretsCopy: at('var/lib/cts/secrets.json'),
     secrets: at('etc/cts/secrets.json'),
-    /** What the services of this server need of that, and no more: they may read it. */
+    /** What netqd and the console show over TLS: a key and its certificates (members/door-certificate.ts). */
+    door: at('etc/cts/door/door.pem'),
+    /** What the services of this server need of the secrets, and no more: they may read it. */
     serviceSecrets: at('etc/cts/run/services.json'),
     /** The log-in of the administrator of this server's Redis and Sentinel: root's, and no other server's. */
     admin: at('etc/cts/admin.json'),

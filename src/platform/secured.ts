@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { connectIn } from './vrf.ts'
@@ -56,6 +57,23 @@ export function fingerprintOn(socket: Socket): string | undefined {
   const shown = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
   fingerprints.set(socket, shown)
   return shown
+}
+
+/**
+ * The SHA-256 of the certificate that has signed the one shown on a TLS connection, and came with it;
+ * undefined: there is no such, or what was shown has another subject.
+ */
+export function signerOn(socket: Socket, subject: string): string | undefined {
+  const shown = (socket as TLSSocket).getPeerCertificate(true)
+  try {
+    const own = new X509Certificate(shown.raw)
+    const signer = new X509Certificate(shown.issuerCertificate.raw)
+    const isSigned = own.subject === subject && own.checkIssued(signer) && own.verify(signer.publicKey)
+    return isSigned ? signer.fingerprint256 : undefined
+  } catch {
+    // Of a certificate that is none at all there is nothing more to say.
+    return undefined
+  }
 }
 
 /** The socket once it is so far; it is ended where it is not by `end`, which is `ms` after the beginning. */

@@ -1,8 +1,8 @@
-import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { STORE_SUBJECT } from '../model/connections.ts'
 import { sentenceOf } from '../platform/log.ts'
+import { signerOn } from '../platform/secured.ts'
 import { connect, despiteHangUps } from './connection.ts'
 import { tlsPortBeside } from './names.ts'
 
@@ -121,17 +121,10 @@ async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): P
 
 /**
  * The fingerprint of the server whose word this certificate has: the one that its operator sees, and that
- * 9001 and 9002 show. Throws a sentence if it is none of a telemetry server.
+ * 9001 shows. Throws a sentence if it is none of a telemetry server.
  */
 export function voucherOf(socket: TLSSocket): string {
-  const shown = socket.getPeerCertificate(true)
-  try {
-    const own = new X509Certificate(shown.raw)
-    const server = new X509Certificate(shown.issuerCertificate.raw)
-    if (own.subject === STORE_SUBJECT && own.checkIssued(server) && own.verify(server.publicKey))
-      return server.fingerprint256
-  } catch {
-    // Of a certificate that is none at all there is nothing more to say.
-  }
+  const signer = signerOn(socket, STORE_SUBJECT)
+  if (signer !== undefined) return signer
   throw new Error('its certificate is none of a telemetry server')
 }

@@ -1,8 +1,7 @@
 import type { Redis } from 'ioredis'
 import type { ServiceSecrets } from '../config/secrets.ts'
 import type { Paths } from '../platform/paths.ts'
-import { speaksOnlyTls } from './administrator.ts'
-import { connect, despiteHangUps } from './connection.ts'
+import { connect, despiteHangUps, NotConnected } from './connection.ts'
 import { keysUnder } from './keys.ts'
 import { NOTIFIER, READER, REDIS_PORT } from './names.ts'
 
@@ -109,7 +108,7 @@ class Attempt {
 
 /** Where a service finds the Redis of its server, and how long it waits for it. */
 export interface Service {
-  readonly paths: Pick<Paths, 'redisConfig' | 'redisSocket'>
+  readonly paths: Pick<Paths, 'redisSocket'>
   /** Of this server; undefined: it has none yet, and its Redis is on 127.0.0.1. */
   readonly address: string | undefined
   /** Those of now (see `serviceSecrets` in config/secrets.ts). */
@@ -136,9 +135,20 @@ export function redisForNotifier({ secrets, ...service }: Service): OwnRedis {
   return new OwnRedis(secrets, ({ notifier }) => logIn(service, NOTIFIER, notifier))
 }
 
-function logIn({ paths, address, ...limits }: Place, username: string, password: string): Promise<Redis> {
-  const login = { username, password }
-  // Over TLS its own server would be asked for a certificate.
-  if (speaksOnlyTls(paths)) return connect({ path: paths.redisSocket, login, ...limits })
-  return connect({ host: address ?? '127.0.0.1', port: REDIS_PORT, login, ...limits })
+/**
+ * On the unix socket, which is the same whether the port speaks TLS or not: the configuration that would say
+ * which has the log-ins of replication, and is hidden from the services. What 0.1.0 started has no socket.
+ */
+async function logIn(
+  { paths, address, ...limits }: Place,
+  username: string,
+  password: string,
+): Promise<Redis> {
+  const terms = { login: { username, password }, ...limits }
+  try {
+    return await connect({ path: paths.redisSocket, ...terms })
+  } catch (error) {
+    if (!(error instanceof NotConnected && error.isNotRunning)) throw error
+    return connect({ host: address ?? '127.0.0.1', port: REDIS_PORT, ...terms })
+  }
 }

@@ -43,6 +43,7 @@ test('a member with folders in the place of all its files mends them, keeps its 
     paths.admin,
     paths.redisConfig,
     paths.sentinelConfig,
+    paths.door,
     paths.storeKey,
     paths.storeCertificate,
     paths.storeAuthorities,

@@ -49,7 +49,7 @@ test.each([...damages, ['the certificate is gone', () => rmSync(paths.identityCe
     )
     expect(loadIdentity(paths)).toEqual(first)
     expect(statSync(paths.identityCopy).mode & 0o777).toBe(0o600)
-    expect(statSync(paths.identityKey).mode & 0o777).toBe(0o640)
+    expect(statSync(paths.identityKey).mode & 0o777).toBe(0o600)
   },
 )
 

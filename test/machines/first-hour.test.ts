@@ -169,22 +169,38 @@ function story() {
     expect(refused).toMatchObject({ status: 1, out: '' })
     expect(refused.err).toContain('netq config ts del server needs root or the group netq')
     const readable = async (who: string) => {
-      const files = '/etc/cts/*.json /etc/cts/identity.key /etc/cts/run/*.json /etc/netq/netq.yml'
+      const files =
+        '/etc/cts/*.json /etc/cts/identity.key /etc/cts/door/* /etc/cts/run/*.json /etc/netq/netq.yml'
       return (await root('ts02', `for f in ${files}; do runuser -u ${who} -- test ! -r $f || echo $f; done`))
         .trim()
         .split('\n')
     }
     expect(await readable('netqd')).toEqual([
-      '/etc/cts/identity.key',
+      '/etc/cts/door/door.pem',
       '/etc/cts/run/services.json',
       '/etc/netq/netq.yml',
     ])
     expect(await readable('cumulus')).toEqual([''])
-    // The backups have the secrets of the receivers.
-    for (const unit of ['netqd', 'netq-gui', 'netq-notifier', 'netq-history']) {
-      const pid = `$(systemctl show --value --property MainPID ${unit})`
-      expect(await root('ts03', `ls /proc/${pid}/root/var/log/backup`), unit).toBe('')
+    const seenBy = (unit: string, folder: string) =>
+      root('ts03', `ls /proc/$(systemctl show --value --property MainPID ${unit})/root${folder} 2>&- || true`)
+    const units = ['netqd', 'netq-gui', 'netq-notifier', 'netq-history', 'netq-stats-pushd', 'netq-influxdb']
+    const seeing = async (folder: string) => {
+      const all = [...units, 'netq-redis', 'netq-sentinel']
+      const seen = await Promise.all(all.map((unit) => seenBy(unit, folder)))
+      return all.filter((_, i) => seen[i] !== '')
     }
+    expect(await seeing('/etc/cts/run/redis')).toEqual(['netq-redis', 'netq-sentinel'])
+    expect(await seeing('/etc/cts/door')).toEqual(['netqd', 'netq-gui'])
+    // They are one user: none gets at what is hidden from it by way of another one's root.
+    for (const unit of units) {
+      const pid = (of: string) => `$(systemctl show --value --property MainPID ${of})`
+      const own = unit === 'netqd' ? '--mount' : '--mount --user'
+      const as = `nsenter --target ${pid(unit)} ${own} --setuid $(id -u netqd) --setgid $(id -g netqd)`
+      const look = `${as} sh -c "id -un; ls /proc/${pid('netq-redis')}/root/etc/cts/run/redis 2>&-; true"`
+      expect(await root('ts03', look), unit).toBe('netqd\n')
+    }
+    // The backups have the secrets of the receivers.
+    expect(await seeing('/var/log/backup')).toEqual([])
     expect(await root('ts03', 'ls /var/log/backup')).toContain('appendonly.aof')
     for (const { name } of SERVERS) {
       // What root had made in the folders of the services would be here.

@@ -54,6 +54,7 @@ function story() {
     for (const name of SERVERS) await typed(name, 'netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7')
     await typed('switch', 'netq config add server 10.0.0.5 10.0.0.6 10.0.0.7')
     await typed('switch', 'netq config restart agent')
+    await shows('switch', 'netq show agents', /^switch +Fresh /m)
     const servers = SERVERS.map((name) => on(name).address)
     load = new Load({ kind: 'agent', count: 3, servers, folder: join(folder, 'load') }, set.outside)
     load.start()
@@ -120,7 +121,15 @@ function story() {
       })
       await inOrder()
     }
+    await shows('switch', 'netq show agents', /^switch +Fresh /m)
     await on('switch').install(packagesOf('switch'))
+    // As docs/operations.md has it: the node knows the servers still.
+    for (const machine of SERVERS.map(on)) {
+      const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth && systemctl restart netqd'
+      expect(await machine.system('sh', '-c', line)).toMatchObject({ status: 0 })
+      await inOrder()
+    }
+    await shows('switch', 'netq show agents', /^switch +Fresh /m)
     for (const machine of SERVERS.map(on)) {
       const { out } = await machine.system(
         'sh',

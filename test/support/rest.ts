@@ -12,6 +12,7 @@ import { showListener } from '../../src/http/show-listener.ts'
 import { Unread } from '../../src/http/unread.ts'
 import { SHOW_PORT, type ShowRequest } from '../../src/model/requests.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
+import { ensureDoorCertificate } from '../../src/server/members/door-certificate.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
 import { freshAddresses } from './addresses.ts'
 
@@ -77,7 +78,7 @@ export class TestDoor {
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
     const paths = pathsUnder(this.folder)
-    loadIdentity(paths)
+    ensureDoorCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
     const show = (asked: ShowRequest): Promise<Reply> => parts.show(asked)

@@ -1,11 +1,13 @@
 import type { IncomingMessage } from 'node:http'
 import { PinnedHttps } from '../../http/pinned.ts'
 import { type Reply, refusal } from '../../http/reply.ts'
+import { DOOR_SUBJECT } from '../../model/connections.ts'
 import { inBothForms } from '../../model/former-questions.ts'
 import { problemOf } from '../../model/problem.ts'
 import { EXIT_HEADER, NOTE_HEADER, SHOW_PORT, type ShowRequest } from '../../model/requests.ts'
 import { textWithin } from '../../platform/body.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
+import { signerOn } from '../../platform/secured.ts'
 import { refusedIn } from '../../text/refused.ts'
 import { clause } from '../../text/sentence.ts'
 import type { KnownServers } from '../known-servers.ts'
@@ -104,7 +106,7 @@ export class Relay {
       port: SHOW_PORT,
       path: '/v1/show',
       body,
-      judge: (fingerprint) => this.known.check(server, fingerprint),
+      judge: (own, socket) => this.known.check(server, signerOn(socket, DOOR_SUBJECT) ?? own, own),
       onConnected: () => within(Math.max(0, until - performance.now()), 'it did not begin to answer in time'),
       onAtWork: () => within(AT_WORK_MS, 'it did not answer in time'),
     })

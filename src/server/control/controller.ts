@@ -29,6 +29,9 @@ const MARK_MS = 1000
 /** What the loop does not see itself: what strangers do to the store here, and how other services do. */
 type Besides = Pick<ServerReport, 'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'>
 
+/** What this server shows who connects. */
+type Shown = Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
+
 /** Who is told how the loop goes; it is told, and never asked. */
 export interface LoopWatch {
   /** What was seen, and when the question was asked (performance.now()). */
@@ -43,8 +46,7 @@ export interface LoopWatch {
 export class Controller {
   private readonly self: string
   private readonly version: string
-  private readonly fingerprint: string
-  private readonly certificate: string
+  private readonly shown: Shown
   private readonly services: Services
   private readonly local: LocalConnections
   private readonly state: ClusterState
@@ -77,8 +79,7 @@ export class Controller {
   constructor(parts: {
     self: string
     version: string
-    fingerprint: string
-    certificate: string
+    shown: Shown
     services: Services
     local: LocalConnections
     state: ClusterState
@@ -90,8 +91,7 @@ export class Controller {
   }) {
     this.self = parts.self
     this.version = parts.version
-    this.fingerprint = parts.fingerprint
-    this.certificate = parts.certificate
+    this.shown = parts.shown
     this.services = parts.services
     this.local = parts.local
     this.state = parts.state
@@ -137,8 +137,7 @@ export class Controller {
     return {
       ip: this.self,
       version: this.version,
-      fingerprint: this.fingerprint,
-      certificate: this.certificate,
+      ...this.shown,
       clock: Date.now(),
       ownAdmin: true,
       ...(this.state.desired ? { desired: this.state.desired } : {}),

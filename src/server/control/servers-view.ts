@@ -170,9 +170,11 @@ export function serverDetail(
     refuses,
     policed,
     certificate,
+    doorFingerprint,
   } = seen.report
   const markNow = clockOfMarks(seen.report, master, now)
   rows.push(['Version', version], ['Fingerprint', fingerprint])
+  if (doorFingerprint) rows.push(['Fingerprint in a browser', doorFingerprint])
   if (certificate) rows.push(['Certificate', validity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
   if (redis) {

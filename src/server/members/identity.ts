@@ -6,6 +6,9 @@ import { join } from 'node:path'
 import { keepCopy, putAside, readIfFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 
+/** What every server is called in its certificates, whatever its address is. */
+export const SERVER_NAME = 'netq-telemetry-server'
+
 /** Who this server is to the others: a key and a self-signed certificate, made at its first start. */
 export interface Identity {
   readonly key: string
@@ -61,14 +64,14 @@ function pairIn(text: string): Identity | undefined {
   }
 }
 
-const pemOf = ({ key, certificate }: Identity) => key + certificate
+/** Its key and its certificate as one text. */
+export const pemOf = ({ key, certificate }: Identity) => key + certificate
 
 function makeIdentity(paths: Paths): Identity {
   const folder = mkdtempSync(join(tmpdir(), 'netq-identity-'))
   try {
     const [key, certificate] = [join(folder, 'key'), join(folder, 'crt')]
-    const argv =
-      'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500 -subj /CN=netq-telemetry-server -addext subjectAltName=DNS:netq-telemetry-server'
+    const argv = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500 -subj /CN=${SERVER_NAME} -addext subjectAltName=DNS:${SERVER_NAME} -addext keyUsage=digitalSignature,keyCertSign`
     execFileSync('openssl', [...argv.split(' '), '-keyout', key, '-out', certificate], { stdio: 'pipe' })
     const made = pairIn([key, certificate].map((path) => readFileSync(path, 'utf8')).join('\n'))!
     // First: whoever removes both files wants another identity, not that of before.
@@ -82,8 +85,7 @@ function makeIdentity(paths: Paths): Identity {
 }
 
 function write(paths: Paths, { key, certificate }: Identity): void {
-  // For the group too: netqd, which is in it, shows the same certificate to the nodes.
-  replaceFile(paths.identityKey, key, 0o640)
+  replaceFile(paths.identityKey, key, 0o600)
   // The certificate appears last: an interrupted first start makes a new pair, and keeps no half.
   replaceFile(paths.identityCertificate, certificate)
 }

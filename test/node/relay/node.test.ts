@@ -134,11 +134,9 @@ it('over the network a server takes questions only, with the certificate that it
   // The operator gives this server another identity: it is shown without a restart.
   const fingerprint = () => fingerprintOf(server.address)
   const before = await fingerprint()
-  const { identityCertificate, identityKey } = server.paths
   const other = servers[1]!.paths
-  await until('there is another identity', () => existsSync(other.identityCertificate))
-  renameSync(other.identityKey, identityKey)
-  renameSync(other.identityCertificate, identityCertificate)
+  await until('there is another identity', () => existsSync(other.door))
+  renameSync(other.door, server.paths.door)
   await until('the other certificate is shown', async () => (await fingerprint()) !== before)
 })
 

@@ -17,6 +17,7 @@ import { Relay } from '../../../src/node/relay/relay.ts'
 import { serversNow } from '../../../src/node/relay/servers.ts'
 import type { Log } from '../../../src/platform/log.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
+import { ensureDoorCertificate } from '../../../src/server/members/door-certificate.ts'
 import { type Identity, loadIdentity } from '../../../src/server/members/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 
@@ -97,6 +98,36 @@ async function shown(
   const { status, type, body, note } = reply
   return { status, type, text: typeof body === 'string' ? body : await textOf(body), note }
 }
+
+describe('a server whose netqd has a key of its own', () => {
+  /**
+   * What netqd shows on the server with this identity; with `issuer`, it claims that another has signed it.
+   */
+  function doorOf(name: string, identity: Identity, issuer = identity): Identity {
+    const paths = pathsUnder(join(folder, name))
+    const fingerprint = ensureDoorCertificate(paths, identity)
+    const pem = readFileSync(paths.door, 'utf8').replace(identity.certificate, issuer.certificate)
+    return { key: pem, certificate: pem, fingerprint }
+  }
+
+  it.each([
+    ['nothing', () => ''],
+    ['the server', () => one.fingerprint],
+    ['that key, as a node of 0.1.0 does', () => doorOf('one', one).fingerprint],
+  ])('is known by its identity to a node that knew %s', async (_, pinned) => {
+    writeFileSync(file, pinned() && `${servers[0]} ${pinned()}\n`)
+    await netqd(servers[0], says('yes'), doorOf('one', one))
+    expect(await shown(await relayTo(servers[0]).show(question))).toMatchObject({ text: 'yes' })
+    expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${one.fingerprint}\n`)
+  })
+
+  it('is not who only sends its certificate along', async () => {
+    writeFileSync(file, `${servers[0]} ${one.fingerprint}\n`)
+    const { asked } = await netqd(servers[0], says('no'), doorOf('other', other, one))
+    expect((await shown(await relayTo(servers[0]).show(question))).text).toContain('its certificate is not')
+    expect(asked).toEqual([])
+  })
+})
 
 describe('a node asks', () => {
   it('the first server, what was asked of it, and hands its answer back', async () => {

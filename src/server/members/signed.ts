@@ -1,0 +1,69 @@
+import { execFileSync } from 'node:child_process'
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Paths } from '../../platform/paths.ts'
+import type { Identity } from './identity.ts'
+
+/** So long before its end a certificate is made again, in milliseconds. */
+const RENEW_MS = 30 * 24 * 3600 * 1000
+
+/**
+ * What a service shows with which everybody on the network speaks. It is not given the identity: whoever
+ * broke into it would be this server on 9001, and be told the key of the cluster. The identity signs the
+ * certificate, and goes with it as its issuer: who knows the server by its fingerprint knows the service by
+ * it, too.
+ */
+export interface Signed {
+  readonly key: string
+  /** Its own certificate, then that of the identity; PEM. */
+  readonly chain: string
+}
+
+/**
+ * Makes a new pair. Throws what openssl says.
+ * @param subject such as `CN=netq-telemetry-store`
+ * @param extensions as `openssl req -addext` takes them
+ */
+export function signedBy(
+  paths: Paths,
+  identity: Identity,
+  subject: string,
+  extensions: readonly string[] = [],
+): Signed {
+  const folder = mkdtempSync(join(tmpdir(), 'netq-signed-'))
+  try {
+    const [key, certificate] = [join(folder, 'key'), join(folder, 'crt')]
+    const argv = [
+      ...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' '),
+      ...['-subj', `/${subject}`, '-CA', paths.identityCertificate, '-CAkey', paths.identityKey],
+      ...['basicConstraints=critical,CA:false', ...extensions].flatMap((one) => ['-addext', one]),
+      ...['-keyout', key, '-out', certificate],
+    ]
+    execFileSync('openssl', argv, { stdio: 'pipe' })
+    const chain = `${readFileSync(certificate, 'utf8').trim()}\n${identity.certificate.trim()}\n`
+    return { key: readFileSync(key, 'utf8'), chain }
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/** Whether it is such a pair of this identity, and good for a while yet. */
+export function isSignedBy({ key, chain }: Signed, identity: Identity, subject: string): boolean {
+  try {
+    const own = new X509Certificate(chain)
+    const server = new X509Certificate(identity.certificate)
+    return (
+      chain.trim().endsWith(identity.certificate.trim()) &&
+      own.subject === subject &&
+      // Replication and curl look at the dates: one that was made while the clock was wrong is made again.
+      Date.parse(own.validFrom) <= Date.now() &&
+      Date.parse(own.validTo) > Date.now() + RENEW_MS &&
+      own.verify(server.publicKey) &&
+      own.checkPrivateKey(createPrivateKey(key))
+    )
+  } catch {
+    return false
+  }
+}
