@@ -9,6 +9,7 @@ import type { LabServer } from '../lab/server.ts'
 import { until } from '../lab/until.ts'
 import { readSecrets } from '../src/config/secrets.ts'
 import { keysUnder } from '../src/store/keys.ts'
+import type { Findings } from './frame.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
 /** The bundled command, which is beside this bundle. */
@@ -67,14 +68,17 @@ export function settled(cluster: LabCluster, ms = 60_000): Promise<void> {
   )
 }
 
-/** The master, once there is one that all agree on. */
-export async function masterOf(cluster: LabCluster): Promise<LabServer> {
-  let master: LabServer | undefined
-  await until('there is a master', async () => {
-    master = await cluster.master()
-    return master !== undefined
-  })
-  return master!
+/**
+ * Has netq-history run on each server, with a tenth of the weight that Redis has for the processor, as their
+ * units have it. Says so where the kernel does not take that.
+ */
+export async function keepPast(cluster: LabCluster, findings: Findings): Promise<void> {
+  for (const server of cluster.servers) {
+    server.extras = ['netq-history']
+    await server.services.start('netq-history')
+    if (!(await server.weigh('netq-history', 10)))
+      findings.fact(`netq-history of ${server.name} has as much of the processor as Redis`)
+  }
 }
 
 /** A connection to a server's Redis with all rights, and the names of its keys. The caller disconnects it. */

@@ -9,7 +9,7 @@ import { CONSOLE_PORT } from '../src/model/console.ts'
 import { mac } from '../src/tables/mac.ts'
 import type { Row } from '../src/tables/table.ts'
 import { Clos, type Told } from './clos.ts'
-import { masterOf, settled, withCluster } from './clusters.ts'
+import { settled, withCluster } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
 import { pushed } from './stored.ts'
 import { pidOf, usageOf } from './usage.ts'
@@ -163,7 +163,7 @@ async function killed(
 ): Promise<void> {
   const pages = await Promise.all(cluster.servers.map((server) => visitor(browser, server)))
   for (let n = 0; n < trials; n++) {
-    const master = await masterOf(cluster)
+    const master = await cluster.master()
     await until('all consoles show it', async () => {
       const shown = await Promise.all(pages.map((page) => page.evaluate(MASTER)))
       return shown.every((address) => address === master.address)

@@ -4,7 +4,7 @@ import type { LabCluster } from '../lab/cluster.ts'
 import { History } from '../lab/history.ts'
 import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../lab/synthetic.ts'
 import { until } from '../lab/until.ts'
-import { ADDRESSES, masterOf, settled, withFormed } from './clusters.ts'
+import { ADDRESSES, keepPast, settled, withFormed } from './clusters.ts'
 import type { Asked, Bench, Findings } from './frame.ts'
 import { quietFailovers } from './quiet.ts'
 import { stock } from './stock.ts'
@@ -35,7 +35,7 @@ const server: Mode = {
   pauseMs: FAILOVER_PAUSE_MS,
   aim: 1500,
   async trial(cluster, history) {
-    const master = await masterOf(cluster)
+    const master = await cluster.master()
     const gap = await gapAfter(history, () => master.kill())
     await master.start()
     return gap
@@ -47,7 +47,7 @@ const process_: Mode = {
   pauseMs: FAILOVER_PAUSE_MS,
   aim: 1000,
   async trial(cluster, history) {
-    const master = await masterOf(cluster)
+    const master = await cluster.master()
     return gapAfter(history, () => master.services.kill('redis'))
   },
 }
@@ -103,11 +103,7 @@ export const processLost = measuring('process', '  process [trials]      failove
  */
 async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
-    if (parts.includes(PAST))
-      for (const one of cluster.servers) {
-        one.extras = ['netq-history']
-        await one.services.start('netq-history')
-      }
+    if (parts.includes(PAST)) await keepPast(cluster, findings)
     const history = new History()
     const agents = Array.from({ length: AGENTS }, (_, i) => agentOf(cluster, history, `load${i + 1}`))
     try {

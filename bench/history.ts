@@ -1,9 +1,10 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster.ts'
 import { until } from '../lab/until.ts'
 import { HistoryFile } from '../src/history/file.ts'
 import { isBefore } from '../src/model/entry-id.ts'
 import { finish, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, masterOf, withCluster, withFormed } from './clusters.ts'
+import { ADDRESSES, adminOf, keepPast, withCluster, withFormed } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
 import { rateOf } from './ingest.ts'
 import { DAYS, plainBytes, writeMonth } from './month.ts'
@@ -11,6 +12,12 @@ import { pidOf, usageOf } from './usage.ts'
 
 /** Of each host in those days: 333 a day. */
 const CHANGES = 10_000
+/** By then it has packed a flood, and Node has given back what it does not need; milliseconds. */
+const REST_MS = 90_000
+const [AT_REST, AT_MOST] = [
+  'netq-history at rest after such work, resident',
+  'resident at most, netq-history',
+]
 
 export const history: Bench = {
   usage:
@@ -24,12 +31,15 @@ export const history: Bench = {
 /** Agents at full speed, with netq-history on each server and without it in turns. */
 async function followed(trials: number, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
-    const master = await masterOf(cluster)
+    const master = await cluster.master()
     for (let n = 0; n < trials; n++) {
       const rates: number[] = []
       for (const isKept of [true, false]) {
-        for (const { services } of cluster.servers)
-          await (isKept ? services.start('netq-history') : services.stop('netq-history'))
+        if (isKept) {
+          await keepPast(cluster, findings)
+          // Else it would work off the trial before, which it has missed, during this one.
+          if (n > 0) await caughtUp(cluster)
+        } else for (const { services } of cluster.servers) await services.stop('netq-history')
         const spec = {
           hosts: Array.from({ length: 4 }, (_, i) => `flood${i + 1}-${n}-${isKept}`),
           folder: `${cluster.folder}/${n}-${isKept}`,
@@ -38,12 +48,6 @@ async function followed(trials: number, findings: Findings): Promise<void> {
           what: { kind: 'flood', changesABatch: 50 } as const,
         }
         const begun = performance.now()
-        if (isKept)
-          findings.add(
-            'netq-history at rest, resident',
-            'MB',
-            usageOf(pidOf(master, 'netq-history')).residentBytes / 1e6,
-          )
         const used = isKept ? usageOf(pidOf(master, 'netq-history')).cpuSeconds : 0
         const changes = await withAgents(spec, 4, async (agents) => {
           rates.push((await rateOf(agents, new Map([['master', pidOf(master, 'redis')]]))).rate)
@@ -58,7 +62,7 @@ async function followed(trials: number, findings: Findings): Promise<void> {
         )
         const { cpuSeconds, mostResidentBytes } = usageOf(pidOf(master, 'netq-history'))
         findings.add('processor a change, netq-history', 'us', ((cpuSeconds - used) / changes) * 1e6)
-        findings.add('resident at most, netq-history', 'MB', mostResidentBytes / 1e6)
+        findings.add(AT_MOST, 'MB', mostResidentBytes / 1e6)
       }
       const [kept = 0, not = 0] = rates
       findings.pair(
@@ -69,6 +73,19 @@ async function followed(trials: number, findings: Findings): Promise<void> {
         '1/s',
       )
     }
+    await keepPast(cluster, findings)
+    await caughtUp(cluster)
+    await delay(REST_MS)
+    for (const server of cluster.servers) {
+      const { residentBytes, mostResidentBytes } = usageOf(pidOf(server, 'netq-history'))
+      findings.add(AT_MOST, 'MB', mostResidentBytes / 1e6)
+      findings.add(AT_REST, 'MB', residentBytes / 1e6)
+      const past = new HistoryFile(server.paths.history, true)
+      for (const { why } of past.gaps()) findings.wrong(`the past of ${server.name} has a gap: ${why}`)
+      past.close()
+    }
+    findings.aim(`${AT_REST}, max`, findings.at(AT_REST, 1), 150, 'MB')
+    findings.aim(`${AT_MOST}, max`, findings.at(AT_MOST, 1), 300, 'MB')
     findings.aim(
       'changes/s that all three histories took in, median',
       findings.at('changes/s that all three histories took in', 0.5),
@@ -81,7 +98,7 @@ async function followed(trials: number, findings: Findings): Promise<void> {
 
 /** Resolves once every server's past has what the log had when this was called. */
 async function caughtUp(cluster: LabCluster): Promise<void> {
-  const { redis, keys } = await adminOf(await masterOf(cluster))
+  const { redis, keys } = await adminOf(await cluster.master())
   const [[last] = []] = await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)
   redis.disconnect()
   const pasts = cluster.servers.map(({ paths }) => new HistoryFile(paths.history, true))

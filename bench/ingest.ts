@@ -6,7 +6,7 @@ import { entriesOf } from '../lab/log.ts'
 import { linesOf } from '../src/model/batch.ts'
 import { REDIS_PORT } from '../src/store/names.ts'
 import { type AgentProcess, finish, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, masterOf, withFormed } from './clusters.ts'
+import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
 import { type Bench, say } from './frame.ts'
 import { pidOf, shares, sinceNow } from './usage.ts'
 
@@ -22,7 +22,7 @@ export const ingest: Bench = {
     '  ingest [single|burst|table] [trials] [--agents N]   changes a second that agents get acknowledged, in turns with raw XADD',
   async run({ parts, trials = 5, agents: count = 4 }, findings) {
     await withFormed(async (cluster) => {
-      const master = await masterOf(cluster)
+      const master = await cluster.master()
       const { redis, keys } = await adminOf(master)
       const replicas = cluster.servers.filter((server) => server !== master)
       const servers = new Map([

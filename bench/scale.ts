@@ -6,7 +6,7 @@ import { until } from '../lab/until.ts'
 import type { ShowRequest } from '../src/model/requests.ts'
 import { ask } from '../src/platform/ask.ts'
 import { type AgentProcess, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, masterOf, withFormed } from './clusters.ts'
+import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
 import { type Bench, type Findings, say } from './frame.ts'
 import { pidOf, shares, sinceNow, usageOf } from './usage.ts'
 
@@ -26,7 +26,7 @@ export const scale: Bench = {
     '  scale [--agents N] [--minutes N]   1,000 agents with 200 objects each, a change a second each, for 5 minutes',
   async run({ agents: count = 1000, minutes = 5 }, findings) {
     await withFormed(async (cluster) => {
-      const master = await masterOf(cluster)
+      const master = await cluster.master()
       const replica = cluster.servers.find((server) => server !== master)!
       const { redis, keys } = await adminOf(master)
       const spec = {

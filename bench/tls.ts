@@ -8,7 +8,7 @@ import { pathsUnder } from '../src/platform/paths.ts'
 import { type Dial, dialAsAgent, dialInClear } from '../src/store/dial.ts'
 import { REDIS_PORT, tlsPortBeside } from '../src/store/names.ts'
 import { finish, withAgents } from './agents.ts'
-import { ADDRESSES, adminOf, masterOf, settled, withFormed } from './clusters.ts'
+import { ADDRESSES, adminOf, settled, withFormed } from './clusters.ts'
 import type { Bench } from './frame.ts'
 import { rateOf } from './ingest.ts'
 import { pidOf, sinceNow } from './usage.ts'
@@ -23,7 +23,7 @@ export const tls: Bench = {
     "  tls [trials] [--agents N]   what TLS costs: changes a second, the master's processor, and a connection, with and without in turns",
   async run({ trials = 5, agents: count = 4 }, findings) {
     await withFormed(async (cluster) => {
-      const master = await masterOf(cluster)
+      const master = await cluster.master()
       const known = new KnownServers(pathsUnder(cluster.folder).agentServers, makeLog('bench', 'error'))
       for (let n = 0; n < trials; n++) {
         const measured = []

@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ask } from '../src/platform/ask.ts'
 import { replaceFile } from '../src/platform/files.ts'
@@ -63,6 +64,21 @@ export class LabServer {
     if (existsSync(file)) return
     const lines = ['auth', 'account'].map((what) => `${what} include /etc/pam.d/common-${what}\n`)
     replaceFile(file, lines.join(''))
+  }
+
+  /**
+   * Gives a service that runs another share of the processor, as `CPUWeight` in its unit does: each has a
+   * session, among which Linux shares first (sched(7), "autogroup"). Ten steps are ten times as much.
+   * @param nice -20 to 19; below 0 it takes root
+   * @returns whether the kernel took it
+   */
+  async weigh(name: ServiceName, nice: number): Promise<boolean> {
+    const running = await this.services.running(name)
+    if (!running) return false
+    return writeFile(`/proc/${running.pid}/autogroup`, String(nice)).then(
+      () => true,
+      () => false,
+    )
   }
 
   /** Has netqd run, if it has been waiting for that. */

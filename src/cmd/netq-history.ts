@@ -4,7 +4,7 @@ import { runDaemon } from '../platform/daemon.ts'
 import { makeLog } from '../platform/log.ts'
 
 // What is read of the log, and what a piece is made of, is garbage a moment later. Left to itself V8 lets it
-// grow to four times what is needed: 337 MB beside agents at full speed (measured).
-setFlagsFromString('--heap-growing-percent=30')
+// grow, and keeps the room: 313 MB at rest after a flood (measured). Packing takes 8 us a change so, not 4.
+setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1')
 
 runDaemon(makeLog('netq-history'), (parts) => new HistoryDaemon(parts))

@@ -1,5 +1,4 @@
 import { mkdtempSync, readFileSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LabCluster } from '../../lab/cluster.ts'
@@ -89,12 +88,8 @@ export class TestCluster extends LabCluster {
    * of a core the first burst of an attack held a master up for 3 s, and it was replaced. Takes root.
    */
   async preferStores(): Promise<void> {
-    for (const { services } of this.servers)
-      for (const name of ['redis', 'sentinel'] as const) {
-        const running = await services.running(name)
-        // The kernel takes it of root only, and may have no such groups (test/setup/share.ts).
-        if (running) await writeFile(`/proc/${running.pid}/autogroup`, '-10').catch(() => {})
-      }
+    for (const server of this.servers)
+      for (const name of ['redis', 'sentinel'] as const) await server.weigh(name, -10)
   }
 
   /**
