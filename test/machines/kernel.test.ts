@@ -152,6 +152,7 @@ const UNITS: Readonly<Record<string, string>> = {
   'netq-appliance.service': 'active',
   'cts-auth.service': 'active',
   'cts-auth.socket': 'active',
+  'cts-auth-admin.socket': 'active',
   'cts-backup.timer': 'active',
   'netqd.service': 'active',
   'netq-agent.service': 'active',
