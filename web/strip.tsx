@@ -9,7 +9,7 @@ const HOUR_MS = 3_600_000
 /** How high what came of an hour is drawn: without a colour, too, the worst is seen first. */
 const HEIGHTS: Readonly<Record<string, number>> = { passed: 0.3, unknown: 0.6, failed: 1 }
 const ORDER = Object.keys(HEIGHTS)
-const LACKS = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten', 'stale']
+const LACKS = ['past-begins', 'changes-unknown', 'changes-cut', 'forgotten']
 
 /** What came of a check in each hour, the last one at the end; undefined: it was not made. */
 export type Strip = readonly (string | undefined)[]
@@ -34,7 +34,8 @@ export function useStrips(around: string | undefined): Strips {
   return useMemo(() => {
     const rows = answer && until !== undefined ? rowsIn(answer, 'validation-history') : []
     const byName = Map.groupBy(rows, ({ name }) => String(name))
-    const lacks = rows.length === 0 ? [] : (answer?.notes ?? []).filter(({ code }) => LACKS.includes(code))
+    const isSaid = (code: string) => code === 'stale' || (rows.length > 0 && LACKS.includes(code))
+    const lacks = (answer?.notes ?? []).filter(({ code }) => isSaid(code))
     return {
       strips: new Map([...byName].map(([name, own]) => [name, stripOf(own, until!)])),
       notes: lacks.map(({ sentence }) => `Of the bars of the last day: ${sentence}`),

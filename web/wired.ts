@@ -9,6 +9,8 @@ const EVERY_MS = 10_000
 const ANSWER_MS = 30_000
 /** What was does not change. */
 const NEVER_MS = 2 ** 31 - 1
+/** How long an answer of a past that was behind, or refused, is kept. */
+const LACKING_MS = 120_000
 /** For a day a cable that broke is drawn: LLDP forgets who was at its other end. */
 const DAY_MS = 86_400_000
 
@@ -16,7 +18,7 @@ export interface Wired {
   readonly wiring: Wiring
   readonly notes: readonly string[]
   /** Who was heard by LLDP and is not any more, by the rows for which that was asked. */
-  readonly lost: { readonly of: string; readonly changes: Answer; readonly isSure: boolean }
+  readonly lost: { readonly of: string; readonly changes: Answer; readonly goodUntil: number }
 }
 
 /** Who is wired to whom, now or at the moment of the page. It is made of questions that everybody can ask. */
@@ -66,10 +68,11 @@ async function wired(around: string | undefined, before: Wired | undefined): Pro
  */
 async function lostOf(lldp: Answer, before: Wired['lost'] | undefined): Promise<Wired['lost']> {
   const of = JSON.stringify(lldp.lldp)
-  if (before?.of === of && before.isSure) return before
+  if (before?.of === of && Date.now() < before.goodUntil) return before
   const changes = await changesBefore(lldp)
   const isWhole = !changes.notes?.some(({ code }) => code === 'stale' || code === 'no-changes')
-  return { of, changes, isSure: before?.of === of && isWhole }
+  const goodUntil = isWhole ? Number.POSITIVE_INFINITY : Date.now() + LACKING_MS
+  return { of, changes, goodUntil: before?.of === of ? goodUntil : 0 }
 }
 
 /** What became of the neighbours lately. Where that cannot be known, the answer has a note only. */

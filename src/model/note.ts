@@ -59,7 +59,7 @@ export const notes = vocabulary({
   ),
   stale: kind({ seconds: amount, ofPast: optional(flag) }, (f) =>
     f.ofPast
-      ? `STALE: the last ${lasting(f.seconds)} of this are missing in the past of this server: its ` +
+      ? `STALE: this is as of ${lasting(f.seconds)} earlier, where the past of this server ends: its ` +
         'netq-history does not run or is behind, or nothing reaches this server from the master.'
       : `STALE: this is as of ${lasting(f.seconds)} ago: nothing has reached this server from the master ` +
         "since (or this server's clock is ahead).",

@@ -161,7 +161,7 @@ describe('what is not known of a while', () => {
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
     const past = made()
     past.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW - 10 * MINUTE })
-    expect(await told(past, between('1h', 'now'))).toContain('STALE: the last 10m:0s of this are missing')
+    expect(await told(past, between('1h', 'now'))).toContain('STALE: this is as of 10m:0s earlier')
     expect(await told(past, between('1h', 'now'), 'leaf99')).toContain('UNKNOWN: no agent called leaf99')
   })
 
@@ -358,9 +358,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
     const past = made()
     past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR })
     const { notes } = await past.ask({ question, args: {} })
-    expect(notesText(notes)).toMatch(
-      /^STALE: the last 1h:0m:0s of this are missing .* netq-history does not run/m,
-    )
+    expect(notesText(notes)).toMatch(/^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m)
   },
 )
 
