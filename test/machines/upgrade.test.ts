@@ -125,7 +125,7 @@ function story() {
     await on('switch').install(packagesOf('switch'))
     // As docs/operations.md has it: the node knows the servers still.
     for (const machine of SERVERS.map(on)) {
-      const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth && systemctl restart netqd'
+      const line = 'rm /etc/cts/door/door.pem && systemctl restart cts-auth netqd netq-gui'
       expect(await machine.system('sh', '-c', line)).toMatchObject({ status: 0 })
       await inOrder()
     }

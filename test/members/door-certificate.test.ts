@@ -1,11 +1,12 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
 import { ensureDoorCertificate } from '../../src/server/members/door-certificate.ts'
 import { type Identity, loadIdentity } from '../../src/server/members/identity.ts'
+import { ensureStoreCertificate } from '../../src/server/members/store-certificate.ts'
 
 let paths: Paths
 let identity: Identity
@@ -42,6 +43,22 @@ test.each([
   expect(start()).not.toBe(before)
   const signer = new X509Certificate(loadIdentity(paths).certificate)
   expect(new X509Certificate(readFileSync(paths.door)).verify(signer.publicKey)).toBe(true)
+})
+
+test('a key that an operator has put back for all to read is not given to the services', () => {
+  start()
+  ensureStoreCertificate(paths, identity)
+  rmSync(paths.door)
+  chmodSync(paths.identityKey, 0o644)
+  start()
+  expect(holdsIdentity()).toBe(false)
+  expect(modes()).toEqual([0o600, 0o640])
+})
+
+test('where it cannot be written that is said, and cts-auth goes on', () => {
+  writeFileSync(dirname(paths.door), '')
+  expect(start()).toBeUndefined()
+  expect(told).toEqual([expect.stringMatching(/^netqd and the console have no certificate until /)])
 })
 
 test('a server of 0.1.0 shows what its nodes know, and says so, until the operator ends that', () => {

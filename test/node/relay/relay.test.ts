@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:https'
@@ -105,7 +106,7 @@ describe('a server whose netqd has a key of its own', () => {
    */
   function doorOf(name: string, identity: Identity, issuer = identity): Identity {
     const paths = pathsUnder(join(folder, name))
-    const fingerprint = ensureDoorCertificate(paths, identity)
+    const fingerprint = ensureDoorCertificate(paths, identity)!
     const pem = readFileSync(paths.door, 'utf8').replace(identity.certificate, issuer.certificate)
     return { key: pem, certificate: pem, fingerprint }
   }
@@ -121,9 +122,20 @@ describe('a server whose netqd has a key of its own', () => {
     expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${one.fingerprint}\n`)
   })
 
-  it('is not who only sends its certificate along', async () => {
+  /** All names the right signer, and the signature is another. */
+  function forged(): Identity {
+    const door = doorOf('one', one)
+    const der = Buffer.from(new X509Certificate(door.certificate).raw)
+    der[der.length - 1]! ^= 1
+    return { ...door, certificate: `${new X509Certificate(der)}${one.certificate}` }
+  }
+
+  it.each([
+    ['only sends its certificate along', () => doorOf('other', other, one)],
+    ['has forged its signature', forged],
+  ])('is not who %s', async (_, shows) => {
     writeFileSync(file, `${servers[0]} ${one.fingerprint}\n`)
-    const { asked } = await netqd(servers[0], says('no'), doorOf('other', other, one))
+    const { asked } = await netqd(servers[0], says('no'), shows())
     expect((await shown(await relayTo(servers[0]).show(question))).text).toContain('its certificate is not')
     expect(asked).toEqual([])
   })
