@@ -96,7 +96,6 @@ export class History {
   }
 }
 
-function readerOf(server: LabServer): Promise<Redis> {
-  const { paths, address } = server
-  return openAsReader({ paths, address, commandMs: 10_000 }, readSecrets(paths)!.reader)
+function readerOf({ paths }: LabServer): Promise<Redis> {
+  return openAsReader({ paths, commandMs: 10_000 }, readSecrets(paths)!.reader)
 }

@@ -48,7 +48,7 @@ export class OwnSources {
   private readonly historySocket: string
 
   constructor({ paths, address }: Place) {
-    this.own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     this.past = new Past(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
     this.statistics = new Database(influxOf(paths))

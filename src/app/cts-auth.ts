@@ -148,7 +148,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const controller = new Controller({
     self,
     version: VERSION,
-    shown: { fingerprint, certificate, doorFingerprint },
+    shown: { fingerprint, certificate, ...(doorFingerprint ? { doorFingerprint } : {}) },
     services,
     local,
     state,
@@ -168,7 +168,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     watch: feeding(watch, () => manager.alive(reasons.words(controller.decision.why))),
   })
 
-  const store = new HealthStore({ paths, address, secrets: () => controller.secrets }, statusOf)
+  const store = new HealthStore({ paths, secrets: () => controller.secrets }, statusOf)
   releasers.add("the health endpoints' connections to Redis", () => store.close())
   const api = configurationApi({
     self,
@@ -188,7 +188,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     check: () => checkOf(situation()),
   })
   const situation = () => situationOf(watch, controller, crowd.figures)
-  const notifierStore = new LocalStore(paths, address)
+  const notifierStore = new LocalStore(paths)
   releasers.add("the notifier's connections to Redis", () => notifierStore.close())
   const view = () => clusterView({ self, controller, local })
   const keeper = new SettingsKeeper(paths, log)

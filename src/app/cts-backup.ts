@@ -11,32 +11,27 @@ import { takeBackup } from '../server/backup/take.ts'
 /**
  * `cts-backup` makes a backup now; `cts-backup --due`, which the timer runs every 5 minutes, if the last is
  * old enough, or `netq config ts backup` has asked for one.
- * @param address of this server; undefined: it has none yet
  * @returns the exit status
  */
-export async function backUp(
-  words: readonly string[],
-  paths: Paths,
-  address: string | undefined,
-): Promise<number> {
+export async function backUp(words: readonly string[], paths: Paths): Promise<number> {
   if (words.some((word) => word !== '--due')) {
     process.stderr.write('Usage: cts-backup [--due]\n')
     return EXIT.failed
   }
   const log = makeLog('cts-backup', 'info', (line) => keepLine(paths, line))
   try {
-    return await make(paths, address, log, words.includes('--due') && !wasAskedFor(paths))
+    return await make(paths, log, words.includes('--due') && !wasAskedFor(paths))
   } catch (error) {
     log.error(`no backup was made: ${sentenceOf(error)}`)
     return EXIT.no
   }
 }
 
-async function make(paths: Paths, address: string | undefined, log: Log, ifDue: boolean): Promise<number> {
+async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this is no telemetry server: cts-auth has not run here yet')
-  const made = await takeBackup({ paths, address, secrets, settings, log, ifDue })
+  const made = await takeBackup({ paths, secrets, settings, log, ifDue })
   if (typeof made !== 'string' || ifDue) return EXIT.done
   log.info(`no backup was made: ${made}`)
   return EXIT.no

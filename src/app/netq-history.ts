@@ -23,11 +23,11 @@ const ROOM_MS = 10_000
 /** The netq-history of one server: it keeps what the log of this server's own store says. */
 export class HistoryDaemon extends Daemon {
   async start(): Promise<void> {
-    const { paths, address, log, manager, releasers } = this.parts
+    const { paths, log, manager, releasers } = this.parts
     mkdirSync(dirname(paths.history), { recursive: true, mode: 0o750 })
     let file = openHistory(paths.history, log)
     releasers.add('the past', () => file.close())
-    const own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    const own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     releasers.add('the connection to Redis', () => own.close())
     let follower = new Follower(own, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */

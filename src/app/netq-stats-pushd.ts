@@ -22,7 +22,7 @@ export class StatsPushd extends Daemon {
     const database = new Database(influxOf(paths))
     const passwords = () =>
       [ensurePassword(paths.influxPassword), ensurePassword(paths.grafanaPassword)] as const
-    const stream = new StatsStream(paths, address)
+    const stream = new StatsStream(paths)
     releasers.add('the connection to Redis', () => stream.close())
     const filler = new Filler({ database, others: othersBy(paths.ctsAuthSocket), retentionDays, log })
     const onGap = () => filler.begin()

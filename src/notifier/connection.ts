@@ -10,10 +10,10 @@ export class LocalStore {
   /** One of its own: on the other, what is read would wait behind each WAIT. */
   private readonly forReader: OwnRedis
 
-  constructor(paths: Paths, address: string | undefined) {
+  constructor(paths: Paths) {
     const secrets = () => serviceSecrets(paths)
-    this.forStore = redisForNotifier({ paths, address, secrets, commandMs: 3000 })
-    this.forReader = redisForNotifier({ paths, address, secrets, commandMs: 5000 })
+    this.forStore = redisForNotifier({ paths, secrets, commandMs: 3000 })
+    this.forReader = redisForNotifier({ paths, secrets, commandMs: 5000 })
   }
 
   /** Rejects with a sentence if Redis does not answer. */

@@ -19,8 +19,6 @@ const LOOK_MS = 2000
 
 export interface NotifierParts {
   readonly paths: Paths
-  /** Of this server; undefined: it has none yet. */
-  readonly address: string | undefined
   readonly log: Log
   readonly statusOf: StatusOf
   readonly unreadableOf: UnreadableOf
@@ -56,7 +54,7 @@ export class Notifier {
     this.parts = parts
     this.paths = parts.paths
     this.log = parts.log
-    this.local = new LocalStore(parts.paths, parts.address)
+    this.local = new LocalStore(parts.paths)
     this.validations = new Validations(parts.paths, this.local)
     this.observer = new Observer(parts.statusOf, parts.unreadableOf)
     this.unrecorded = new Unrecorded(parts.paths.notifierUnrecorded, parts.log)

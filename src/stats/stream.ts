@@ -22,8 +22,8 @@ export class StatsStream {
   private readonly own: OwnRedis
   private readonly portion = new Portion(ENTRIES_AT_ONCE)
 
-  constructor(paths: Paths, address: string | undefined) {
-    this.own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+  constructor(paths: Paths) {
+    this.own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
   }
 
   /** Some of the entries after `id`. Rejects with a sentence if Redis does not answer. */

@@ -1,9 +1,9 @@
 import type { Redis } from 'ioredis'
 import type { ServiceSecrets } from '../config/secrets.ts'
 import type { Paths } from '../platform/paths.ts'
-import { connect, despiteHangUps, NotConnected } from './connection.ts'
+import { connect, despiteHangUps } from './connection.ts'
 import { keysUnder } from './keys.ts'
-import { NOTIFIER, READER, REDIS_PORT } from './names.ts'
+import { NOTIFIER, READER } from './names.ts'
 
 /**
  * A connection that was open when it was given out, and the keys of the cluster whose secrets it was opened
@@ -109,8 +109,6 @@ class Attempt {
 /** Where a service finds the Redis of its server, and how long it waits for it. */
 export interface Service {
   readonly paths: Pick<Paths, 'redisSocket'>
-  /** Of this server; undefined: it has none yet, and its Redis is on 127.0.0.1. */
-  readonly address: string | undefined
   /** Those of now (see `serviceSecrets` in config/secrets.ts). */
   readonly secrets: () => ServiceSecrets
   /** Milliseconds: as in connection.ts. */
@@ -136,19 +134,9 @@ export function redisForNotifier({ secrets, ...service }: Service): OwnRedis {
 }
 
 /**
- * On the unix socket, which is the same whether the port speaks TLS or not: the configuration that would say
- * which has the log-ins of replication, and is hidden from the services. What 0.1.0 started has no socket.
+ * On the unix socket, never on the port: another program may have taken that, and only the configuration says
+ * whether it speaks TLS, which has the log-ins of replication and is hidden from the services.
  */
-async function logIn(
-  { paths, address, ...limits }: Place,
-  username: string,
-  password: string,
-): Promise<Redis> {
-  const terms = { login: { username, password }, ...limits }
-  try {
-    return await connect({ path: paths.redisSocket, ...terms })
-  } catch (error) {
-    if (!(error instanceof NotConnected && error.isNotRunning)) throw error
-    return connect({ host: address ?? '127.0.0.1', port: REDIS_PORT, ...terms })
-  }
+function logIn({ paths, ...limits }: Place, username: string, password: string): Promise<Redis> {
+  return connect({ path: paths.redisSocket, login: { username, password }, ...limits })
 }

@@ -87,8 +87,8 @@ function asked(source: Source): Promise<Piece>[] {
   ]
 }
 
-function asReader({ paths, address, secrets }: Source): Promise<Redis> {
-  return openAsReader({ paths, address, commandMs: ANSWER_MS }, secrets?.reader ?? '')
+function asReader({ paths, secrets }: Source): Promise<Redis> {
+  return openAsReader({ paths, commandMs: ANSWER_MS }, secrets?.reader ?? '')
 }
 
 async function askRedis(opening: Promise<Redis>, [command = '', ...args]: string[]): Promise<string> {

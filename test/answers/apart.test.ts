@@ -16,7 +16,7 @@ let place: Place
 beforeAll(async () => {
   store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'ap-'))
-  place = { paths: pathsUnder(root), address: store.address }
+  place = { paths: store.ownedBy(pathsUnder(root)), address: store.address }
   writeSecrets(place.paths, store.secrets.key)
 })
 afterAll(async () => {

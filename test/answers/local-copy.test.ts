@@ -24,7 +24,7 @@ test('what cannot be answered is told from a no, and a Redis that is not running
     expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({ status: 400, exit: 3 })
     expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exit')
     await expect(copy.show({ question: 'agents', args: {} })).rejects.toThrow(
-      `the Redis of this server cannot be asked: ${address}:6379 refused the connection (not running). ` +
+      `the Redis of this server cannot be asked: ${pathsUnder(root).redisSocket} refused the connection (not running). ` +
         'What is done about it: netq config ts show server config',
     )
   } finally {
@@ -36,7 +36,7 @@ test('what cannot be answered is told from a no, and a Redis that is not running
 test('a question is answered though Redis hangs up on it, as it does when it gets another role', async () => {
   const store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'l-'))
-  const paths = pathsUnder(root)
+  const paths = store.ownedBy(pathsUnder(root))
   mkdirSync(dirname(paths.secrets), { recursive: true })
   writeSecrets(paths, store.secrets.key)
   const copy = new LocalCopy(paths, store.address)

@@ -25,14 +25,14 @@ afterEach(() => {
 })
 
 test('what is not understood is told how it is typed, and nothing is done', async () => {
-  expect(await backUp(['--now'], paths, undefined)).toBe(EXIT.failed)
+  expect(await backUp(['--now'], paths)).toBe(EXIT.failed)
   expect(await support(['all'], paths, undefined)).toBe(EXIT.failed)
   expect(said).toBe('Usage: cts-backup [--due]\nUsage: cts-support\n')
   expect(readdirSync(paths.root)).toEqual([])
 })
 
 test('a backup of what is no telemetry server is refused in a sentence, which is kept', async () => {
-  expect(await backUp([], paths, undefined)).toBe(EXIT.no)
+  expect(await backUp([], paths)).toBe(EXIT.no)
   expect(said).toContain('no backup was made: this is no telemetry server: cts-auth has not run here yet')
   expect(readFileSync(paths.backupLog, 'utf8')).toContain('this is no telemetry server')
 })

@@ -104,7 +104,9 @@ it('a token that is made on any server is good on all, through the loss of the m
   const { address } = cluster.named(left[1]!)
   const followed = await begun(address, '/api/v1/stream?question=agents', { token })
   const events = text(followed)
-  await until('one of the others is the master and takes the edit', async () => {
+  await until('one of the others is the master', async () => (await cluster.master()) !== master)
+  await until('it has the token', async () => (await statuses(left, token)).join() === '200,200')
+  await until('it takes the edit', async () => {
     const { status, err } = await ts(left[0]!, 'del', 'api-token', 'dashboard')
     // The try before may have been carried out, and not confirmed in time.
     return status === 0 || err.startsWith('There is no token dashboard')

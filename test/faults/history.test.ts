@@ -21,7 +21,7 @@ beforeAll(async () => {
   store = await startStore()
   folder = mkdtempSync(join(tmpdir(), 'hi-'))
   server = new LabServer('ts01', store.address, join(folder, 'ts01'))
-  writeSecrets(server.paths, store.secrets.key)
+  writeSecrets(store.ownedBy(server.paths), store.secrets.key)
   agents = ['load1', 'load2'].map((host) =>
     syntheticAgent({
       host,

@@ -210,12 +210,14 @@ test('a single server is the master; while its Redis hangs every answer comes in
   await until('the store is read', async () => (await metrics(server))('store_readable') === 1)
   await until('it is in order', async () => (await check(server))[0] === 0)
   await whileHung(server, async () => {
-    // Each waits 0.9 s at most; one look may be late for the machine's sake, but not all.
-    await until('it is seen, and said in time', async () => {
-      const begun = performance.now()
-      const answers = await Promise.all([ask(server, '/primary'), ask(server, '/metrics')])
-      return answers[0].status === 503 && performance.now() - begun < 1500
+    // No answer waits for Redis to go on; store.test.ts has how soon it is given up.
+    const unanswered: unknown[] = []
+    await until('it is seen', async () => {
+      const asked = Promise.all([ask(server, '/primary'), ask(server, '/metrics')])
+      asked.catch((error: unknown) => unanswered.push(error))
+      return (await asked)[0].status === 503
     })
+    expect(unanswered).toEqual([])
     const { status, reason } = await health(server, '/health')
     expect([status, reason]).toEqual([503, expect.stringMatching(/^redis runs, but /)])
     expect(await statuses(server, '/readiness', '/liveness')).toBe('503 200')

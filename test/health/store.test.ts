@@ -1,6 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { ServiceSecrets } from '../../src/config/secrets.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
 import { HealthStore, type StatusOf } from '../../src/server/health/store.ts'
 import { READER } from '../../src/store/names.ts'
 import { startStore } from '../support/redis.ts'
@@ -13,10 +12,7 @@ let secrets: ServiceSecrets
 beforeEach(async () => {
   redis = await startStore()
   secrets = redis.secrets
-  store = new HealthStore(
-    { paths: pathsUnder('/none'), address: redis.address, secrets: () => secrets },
-    byVersion,
-  )
+  store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion)
 })
 afterEach(async () => {
   store.close()

@@ -66,8 +66,8 @@ interface Moment {
 
 /** What the log says of each moment: nothing of it is shortened here. */
 async function truth(name: string): Promise<Map<number, Moment>> {
-  const { paths, address } = cluster.named(name)
-  const own = redisForReader({ paths, address, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
+  const { paths } = cluster.named(name)
+  const own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
   try {
     const { redis, keys } = await own.get()
     const rows = new Map<string, string>()

@@ -103,10 +103,7 @@ function node() {
     return told.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
   }
   const metric = async () => {
-    const health = new HealthStore(
-      { paths: pathsUnder('/none'), address: store.address, secrets: () => store.secrets },
-      statusOf,
-    )
+    const health = new HealthStore({ paths: store.paths, secrets: () => store.secrets }, statusOf)
     try {
       // On a machine with other work a reading may be late, which it says; the next one is asked for then.
       let figures: Figures | undefined

@@ -96,10 +96,10 @@ describe('netq-stats-pushd', () => {
     store = await startStore()
     influx = new TestInflux()
     root = mkdtempSync(join(tmpdir(), 'ps-'))
-    const paths = pathsUnder(root)
+    const paths = store.ownedBy(pathsUnder(root))
     mkdirSync(join(root, 'etc/cts'), { recursive: true })
     writeSecrets(paths, store.secrets.key)
-    stream = new StatsStream(paths, store.address)
+    stream = new StatsStream(paths)
     database = new Database(influx.place)
   })
   afterEach(async () => {

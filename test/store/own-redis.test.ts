@@ -6,8 +6,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { secretsFrom, serviceSecrets, writeSecrets } from '../../src/config/secrets.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
 import { keysUnder } from '../../src/store/keys.ts'
-import { READER } from '../../src/store/names.ts'
+import { READER, REDIS_PORT } from '../../src/store/names.ts'
 import { type OwnRedis, redisForNotifier, redisForReader } from '../../src/store/own-redis.ts'
+import { answering } from '../support/answering.ts'
 import { startStore } from '../support/redis.ts'
 import { until } from '../support/until.ts'
 
@@ -18,7 +19,6 @@ const paths = () => pathsUnder(root)
 const reader = (limits = PATIENT) =>
   redisForReader({
     paths: paths(),
-    address: store.address,
     secrets: () => serviceSecrets(paths()),
     ...limits,
   })
@@ -28,7 +28,7 @@ beforeEach(async () => {
   store = await startStore()
   root = mkdtempSync(join(tmpdir(), 'or-'))
   mkdirSync(dirname(paths().secrets), { recursive: true })
-  writeSecrets(paths(), store.secrets.key)
+  writeSecrets(store.ownedBy(paths()), store.secrets.key)
   own = reader()
 })
 afterEach(async () => {
@@ -63,7 +63,6 @@ test('nothing is open until somebody asks; all who ask get one connection, as th
   expect(first!.keys.log).toBe(keysUnder(store.secrets.prefix).log)
   const notifier = redisForNotifier({
     paths: paths(),
-    address: store.address,
     secrets: () => store.secrets,
     ...PATIENT,
   })
@@ -76,12 +75,19 @@ test('Redis restarts: a sentence while it is gone, and a new connection once it 
   const { redis } = await own.get()
   await store.end()
   await until('the connection has ended', () => redis.status === 'end')
-  await expect(own.get()).rejects.toThrow(`${store.address}:6379 refused the connection (not running)`)
+  await expect(own.get()).rejects.toThrow(`${paths().redisSocket} refused the connection (not running)`)
   const admin = await store.start()
   const again = await own.get()
   expect(again.redis).not.toBe(redis)
   expect(await again.redis.ping()).toBe('PONG')
   expect(await connections(admin)).toBe(1)
+})
+
+test('who has taken the port of a Redis that is gone is told no password', async () => {
+  await store.end()
+  const heard = await answering(store.address, REDIS_PORT)
+  await expect(own.get()).rejects.toThrow('(not running)')
+  expect(heard.size).toBe(0)
 })
 
 test('the secrets change, as when this server joins a cluster: the next who asks is in with the new ones', async () => {
@@ -127,8 +133,8 @@ test('Redis hangs: neither an open connection nor a new one is waited for past i
     // All who ask share this one as well, and what is given up is not left open.
     const asked = await Promise.allSettled([own.get(), own.get()])
     expect(asked.map((one) => (one as PromiseRejectedResult).reason.message)).toEqual([
-      `${store.address}:6379 did not answer in time`,
-      `${store.address}:6379 did not answer in time`,
+      `${paths().redisSocket} did not answer in time`,
+      `${paths().redisSocket} did not answer in time`,
     ])
   })
   await answers()

@@ -1,12 +1,12 @@
 import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { endChild } from '../../lab/child.ts'
 import { secretsFrom } from '../../src/config/secrets.ts'
 import { NotifierStore } from '../../src/notifier/store.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
 import { redisConfig } from '../../src/server/engine/redis-conf.ts'
 import { networkRights } from '../../src/server/engine/users.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
@@ -76,6 +76,13 @@ export async function startStore() {
       admin,
       secrets,
       address,
+      /** Makes it the Redis of the server with these paths, whose services log in on its socket. */
+      ownedBy: (theirs: Paths): Paths => {
+        mkdirSync(dirname(theirs.redisSocket), { recursive: true })
+        symlinkSync(paths.redisSocket, theirs.redisSocket)
+        return theirs
+      },
+      paths,
       /** A connection; without a log-in it is the network's. */
       as,
       /** What netqd reads with. */

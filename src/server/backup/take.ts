@@ -26,8 +26,6 @@ const SLACK_MS = 30_000
 
 export interface BackupParts {
   readonly paths: Paths
-  /** The address of this server; undefined: the loopback. */
-  readonly address: string | undefined
   readonly secrets: ServiceSecrets
   readonly settings: BackupSettings
   readonly log: Log
@@ -164,6 +162,6 @@ function move(from: string, to: string): void {
   }
 }
 
-function connectStore({ paths, address, secrets }: BackupParts): Promise<Redis> {
-  return openAsReader({ paths, address, commandMs: ANSWER_MS }, secrets.reader)
+function connectStore({ paths, secrets }: BackupParts): Promise<Redis> {
+  return openAsReader({ paths, commandMs: ANSWER_MS }, secrets.reader)
 }

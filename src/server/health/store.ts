@@ -33,11 +33,8 @@ export class HealthStore {
   private read: { figures: Figures; at: number } | undefined
   private took: { key: string; since: number } | undefined
 
-  constructor(
-    { paths, address, secrets }: Pick<Service, 'paths' | 'address' | 'secrets'>,
-    statusOf: StatusOf,
-  ) {
-    this.own = redisForReader({ paths, address, secrets, connectMs: CONNECT_MS, commandMs: COMMAND_MS })
+  constructor({ paths, secrets }: Pick<Service, 'paths' | 'secrets'>, statusOf: StatusOf) {
+    this.own = redisForReader({ paths, secrets, connectMs: CONNECT_MS, commandMs: COMMAND_MS })
     this.secrets = secrets
     this.statusOf = statusOf
   }
