@@ -43,7 +43,7 @@ const zsh = ['zsh', 'zsh']
  * The browser in which the console is tested.
  * @type {typeof influx}
  */
-const chromium = ['chromium', 'chromium']
+const chromium = ['chromium-headless-shell', 'chromium-headless-shell']
 
 /**
  * The routing and the discovery of neighbours of the nodes of the lab's fabric, and what sends packets there.

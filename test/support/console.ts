@@ -7,7 +7,7 @@ import type { LabServer } from '../../lab/server.ts'
 import { agentOver } from '../../lab/synthetic.ts'
 import { CONSOLE_PORT } from '../../src/model/console.ts'
 import type { Row, Table } from '../../src/tables/table.ts'
-import { hasBrowser } from './browser.ts'
+import { hasBrowser, lifeOf } from './browser.ts'
 import { TestCluster } from './cluster.ts'
 
 /** Three servers with their consoles, where every account has PASSWORD, and a browser. */
@@ -62,7 +62,11 @@ export class Consoles {
   async visit(server: LabServer): Promise<{ page: Page; wrong: string[] }> {
     const visited = await visit(this.browser!, consoleOf(server))
     // Each asks once a second.
-    onTestFinished(() => visited.page.context().close())
+    onTestFinished(async ({ task }) => {
+      const [error] = task.result?.errors ?? []
+      if (error) error.message += `\nThe page of ${server.name}: ${await lifeOf(visited.page)}.`
+      await visited.page.context().close()
+    })
     return visited
   }
 
