@@ -203,6 +203,12 @@ describe('a master', () => {
       nothing,
       /told of the switchover/,
     ],
+    [
+      'not where one of them knows it, and the others are about to',
+      view([successor, former, member(C, { redis: former.redis!, sentinel: sentinel(B, { epoch: 9 }) })]),
+      marks(B),
+      /is the master/,
+    ],
     ['also where cts-auth of the former one is dead', untold(), { do: 'finish-switchover' }, /handed over/],
     ['not with an older epoch than theirs (trap 15)', untold({ epoch: 0 }), marks(B), /is the master/],
     ['not where it was never prepared', untold({ priority: 100 }), marks(B), /is the master/],

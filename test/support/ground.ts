@@ -105,7 +105,13 @@ export class Ground {
 
   /** The master of now, once all three are in order, and the two others. */
   async places(): Promise<[master: string, next: string, third: string]> {
-    const master = await this.settled()
+    let master = ''
+    // A Sentinel that has not heard of the last failover yet may begin another.
+    await until('all Sentinels name the master', async () => {
+      master = await this.settled()
+      const named = await Promise.all(this.addresses.map((ip) => this.named(ip)))
+      return named.every((ip) => ip === master)
+    })
     const [next = '', third = ''] = this.addresses.filter((ip) => ip !== master)
     return [master, next, third]
   }

@@ -161,7 +161,7 @@ export class Actor {
       case 'switch-over':
         return this.switchover.handOver(action.to, view)
       case 'finish-switchover':
-        await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)))
+        await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)), view.mine.sentinel?.master)
         this.becameMasterBy = CAUSES.switchover
         return
       case 'commit':

@@ -9,6 +9,7 @@ import {
   currentMaster,
   decideSentinel,
   failingOver,
+  isNamedSince,
   listToldTo,
   mastersAmong,
   membersOf,
@@ -188,10 +189,8 @@ function member(view: View, order: readonly string[]): Decision {
     }
     if (named !== undefined && named !== self && hasHandedOver(named, view, members, masters)) {
       if (failingOver(members)) return nothing(reasons.of('sentinels-learning'))
-      return {
-        action: { do: 'finish-switchover' },
-        why: reasons.of('took-over', { server: named }),
-      }
+      if (!isNamedSince(self, members))
+        return { action: { do: 'finish-switchover' }, why: reasons.of('took-over', { server: named }) }
     }
     if (sentinelDue) return decideSentinel(members, self, reasons.of('watching-replicas'))
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0

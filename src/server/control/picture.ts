@@ -72,6 +72,15 @@ export function failingOver(members: Reports): boolean {
 }
 
 /**
+ * Whether a Sentinel names this server in a newer epoch than the majority has: the others learn that within
+ * 2 s. Told to fail over meanwhile, they would choose yet another master.
+ */
+export function isNamedSince(ip: string, members: Reports): boolean {
+  const epoch = namedBySentinels(members)?.epoch ?? 0
+  return [...members.values()].some(({ sentinel }) => sentinel?.master === ip && sentinel.epoch > epoch)
+}
+
+/**
  * The master that a majority of the cluster's Sentinels names, with the epoch they name it in. One that is in
  * the middle of a failover still names the lost master, and has the epoch of the next one as soon as it has
  * seen the promotion. With that epoch the replica that was promoted looked like a master of before, and the
