@@ -13,17 +13,18 @@ import { fileURLToPath } from 'node:url'
  * The processes that carry `marker` (`NAME=value`) in their environment, have their working folder or an open
  * file in `folder`, or are in a control group `nqt-<value>...`, as a machine is: of what runs inside one
  * nothing else tells whose it is, and it goes on where its systemd-nspawn was killed. Not among them: this
- * process, those it descends from, and its own children (vitest's workers).
+ * process, those it descends from, and the children of `vitest` (its workers).
  * @param {string} marker
  * @param {string} folder
+ * @param {number} vitest its pid
  * @returns {Process[]}
  */
-export function leftProcesses(marker, folder) {
+export function leftProcesses(marker, folder, vitest = process.pid) {
   const line = ancestors()
   const found = []
   for (const name of readdirSync('/proc')) {
     const pid = Number(name)
-    if (!pid || line.has(pid) || parentOf(pid) === process.pid) continue
+    if (!pid || line.has(pid) || parentOf(pid) === vitest) continue
     if (carries(pid, marker) || worksIn(pid, folder) || isGrouped(pid, marker))
       found.push({ pid, command: commandOf(pid) })
   }

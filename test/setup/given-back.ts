@@ -1,7 +1,6 @@
 import { afterAll, vi } from 'vitest'
 
-// Test files share a process. A spy that one of them left on stderr swallowed what the later ones said, and
-// vitest waited 60 s for that stream at the end of six runs of eight.
+// Test files share a process. A spy that one of them left on stderr swallowed what the later ones said.
 afterAll(() => {
   // In this order: a spy on a fake timer would bring the fake one back.
   vi.restoreAllMocks()

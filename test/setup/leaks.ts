@@ -32,7 +32,7 @@ export default function setup(): () => Promise<void> {
     for (const name of left) if (isOurs(name, run)) removeNamespace(name)
     // Waited for again: as long as it is not, vitest may end here, and what was found is told to nobody.
     reaper.ref()
-    reaper.stdin?.end()
+    reaper.stdin?.end(String(process.pid))
     if (reaper.exitCode === null) await once(reaper, 'exit')
     process.env.TMPDIR = outer.TMPDIR
     process.env.NETQ_TEST_RUN = outer.NETQ_TEST_RUN

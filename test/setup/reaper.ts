@@ -3,16 +3,18 @@
  * standard input is closed then), and ends and removes what it has left behind. After Ctrl-C or a kill vitest
  * tears nothing down: 15 daemons and two network namespaces were left, and the ports that they hold.
  */
+import { text } from 'node:stream/consumers'
 import { setTimeout } from 'node:timers/promises'
 import { endProcesses, leftProcesses, removeFolder } from '../../scripts/leftovers.mjs'
 import { groupsOf, isOurs, namespaces, removeGroups, removeNamespace } from './namespaces.ts'
 
 const [run = '', folder = ''] = process.argv.slice(2)
-for await (const _ of process.stdin);
+// A run that ends in order says its pid, and ends its workers itself: it waits 60 s for one that is killed.
+const vitest = Number(await text(process.stdin)) || undefined
 
 // What is ended first may have started something meanwhile.
 for (let looks = 0; looks < 20; looks++) {
-  const left = leftProcesses(`NETQ_TEST_RUN=${run}`, folder)
+  const left = leftProcesses(`NETQ_TEST_RUN=${run}`, folder, vitest)
   if (left.length === 0) break
   endProcesses(left)
   await setTimeout(50)
