@@ -40,7 +40,8 @@ export function ensureDoorCertificate(
   }
   if (pem === pemOf(identity))
     tell(
-      `netqd and the console hold the key of this server, as nodes of version 0.1.0 know no other. Once all nodes are upgraded, remove ${paths.door} and restart cts-auth, netqd and netq-gui`,
+      'netqd and the console hold the key of this server, as nodes of version 0.1.0 know no other. ' +
+        `Once all nodes are upgraded, remove ${paths.door} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256
 }

@@ -1,10 +1,8 @@
-import { execFileSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { lstatSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { lstatSync, rmSync } from 'node:fs'
 import { keepCopy, putAside, readIfFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { newPair } from './openssl.ts'
 
 /** What every server is called in its certificates, whatever its address is. */
 export const SERVER_NAME = 'netq-telemetry-server'
@@ -68,20 +66,14 @@ function pairIn(text: string): Identity | undefined {
 export const pemOf = ({ key, certificate }: Identity) => key + certificate
 
 function makeIdentity(paths: Paths): Identity {
-  const folder = mkdtempSync(join(tmpdir(), 'netq-identity-'))
-  try {
-    const [key, certificate] = [join(folder, 'key'), join(folder, 'crt')]
-    const argv = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500 -subj /CN=${SERVER_NAME} -addext subjectAltName=DNS:${SERVER_NAME} -addext keyUsage=digitalSignature,keyCertSign`
-    execFileSync('openssl', [...argv.split(' '), '-keyout', key, '-out', certificate], { stdio: 'pipe' })
-    const made = pairIn([key, certificate].map((path) => readFileSync(path, 'utf8')).join('\n'))!
-    // First: whoever removes both files wants another identity, not that of before.
-    rmSync(paths.identityCopy, { recursive: true, force: true })
-    write(paths, made)
-    keepCopy(paths.identityCopy, pemOf(made))
-    return made
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  const extensions = [`subjectAltName=DNS:${SERVER_NAME}`, 'keyUsage=digitalSignature,keyCertSign']
+  const { key, certificate } = newPair(`CN=${SERVER_NAME}`, extensions)
+  const made = pairIn(`${key}\n${certificate}`)!
+  // First: whoever removes both files wants another identity, not that of before.
+  rmSync(paths.identityCopy, { recursive: true, force: true })
+  write(paths, made)
+  keepCopy(paths.identityCopy, pemOf(made))
+  return made
 }
 
 function write(paths: Paths, { key, certificate }: Identity): void {

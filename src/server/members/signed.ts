@@ -1,10 +1,7 @@
-import { execFileSync } from 'node:child_process'
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Paths } from '../../platform/paths.ts'
 import type { Identity } from './identity.ts'
+import { newPair } from './openssl.ts'
 
 /** So long before its end a certificate is made again, in milliseconds. */
 const RENEW_MS = 30 * 24 * 3600 * 1000
@@ -32,21 +29,9 @@ export function signedBy(
   subject: string,
   extensions: readonly string[] = [],
 ): Signed {
-  const folder = mkdtempSync(join(tmpdir(), 'netq-signed-'))
-  try {
-    const [key, certificate] = [join(folder, 'key'), join(folder, 'crt')]
-    const argv = [
-      ...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' '),
-      ...['-subj', `/${subject}`, '-CA', paths.identityCertificate, '-CAkey', paths.identityKey],
-      ...['basicConstraints=critical,CA:false', ...extensions].flatMap((one) => ['-addext', one]),
-      ...['-keyout', key, '-out', certificate],
-    ]
-    execFileSync('openssl', argv, { stdio: 'pipe' })
-    const chain = `${readFileSync(certificate, 'utf8').trim()}\n${identity.certificate.trim()}\n`
-    return { key: readFileSync(key, 'utf8'), chain }
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  const signer = { key: paths.identityKey, certificate: paths.identityCertificate }
+  const { key, certificate } = newPair(subject, ['basicConstraints=critical,CA:false', ...extensions], signer)
+  return { key, chain: `${certificate.trim()}\n${identity.certificate.trim()}\n` }
 }
 
 /** Whether it is such a pair of this identity, and good for a while yet. */
