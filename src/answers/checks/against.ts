@@ -94,7 +94,7 @@ function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
   const fateOfFailure = (found: Found): Fate => {
     if (failed(found)) return 'still failing'
     // It may have failed for weeks.
-    return wasOpen({ ...found, about: {} }) || wasOpen(found) ? 'not judged then' : 'new'
+    return withItsHost(wasOpen, found) ? 'not judged then' : 'new'
   }
   return [
     ...now.failed.map((found): Fated => ({ found, fate: fateOfFailure(found) })),
@@ -108,10 +108,14 @@ function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
       if (isCut(found, evidence))
         return [{ found: { ...found, reason: 'nobody is heard there by LLDP' }, fate: 'not judged any more' }]
       // The whole host cannot be judged, or this alone: it is among those above.
-      return isOpen({ ...found, about: {} }) || isOpen(found) ? [] : [{ found, fate: 'healed' }]
+      return withItsHost(isOpen, found) ? [] : [{ found, fate: 'healed' }]
     }),
   ]
 }
+
+/** Whether that is so of its whole host, or of this alone. */
+const withItsHost = (isSo: (found: Found) => boolean, found: Found) =>
+  isSo({ ...found, about: {} }) || isSo(found)
 
 /** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
 function isCut({ hostname, about }: Found, evidence: Evidence): boolean {
