@@ -1,10 +1,10 @@
 import { once } from 'node:events'
-import { readFileSync, statSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { PROBLEM_TYPE, problemOf } from '../model/problem.ts'
 import { ask } from '../platform/ask.ts'
+import { readIfThere } from '../platform/files.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { LOOK_FOR_SLOW_MS, logCrowds, sharePlaces } from './places.ts'
@@ -33,7 +33,7 @@ export interface SecureDoorParts {
 export class SecureDoor {
   private readonly parts: SecureDoorParts
   private server: Server | undefined
-  private shown = 0
+  private shown: string | undefined
 
   constructor(parts: SecureDoorParts) {
     this.parts = parts
@@ -44,14 +44,13 @@ export class SecureDoor {
    * @returns after how many milliseconds to look again
    */
   async look(): Promise<number> {
-    const { door } = this.parts.paths
-    const made = statSync(door, { throwIfNoEntry: false })?.mtimeMs
-    if (made === undefined || made === this.shown) return LOOK_MS
-    const pem = readFileSync(door)
+    // Not by its time: that goes in ticks of some milliseconds, and `cp -p` brings any time along.
+    const pem = readIfThere(this.parts.paths.door)
+    if (pem === undefined || pem === this.shown) return LOOK_MS
     const pair = { key: pem, cert: pem }
     if (this.server) this.server.setSecureContext(pair)
     else this.server = await this.open(pair)
-    this.shown = made
+    this.shown = pem
     return LOOK_MS
   }
 
@@ -62,7 +61,7 @@ export class SecureDoor {
     await once(this.server, 'close')
   }
 
-  private async open(pair: { key: Buffer; cert: Buffer }): Promise<Server> {
+  private async open(pair: { key: string; cert: string }): Promise<Server> {
     const server = createServer(
       {
         ...pair,

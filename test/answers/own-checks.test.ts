@@ -86,10 +86,11 @@ it('all that is wrong in all files is said at once, with its line', async () => 
   ])
 })
 
-it('a file that was changed is read again', async () => {
+it('a file that was changed is read again, though it has the time that it had', async () => {
   const checks = new ChecksFolder(folder)
   expect(await checks.checks()).toEqual([])
   write('uplinks.yml', uplinks)
+  utimesSync(join(folder, 'uplinks.yml'), 0, 0)
   expect(await checks.checks()).toMatchObject([{ name: 'uplinks', atLeast: 2 }])
   write('uplinks.yml', uplinks.replace('at_least: 2', 'at_least: 4'))
   utimesSync(join(folder, 'uplinks.yml'), 0, 0)

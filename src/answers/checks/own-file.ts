@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
   ConfigMistakes,
@@ -23,7 +23,8 @@ const LETTERS = 4000
 
 /**
  * The checks that operators have written: a file each, `uplinks.yml` is the check uplinks. Without the folder
- * there are none. The files are read again only when they were changed.
+ * there are none. They are parsed again only when a text is another one: the time of a file does not
+ * tell, as an editor may empty and write it within one tick of the kernel's clock.
  */
 export class ChecksFolder {
   private readonly folder: string
@@ -34,23 +35,26 @@ export class ChecksFolder {
   }
 
   /** Rejects with ConfigMistakes, the mistakes of all files together. */
-  checks(): Promise<OwnCheck[]> {
+  async checks(): Promise<OwnCheck[]> {
     const paths = filesIn(this.folder)
-    const stamp = paths
-      .map((path) => `${path} ${statSync(path, { throwIfNoEntry: false })?.mtimeMs}`)
-      .join('\n')
-    if (this.last?.stamp !== stamp) this.last = { stamp, checks: checksIn(this.folder, paths) }
+    const texts = paths.slice(0, MOST).map((path) => readIfThere(path) ?? '')
+    const stamp = JSON.stringify([paths, texts])
+    if (this.last?.stamp !== stamp) this.last = { stamp, checks: checksIn(this.folder, paths, texts) }
     return this.last.checks
   }
 }
 
-async function checksIn(folder: string, paths: readonly string[]): Promise<OwnCheck[]> {
+async function checksIn(
+  folder: string,
+  paths: readonly string[],
+  texts: readonly string[],
+): Promise<OwnCheck[]> {
   const checks: OwnCheck[] = []
   const mistakes: Mistake[] = []
   if (paths.length > MOST) mistakes.push({ path: folder, what: `has more than ${MOST} checks` })
-  for (const path of paths.slice(0, MOST)) {
+  for (const [i, text] of texts.entries()) {
     try {
-      checks.push(await ownCheckIn(path, readIfThere(path) ?? ''))
+      checks.push(await ownCheckIn(paths[i]!, text))
     } catch (error) {
       if (!(error instanceof ConfigMistakes)) throw error
       mistakes.push(...error.found)

@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process'
+import { execFile, execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { request } from 'node:https'
 import { tmpdir } from 'node:os'
@@ -136,6 +136,8 @@ it('over the network a server takes questions only, with the certificate that it
   const before = await fingerprint()
   const other = servers[1]!.paths
   await until('there is another identity', () => existsSync(other.door))
+  // Two servers that start together write their files in one tick of the kernel's clock, now and then.
+  execFileSync('touch', ['--reference', server.paths.door, other.door])
   renameSync(other.door, server.paths.door)
   await until('the other certificate is shown', async () => (await fingerprint()) !== before)
 })
