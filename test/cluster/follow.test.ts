@@ -80,6 +80,17 @@ describe('a list for servers that are in no cluster', () => {
     })
   })
 
+  test('is not to be typed again on a server whose report is late, unless it stays away', async () => {
+    reports = [told(A, ORDER), told(B, ORDER)]
+    away = { [C]: { unreachable: unreachable.of('no-answer', { server: C, ms: 1200 }) } }
+    const command = following(formation)
+    await pass(2000)
+    expect(command.exit).toBeUndefined()
+    await pass(4000)
+    expect(command.lines).toContain('2 of 3 servers are configured.')
+    expect(command.exit).toBeDefined()
+  })
+
   test('is not that of another server, or one of them is not believed: no', async () => {
     reports = [told(A, ORDER), told(B, [B, A, D])]
     const other = following(formation)
@@ -149,6 +160,26 @@ describe('another list for a cluster', () => {
     reports = healthy(B, { [A]: { desired }, [B]: { desired }, [C]: { desired } })(A)
     await pass(1000)
     expect(command.lines.at(-1)).toBe(`${B} is the master, ${A} and ${C} are its replicas; all three agree.`)
+    expect(command.exit).toBe(EXIT.done)
+  })
+
+  test('is not done because the report of a server that is not ready is late once, long after', async () => {
+    reports = healthy(A)(A)
+    const order = [B, A, C]
+    const command = following(change(...order))
+    await pass(1000)
+    outcome = 'made'
+    const desired = { order, clusterId: 'cluster', generation: 2, formed: true }
+    const lagging = healthy(B, { [A]: { desired }, [B]: { desired } })(A)
+    reports = lagging
+    await pass(10_000)
+    reports = lagging.filter(({ ip }) => ip !== C)
+    away = { [C]: { unreachable: unreachable.of('not-asked') } }
+    await pass(2000)
+    expect(command.exit).toBeUndefined()
+    // One that stays away is not waited for.
+    await pass(4000)
+    expect(command.lines.at(-1)).toContain(`${C} cannot be reached`)
     expect(command.exit).toBe(EXIT.done)
   })
 

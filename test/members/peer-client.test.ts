@@ -148,6 +148,15 @@ test('what a server refuses is told in its words; who calls this one a stranger 
   expect(await client.report(b)).toEqual({ unreachable: reason, stranger: true })
 })
 
+test('a server that has refused is waited for like any that answers', async () => {
+  await start()
+  respond = (reply) => reply.writeHead(403).end('who are you')
+  await client.report(b)
+  // Later than one is waited for that was silent.
+  respond = (reply) => void setTimeout(() => reply.writeHead(403).end('not you again'), 250)
+  expect(JSON.stringify(await client.report(b))).not.toContain('who are you')
+})
+
 test('a newer list of its own cluster is heard also where the question is refused', async () => {
   await start()
   const lists = JSON.stringify([{ clusterId: 'x', generation: 7, order: [a, c] }])

@@ -5,7 +5,7 @@ import { type Say, type Step, steps } from '../../model/step.ts'
 import { listToldTo, masterOf } from '../control/picture.ts'
 import { absentFrom, agreement, isUntold, lacking } from './agreement.ts'
 import { foresee } from './foresee.ts'
-import { type Looked, look } from './look.ts'
+import { type Looked, look, within } from './look.ts'
 import { followed } from './outcome.ts'
 import type { ServerParts, Stays } from './parts.ts'
 import { type Asked, propose } from './propose.ts'
@@ -13,7 +13,7 @@ import { Telling } from './telling.ts'
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
 const FOLLOW_MS = 60_000
-/** How long a server that cannot be reached is waited for once a change is made, in milliseconds. */
+/** How long a server that cannot be reached is waited for, in milliseconds. */
 const ABSENT_MS = 5000
 /**
  * How long nobody must have seen that a new server was told, in milliseconds: the master may have looked just
@@ -92,7 +92,7 @@ async function followChange(parts: ServerParts, proposal: Proposal, telling: Tel
   const { order } = proposal
   const { say } = telling
   const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
-  let madeAt: number | undefined
+  let absentSince: number | undefined
   let lack: Reason | undefined
   let untold: number | undefined
   const exit = await followed({
@@ -108,10 +108,11 @@ async function followChange(parts: ServerParts, proposal: Proposal, telling: Tel
         return EXIT.no
       }
       if (made) {
-        madeAt ??= now
         const absent = absentFrom(order, reports)
+        // One report that is late makes no server absent, however long ago the change was made.
+        absentSince = absent.length === 0 ? undefined : (absentSince ?? now)
         lack = lacking(reports, order, absent)
-        if ((absent.length === 0 || now - madeAt > ABSENT_MS) && !lack) {
+        if ((absentSince === undefined || now - absentSince > ABSENT_MS) && !lack) {
           say(agreement(reports, order, absent))
           return EXIT.done
         }
@@ -142,12 +143,14 @@ async function followFormation(
 ): Promise<number> {
   const { self, controller } = parts
   const { say } = telling
+  const isEarly = within(ABSENT_MS)
   const exit = await followed({
     controller,
     telling,
     goesOn: () => telling.quietMs < FOLLOW_MS,
     told(looked) {
-      const ended = tellFormation(parts, order, looked, say)
+      // A server that is late may well have the list: the operator would be sent there for nothing.
+      const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, say)
       if (ended === undefined)
         telling.still((so) => steps.of('doing', { server: self, reason: controller.doing, ...so }))
       return ended
@@ -160,6 +163,9 @@ async function followFormation(
   say(steps.of('goes-on'))
   return EXIT.unjudged
 }
+
+const isOneLate = ({ peers }: Looked) =>
+  [...peers.values()].some((seen) => 'unreachable' in seen && seen.unreachable.code === 'no-answer')
 
 /** @returns the exit status of the command, if it ends here */
 function tellFormation(

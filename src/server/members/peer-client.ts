@@ -107,7 +107,8 @@ export class PeerClient {
       ({ clusterId, generation }) => clusterId === desired?.clusterId && generation > desired.generation,
     )
     const answer = newer ? { ...seen, newer } : seen
-    if ('report' in answer) this.silent.delete(ip)
+    // One that refuses has answered: were it silent, its refusal would outlive the command that ends it.
+    if ('report' in answer || 'stranger' in answer) this.silent.delete(ip)
     else this.silent.set(ip, answer)
     return answer
   }
