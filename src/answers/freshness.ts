@@ -53,5 +53,6 @@ function statusAt(agent: AgentRecord, health: StoreHealth, at: number): Freshnes
 
 function isHeard({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
   const since = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
-  return since >= 0 && since <= MARKS
+  // The agent is read after the marks, and may have been heard at a later one.
+  return Math.abs(since) <= MARKS
 }

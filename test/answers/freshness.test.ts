@@ -29,6 +29,8 @@ describe('the status of an agent', () => {
     const statusAfter = (marks: number) =>
       statusOf(agent('leaf01', { seen: NOW - 120 * SECOND, heardAt: 1000 - marks }), marked, NOW).status
     expect([0, 5, 6, 120].map(statusAfter)).toEqual(['Fresh', 'Fresh', 'Rotten', 'Rotten'])
+    // A mark and a heartbeat came between the reading of the marks and that of the agent.
+    expect(statusAfter(-1)).toBe('Fresh')
     // A backup of another cluster, which had made more marks, was restored.
     expect(statusAfter(-100)).toBe('Rotten')
   })
