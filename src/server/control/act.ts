@@ -161,8 +161,9 @@ export class Actor {
       case 'switch-over':
         return this.switchover.handOver(action.to, view)
       case 'finish-switchover':
-        await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)), view.mine.sentinel?.master)
+        // First: a Sentinel whose answer comes too late does it all the same.
         this.becameMasterBy = CAUSES.switchover
+        await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)), view.mine.sentinel?.master)
         return
       case 'commit':
         return this.membership.commit(action.order, action.generation)
