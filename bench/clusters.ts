@@ -85,7 +85,7 @@ export async function keepPast(cluster: LabCluster, findings: Findings): Promise
 export async function adminOf(
   server: LabServer,
 ): Promise<{ redis: Redis; keys: ReturnType<typeof keysUnder> }> {
-  const redis = await asAdmin(server, 'redis', 60_000)
+  const redis = await asAdmin(server)
   return { redis, keys: keysUnder(readSecrets(server.paths)!.prefix) }
 }
 

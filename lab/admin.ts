@@ -3,12 +3,13 @@ import { readSecrets } from '../src/config/secrets.ts'
 import { openAsAdmin } from '../src/store/administrator.ts'
 import type { LabServer } from './server.ts'
 
+/** The product gives up within a second. A busy machine is later than that, and no test is about it. */
+export const PATIENT = { connectMs: 30_000, commandMs: 60_000 }
+
 /** A connection to the Redis or the Sentinel of a server as its administrator; the caller disconnects it. */
 export function asAdmin(
   { paths, address }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',
-  commandMs?: number,
 ): Promise<Redis> {
-  const limits = commandMs === undefined ? {} : { commandMs }
-  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
+  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, PATIENT)
 }

@@ -1,3 +1,4 @@
+import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { readSecrets } from '../../src/config/secrets.ts'
 import { timeOfEntry } from '../../src/model/entry-id.ts'
 import { keysUnder } from '../../src/store/keys.ts'
@@ -17,6 +18,8 @@ export interface Finding {
   readonly attack: AttackName
   /** The longest time without an acknowledged change, from its beginning to the recovery, in milliseconds. */
   readonly gapMs: number
+  /** The longest for which this process, which has the agents, stood still meanwhile, in milliseconds. */
+  readonly stalledMs: number
   /** The longest time in which no new connection could be made, in milliseconds. */
   readonly refusedMs: number
   /** The masters that were seen after the first. */
@@ -71,6 +74,8 @@ async function attackAsIs(
   const master = await cluster.master()
   const others = cluster.addresses.filter((ip) => ip !== master.address)
   const begun = Date.now()
+  const stalls = monitorEventLoopDelay({ resolution: 20 })
+  stalls.enable()
   const target = { servers: [master.address, ...others], agents: history.hosts, from, ms }
   const become = ['setpriv', `--reuid=${SOMEBODY}`, `--regid=${SOMEBODY}`, '--clear-groups']
   const attacker = isOfUser(attack)
@@ -130,9 +135,11 @@ async function attackAsIs(
   })
   await until('changes are acknowledged again', () => history.acknowledgedSince(end))
   const now = Date.now()
+  stalls.disable()
   return {
     attack,
     gapMs: history.longestGap(begun, now),
+    stalledMs: Math.round(stalls.max / 1e6),
     refusedMs: Math.round(refusedMs),
     changes,
     redisBytes: most.redis,

@@ -158,7 +158,7 @@ export class Field {
 
   /** A connection to a server's Redis as its administrator. */
   redis(server: LabServer) {
-    return asAdmin(server, 'redis', 10_000)
+    return asAdmin(server)
   }
 
   /** Freezes the processes of a server that run, or lets them go on. */

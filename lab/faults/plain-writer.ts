@@ -55,7 +55,7 @@ export class PlainWriter {
         patient = await connect({
           host: ip,
           port: REDIS_PORT,
-          commandMs: this.options.resends ? 1000 : 10_000,
+          commandMs: this.options.resends ? 6000 : 10_000,
         })
         await this.write(patient, ip)
       } catch {

@@ -45,7 +45,7 @@ afterAll(async () => {
 /** What a server's store has of a host: its mark, its rows of links, its entries in the log. */
 async function held(server: LabServer, host: string) {
   const keys = keysUnder(readSecrets(server.paths)!.prefix)
-  const redis = await asAdmin(server, 'redis', 10_000)
+  const redis = await asAdmin(server)
   try {
     const rows = Object.entries(await redis.hgetall(keys.state('link', host)))
     const entries = await allEntriesOf(redis, keys.log)

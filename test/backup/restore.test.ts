@@ -205,7 +205,7 @@ describe('a restore that is interrupted', () => {
 
 /** Writes so many entries of a host that no agent is of into the log of a master. */
 async function fill(server: LabServer, log: string, entries: number): Promise<void> {
-  const redis = await asAdmin(server, 'redis', 10_000)
+  const redis = await asAdmin(server)
   try {
     for (let done = 0; done < entries; done += 1000) {
       const pipeline = redis.pipeline()

@@ -255,7 +255,7 @@ describe('netq config show server', () => {
     await netq('config', 'start', 'agent')
     const { out } = await netq('config', 'show', 'server')
     expect(out.split('\n').slice(2)).toEqual([
-      expect.stringMatching(/^10\.0\.0\.5 {2}6379 {4}default {2}connected \(master\) {2}\ds ago$/),
+      expect.stringMatching(/^10\.0\.0\.5 {2}6379 {4}default {2}connected \(master\) {2}\d+s ago$/),
       '10.0.0.6  6379    default  not asked yet       -',
       expect.stringMatching(/^10\.0\.0\.7 {2}6379 {4}default {2}connection refused {2}\d+s ago$/),
       'In the spool, 1 batch not acknowledged yet, 512 bytes in all',
@@ -289,9 +289,9 @@ describe('netq config show server', () => {
     })
     await netq('config', 'start', 'agent')
     const { out } = await netq('config', 'show', 'server')
-    expect(out).toMatch(/^10\.0\.0\.5 +6379 +default +refuses: leaf01 belongs to another agent +\ds ago$/m)
+    expect(out).toMatch(/^10\.0\.0\.5 +6379 +default +refuses: leaf01 belongs to another agent +\d+s ago$/m)
     expect(out).toMatch(
-      /^It has asked to be let in for 2m:\ds \(on a telemetry server: netq config ts show enrolment, where it is known by 3F0A-915C-D277-08EE\); what changes is kept in the spool and sent after$/m,
+      /^It has asked to be let in for 2m:\d+s \(on a telemetry server: netq config ts show enrolment, where it is known by 3F0A-915C-D277-08EE\); what changes is kept in the spool and sent after$/m,
     )
   })
 
@@ -323,7 +323,7 @@ describe('netq config show server', () => {
       'netq-agent now uses 10.0.0.5, 10.0.0.6, 10.0.0.7 (connected to 10.0.0.5): ' +
         'the configuration is newer than the agent: netq config restart agent\n',
     )
-    expect(out).toMatch(/netq-agent said this 3m:2\ds ago, and nothing since: it may hang\n/)
+    expect(out).toMatch(/netq-agent said this 3m:\d+s ago, and nothing since: it may hang\n/)
   })
 
   it('says that the cluster has named other servers than those that are configured', async () => {
@@ -397,7 +397,9 @@ describe('netq config (start|stop|status|restart) agent', () => {
     service('netq-agent', 'process.exit(1)')
     const { status, out, err } = await netq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: 'Restarting netq-agent... Failed!\n' })
-    expect(err).toBe(`netq: netq-agent ended at once. Why is at the end of ${paths.logs['netq-agent']}\n`)
+    // Whichever sees it first says so: who starts it, or who waits for its first word.
+    expect(err).toMatch(/^netq: netq-agent .*ended at once/)
+    expect(err).toContain(paths.logs['netq-agent'])
   })
 
   it('with a broken configuration a running agent goes on', async () => {

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,13 +8,13 @@ import { readSecrets } from '../../src/config/secrets.ts'
 import type { AgentStatus } from '../../src/model/requests.ts'
 import { readIfThere, replaceFile } from '../../src/platform/files.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { REDIS_PORT } from '../../src/store/names.ts'
 import { Session } from '../../src/store/session.ts'
 import { tableNamed } from '../../src/tables/index.ts'
 import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { connect } from '../support/connection.ts'
 import { until } from '../support/until.ts'
 
 let cluster: TestCluster
@@ -246,7 +246,8 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
 test('no secret and no token is in a log, a backup or a support archive', () => {
   const secret = readIfThere(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
   const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
-  for (const folder of folders) expect(() => execFileSync('grep', ['-rqF', secret, folder])).toThrow()
+  // 1: it was looked for and not found. A secret may begin with a dash.
+  for (const folder of folders) expect(spawnSync('grep', ['-rqF', '-e', secret, folder]).status).toBe(1)
 })
 
 function pairs(fields: readonly string[]): [string, string][] {

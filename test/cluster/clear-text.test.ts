@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { syntheticAgent } from '../../lab/synthetic.ts'
 import type { AgentStatus } from '../../src/model/requests.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
-import { connect } from '../../src/store/connection.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../src/store/names.ts'
 import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { connect } from '../support/connection.ts'
 import { until } from '../support/until.ts'
 
 let cluster: TestCluster
@@ -58,7 +58,8 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   const old = await connect({ host: cluster.addresses[0]!, port: REDIS_PORT })
   const told = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text')
   expect(told.out).toMatch(/^In clear text (is|are) connected to this server: 127\./m)
-  expect(await set('ts02', 'refused')).toMatchObject({ status: 0 })
+  // It is refused while a server is late with its report.
+  await expect.poll(() => set('ts02', 'refused'), { interval: 200 }).toMatchObject({ status: 0 })
   await everywhere('refused')
   await cluster.agreed(names)
   expect(await allInClear()).toEqual(Array(6).fill('nothing'))

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readSecrets } from '../../src/config/secrets.ts'
 import { lineOf } from '../../src/model/batch.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { REDIS_PORT } from '../../src/store/names.ts'
 import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { connect } from '../support/connection.ts'
 import { until } from '../support/until.ts'
 
 let cluster: TestCluster

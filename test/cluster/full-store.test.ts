@@ -7,11 +7,11 @@ import { readSecrets } from '../../src/config/secrets.ts'
 import { lineOf } from '../../src/model/batch.ts'
 import type { AgentStatus } from '../../src/model/requests.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { REDIS_PORT } from '../../src/store/names.ts'
 import { adminOf } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { connect } from '../support/connection.ts'
 import { until } from '../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03'] as const

@@ -1,6 +1,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { check } from '../../lab/check.ts'
 import { Progress } from '../../lab/progress.ts'
+import { written } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { until } from '../support/until.ts'
 
@@ -139,6 +140,7 @@ describe('after a crash', () => {
     await until('the agent is shown', async () => /records: [1-9]/.test(await count()))
     const before = await count()
     await cluster.nodeServices.stop('netq-agent')
+    for (const server of cluster.servers) await written(server)
     await Promise.all(cluster.servers.map((server) => server.kill()))
     await Promise.all(cluster.servers.map((server) => server.start()))
     await until('all are ok', () => cluster.allOk(cluster.named('ts03')))

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { VERSION } from '../../src/version.ts'
-import { adminOf } from '../support/admin.ts'
+import { written } from '../support/admin.ts'
 import { TestCluster } from '../support/cluster.ts'
 import { until } from '../support/until.ts'
 
@@ -46,10 +46,8 @@ describe('netq config ts', () => {
     const [a] = cluster.addresses as [string, string, string]
     const [master, ...replicas] = cluster.servers
     await Promise.all(replicas.map((server) => server.kill()))
-    // Redis puts a write to its file off while the disk is busy: a replica that has more is rightly elected.
-    await until('the master has written all that it gave out', async () =>
-      /^aof_buffer_length:0\b/m.test(String(await adminOf(master!, 'redis', 'INFO', 'persistence'))),
-    )
+    // A replica that has more is rightly elected.
+    await written(master!)
     await master!.kill()
     await Promise.all(cluster.servers.map((server) => server.start()))
     await until('the stop is in the history, once', async () => {

@@ -50,7 +50,11 @@ describe('stepping down', () => {
 describe('what runs with the settings of another version', () => {
   test('a Sentinel that somebody else started reads the roles as often as the others', async () => {
     expect(await periodOf('ts02')).toBe(500)
-    await cluster.named('ts02').services.restart('sentinel')
+    const { services } = cluster.named('ts02')
+    // Else cts-auth may see it gone, and end this one to start its own.
+    await services.stop('cts-auth')
+    await services.restart('sentinel')
+    await services.start('cts-auth')
     await until('it does', async () => (await periodOf('ts02')) === 500)
   })
 

@@ -140,7 +140,8 @@ describe('HA is turned off', () => {
     for (const name of ['ts01', 'ts02'])
       expect((await cluster.addServers(name)).out).toMatch(new RegExp(`Now run the same command on .*${c}`))
     const answer = cluster.addServers('ts03')
-    await signal(three, 'redis', 'SIGCONT')
+    // After 10 s its cts-auth has killed it.
+    await signal(three, 'redis', 'SIGCONT').catch(() => {})
     expect(await answer).toMatchObject({ status: 0, out: expect.stringContaining('HA mode is on') })
     expect(await cluster.agreed(['ts01', 'ts02', 'ts03'])).toEqual({ master: a, order: `${a} ${b} ${c}` })
   })

@@ -66,7 +66,8 @@ it('makes another server the master by a button, and shows it on all three conso
   await own.getByRole('button', { name: `Step down on ${next.address}` }).click()
   const stepping = own.getByRole('region', { name: `Step down on ${next.address}` })
   await stepping.getByRole('button', { name: `Step down on ${next.address}` }).click()
-  await stepping.getByText(/ is the master; .* may be stopped\.$/).waitFor()
+  await stepping.getByText(/ is the master(; .* may be stopped\.$|, and not all servers agree)/).waitFor()
+  await stepping.getByText('Done', { exact: true }).waitFor()
   expect(wrong).toEqual([])
 })
 
@@ -74,9 +75,12 @@ it('asks again, with the plan in sight, before what cannot be undone', async () 
   const [, server] = await roles()
   consoles.agent('leaf01', ntp, [{ ntpApp: 'chrony', ntpSync: 'no' }])
   const { page } = await consoles.visitor(server)
-  await until('the check has failed', async () =>
-    JSON.stringify(await command(page, ['check', 'ntp'])).includes('leaf01'),
-  )
+  // The page asks once; a host of which nothing is known is named, too.
+  await until('the check has failed', async () => {
+    const answer = await page.request.get('/api/v1/check-ntp')
+    expect(await answer.json()).toMatchObject({ failedNodes: [{ hostname: 'leaf01' }] })
+    return true
+  })
   await page.getByRole('link', { name: 'Validation', exact: true }).click()
   await page.getByRole('link', { name: /^ntp .* 1 failed/ }).click()
   await page.getByRole('button', { name: 'Suppress failures' }).click()

@@ -258,7 +258,7 @@ it('shows who is the master, also while it is lost, and says so where nobody ans
     return true
   })
   await ofLost.getByText(`${master.address}:${CONSOLE_PORT} does not answer.`).waitFor()
-  await page.getByText('failover: the master was lost').waitFor()
+  await page.locator('.changes li').first().getByText('failover: the master was lost').waitFor()
   await page.getByText('2 of 3 agree, 2 have to').waitFor()
 
   await watched.services.kill('cts-auth')

@@ -107,7 +107,7 @@ describe('the checker, where the protection is missing', () => {
     const { duplicated, faults } = await checked(async () => {
       // What reaches the master is applied, and the answers never come.
       field.network.cut(master, AGENTS_ADDRESS)
-      await until('the writers have given up', () => checker.silentFor() > 2000)
+      await until('the writers have given up', () => checker.silentFor() > 7000)
       field.network.mend(master, AGENTS_ADDRESS)
       await checker.progress(30, 20_000)
     })

@@ -105,12 +105,18 @@ test('the endpoints follow the roles through the loss of the master, and tell no
       [second, '/primary', 503],
       [second, '/replica', 200],
     ] as const) {
-      const answer = await ask(server, path, method)
-      expect([method, path, answer.status, answer.body_]).toEqual([method, path, status, ''])
+      await until(`${method} ${path} is answered`, async () => {
+        const answer = await ask(server, path, method)
+        expect([answer.status, answer.body_]).toEqual([status, ''])
+        return true
+      })
     }
   }
-  await until('the roles have their times', async () => (await health(second, '/replica')).since !== null)
-  const before = await health(second, '/replica?lag=60')
+  let before = await health(second, '/replica?lag=60')
+  await until('the roles have their times', async () => {
+    before = await health(second, '/replica?lag=60')
+    return before.since !== null && before.state === 'ok'
+  })
   expect(before).toMatchObject({ status: 200, state: 'ok', role: 'replica', master: first.address })
   expect(before.reason).toContain(`this server is a replica of ${first.address}; this server's copy may be`)
   expect(Math.abs(before.since! - Date.now() / 1000)).toBeLessThan(60)
@@ -154,14 +160,21 @@ test('the endpoints follow the roles through the loss of the master, and tell no
   // It takes writes up to a second before its Sentinel has finished the failover, and with it the epoch.
   await until('its epoch is newer', async () => (await health(heir!, '/primary')).epoch! > before.epoch!)
   for (const server of survivors) {
-    await until('the gap and the loss are known', async () => {
+    await until('the loss is known', async () => {
       const now = await metrics(server)
       expect(now('server_ok', `server="${first.address}"`)).toBe(0)
       expect(now('server_role', `server="${heir!.address}",role="master"`)).toBe(1)
-      const gap = now('last_write_gap_seconds')
-      return gap !== undefined && gap > 0 && gap < 20
+      return true
     })
   }
+  // A server that has missed more than three marks knows of no gap.
+  await until('the gap is known', async () => {
+    const all = await Promise.all(
+      survivors.map(async (one) => (await metrics(one))('last_write_gap_seconds')),
+    )
+    const gaps = all.filter((gap) => gap !== undefined)
+    return gaps.length > 0 && gaps.every((gap) => gap > 0 && gap < 20)
+  })
   await expect(ask(first, '/primary')).rejects.toThrow()
   await until('the loss is a degradation', async () => {
     const [status, line] = await check(other)

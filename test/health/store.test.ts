@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { PATIENT } from '../../lab/admin.ts'
 import type { ServiceSecrets } from '../../src/config/secrets.ts'
 import { HealthStore, type StatusOf } from '../../src/server/health/store.ts'
 import { READER } from '../../src/store/names.ts'
@@ -12,7 +13,10 @@ let secrets: ServiceSecrets
 beforeEach(async () => {
   redis = await startStore()
   secrets = redis.secrets
-  store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion)
+  store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion, {
+    ...PATIENT,
+    deadlineMs: 60_000,
+  })
 })
 afterEach(async () => {
   store.close()
@@ -99,7 +103,9 @@ test.each([
 ])(
   'a Redis that hangs, %s, is given up in a second, and is read again when it goes on',
   async (_, before) => {
-    if (before) await store.figures()
+    // With the limits of the product.
+    store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion)
+    if (before) await until('it is read', async () => (await store.figures()).logEntries === 0)
     const pid = Number(/^process_id:(\d+)/m.exec(await redis.admin.info('server'))?.[1])
     process.kill(pid, 'SIGSTOP')
     try {

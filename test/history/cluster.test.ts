@@ -21,6 +21,18 @@ beforeAll(async () => {
   for (const server of cluster.servers) server.extras = ['netq-history']
   keepFormerHost(cluster.named('ts01').paths.history)
   await cluster.form()
+  // Who joins puts aside what it kept alone, and begins again.
+  await until('each keeps the past of this cluster', () => {
+    const stores = cluster.servers.map(({ paths }) => {
+      const file = new HistoryFile(paths.history, true)
+      try {
+        return file.marks()?.store
+      } finally {
+        file.close()
+      }
+    })
+    return stores[0] !== undefined && stores.every((store) => store === stores[0])
+  })
 })
 afterAll(() => cluster.end())
 
@@ -120,14 +132,6 @@ test('a piece that the disk has damaged ends no answer, and comes back from anot
 })
 
 test('through lost masters the three servers have one past, which is what the log says', async () => {
-  // Each keeps it from its own beginning on.
-  await until('all of them keep the past', async () => {
-    for (const name of NAMES) {
-      const { err } = await cluster.netq(name, 'show', 'agents', 'around', 'now')
-      if (!err.startsWith('PAST')) throw new Error(err)
-    }
-    return true
-  })
   const begin = Date.now()
   await cluster.load(3)
   const kills = sample('masters killed one after the other', Array(10).fill(0), 3)
@@ -168,8 +172,11 @@ test('through lost masters the three servers have one past, which is what the lo
     const [from, to] = [part[0]![0], part.at(-1)![0]].map((at) => new Date(at).toISOString())
     for (const name of NAMES) {
       const between = ['changes', 'between', from!, 'and', to!, 'count']
-      const { out } = await cluster.netq(name, 'show', 'interfaces', ...between)
-      expect(out, `${name} between ${from} and ${to}`).toBe(`Count of matching link records: ${changes}\n`)
+      // A count is given up after 3 s. This past changes no more: a wrong count stays wrong.
+      const counted = async () => (await cluster.netq(name, 'show', 'interfaces', ...between)).out
+      await expect
+        .poll(counted, { message: `${name} between ${from} and ${to}` })
+        .toBe(`Count of matching link records: ${changes}\n`)
     }
   }
   const diffs = await Promise.all(NAMES.map((name) => cluster.netq(name, 'diff', ...ends, 'link')))
@@ -188,7 +195,10 @@ test('through lost masters the three servers have one past, which is what the lo
       return true
     })
   const typed = ['--on', 'ts03', 'diff', 'be']
-  expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('before-load\n')
+  // A prompt waits a second for names.
+  await expect
+    .poll(async () => (await cluster.netq(undefined, '__complete', ...typed)).out)
+    .toBe('before-load\n')
   expect(await cluster.netq('ts03', 'show', 'agents', 'around', 'before-lod')).toMatchObject({
     status: 1,
     err: expect.stringContaining('"before-lod" is no time, so nothing was looked up'),

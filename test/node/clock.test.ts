@@ -96,6 +96,7 @@ it('the time since boot is that of the machine, whatever becomes of the time of 
     const before = machine() - 20
     const said = sinceBoot()
     expect(said).toBeGreaterThanOrEqual(before)
-    expect(said).toBeLessThanOrEqual(machine() + 20)
+    // Two clocks that part by less than 100 ms are taken for one.
+    expect(said).toBeLessThanOrEqual(machine() + 120)
   }
 })

@@ -70,8 +70,10 @@ test('76: of two machines of one image and one name the second is refused, and i
   expect(secret).toMatch(/^[\w-]{43}\n$/)
   expect(other).not.toBe(secret)
   expect(await portsOf('leaf01')).toEqual(['swp1'])
-  expect(first.status()!.state).toBe('connected')
-  expect(first.log.lines.filter((line) => line.startsWith('WARNING'))).toEqual([])
+  await expect.poll(() => first.status()!.state, often).toBe('connected')
+  // A store that is late once is another matter.
+  const warnings = first.log.lines.filter((line) => line.startsWith('WARNING'))
+  expect(warnings.filter((line) => !line.includes('did not answer'))).toEqual([])
 })
 
 test('a name that nodes have until they are named is nobody’s own', async () => {

@@ -34,7 +34,7 @@ appendFileSync(at('lives'), 'x')
 const random = (below: number) => Math.floor(Math.random() * below)
 let count = 0
 const append = () => {
-  const payload = `${process.pid}.${process.hrtime.bigint()}.${++count} ${'x'.repeat(random(200))}`
+  const payload = `${process.pid}.${process.hrtime.bigint()}.${++count} ${'x'.repeat(random(200))};`
   spool.append(Date.now(), payload)
   appendFileSync(at('made'), `${payload}\n`)
 }

@@ -91,7 +91,7 @@ function prepare(capBytes: number): string {
 }
 
 const madeIn = (folder: string) =>
-  (readIfThere(join(folder, 'made')) ?? '').split('\n').filter((line) => / x*$/.test(line))
+  (readIfThere(join(folder, 'made')) ?? '').split('\n').filter((line) => / x*;$/.test(line))
 
 it('killed at any moment: every batch that was made is applied once, none has the number of another', async () => {
   const cap = 64 << 20

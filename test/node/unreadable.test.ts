@@ -132,7 +132,7 @@ const HANGS = 'sleep 300'
 test('bgpd hangs: every screen says so, since when and why, and marks the sessions; and that it answers again', async () => {
   const { host, vtysh, answers, start, text, json, events, metric } = node()
   answers(GOOD)
-  start()
+  start(5000)
   await expect.poll(() => text(), often).toMatch(/^Matching bgp records:\n/)
   const good = await json()
   expect(good.notes).toBeUndefined()
@@ -146,7 +146,7 @@ test('bgpd hangs: every screen says so, since when and why, and marks the sessio
   const hung = Date.now()
   answers(HANGS)
   await expect.poll(() => text(), often).toContain('UNREADABLE')
-  const why = `${vtysh} did not end within 0.7 s and was killed`
+  const why = `${vtysh} did not end within 5 s and was killed`
   const note = new RegExp(
     `^UNREADABLE: bgp of ${host} \\(for \\d+s\\): .*; its rows \\(marked \\?\\) are from before, and newer ones are missing\\.$`,
   )

@@ -3,10 +3,10 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../src/config/secrets.ts'
 import { readStatus } from '../../src/notifier/status.ts'
 import { readIfThere } from '../../src/platform/files.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { READER, REDIS_PORT } from '../../src/store/names.ts'
 import { TestCluster } from '../support/cluster.ts'
+import { connect } from '../support/connection.ts'
 import { Nodes } from '../support/nodes.ts'
 import { SECRET, WebhookReceiver } from '../support/receiver.ts'
 import { until } from '../support/until.ts'
@@ -93,6 +93,7 @@ describe('the notifier of a cluster', () => {
   test('the master is killed during 1,000 events: none is missing, and repeats are bounded by a batch', async () => {
     await cluster.form()
     await addWebhook('ts02')
+    await observed(cluster.addresses)
     nodes = await Nodes.start(cluster, 10, 100)
     const wanted = new Set<string>()
     for (let i = 0; i < 100; i++) {
@@ -132,13 +133,13 @@ describe('the notifier of a cluster', () => {
     await everywhere('by hand')
     expect(readFileSync(fileOf('ts03'), 'utf8')).toContain('# by hand')
     let shown = await config('ts01', 'show', 'notifier')
-    expect(shown.out).toContain('netq-notifier is running; this server is the master and sends.')
     await until('its notifier has taken up the integration', async () => {
       shown = await config('ts01', 'show', 'notifier')
       return /^hook +webhook +INFO +url: \(hidden\), secret: \(hidden\) +(ok|nothing sent yet)/m.test(
         shown.out,
       )
     })
+    expect(shown.out).toContain('netq-notifier is running; this server is the master and sends.')
     expect(shown.out).toMatch(/^by hand +type: Fan +None/m)
     const json = (await config('ts01', 'show', 'notifier', 'json')).out
     expect(JSON.parse(json).settings.filters[0].name).toBe('by hand')

@@ -90,9 +90,9 @@ test('a scheduled check goes on through the loss of the master, and is told once
     status: 0,
     out: 'peering: the master makes check bgp every 5m, and tells when it fails and passes again. To see what came of it: netq show validation peering\n',
   })
-  expect((await cluster.netq('ts03', 'config', 'ts', 'show', 'validation')).out).toMatch(
-    /^peering +bgp +5m /m,
-  )
+  await expect
+    .poll(async () => (await cluster.netq('ts03', 'config', 'ts', 'show', 'validation')).out)
+    .toMatch(/^peering +bgp +5m /m)
 
   const [master] = cluster.servers
   const { prefix } = readSecrets(master!.paths)!
@@ -111,7 +111,9 @@ test('a scheduled check goes on through the loss of the master, and is told once
   // What a master has told and not written down the next one tells again (decision 12).
   await until('it is told, and the others know that', async () => {
     for (const name of ['ts02', 'ts03'])
-      expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch('VALIDATION: watch')
+      expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(
+        / hook +default +sent .*VALIDATION: watch/,
+      )
     return true
   })
   await master!.kill()
@@ -142,15 +144,13 @@ test('a scheduled check goes on through the loss of the master, and is told once
 test('all checks are made without being asked for, and tell nobody; each server judges the others', async () => {
   await cluster.form()
   await hooked()
-  for (const { name } of cluster.servers) {
-    const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
-    const { verdict, summary } = JSON.parse(out)
-    expect({ name, verdict, servers: summary.totalServerCount }).toEqual({
-      name,
-      verdict: 'passed',
-      servers: 3,
+  for (const { name } of cluster.servers)
+    await until(`${name} judges all three`, async () => {
+      const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
+      const { verdict, summary } = JSON.parse(out)
+      expect([verdict, summary.totalServerCount], out).toEqual(['passed', 3])
+      return true
     })
-  }
 
   // As if it had been the master since yesterday: the full hour is past.
   const [master] = cluster.servers

@@ -35,7 +35,8 @@ it('cts-auth answers on the sockets that systemd opened for it, and leaves them 
     ...['-l', socket, '-l', admin, '--fdname=cts-auth:cts-auth-admin'],
   ])
   try {
-    await until('systemd listens', () => existsSync(socket))
+    // A socket is there before it listens; the second is made once the first does.
+    await until('systemd listens', () => existsSync(admin))
     // Asked before it runs: the first question starts it, and waits for it.
     const { servers } = await ask<{ servers: object[] }>(socket, '/v1/servers/show', { json: true }, 20_000)
     expect(servers).toHaveLength(1)

@@ -147,7 +147,8 @@ describe('netq-stats-pushd', () => {
 
   it('takes the largest batches that the store takes, though together they are more than InfluxDB takes at once', async () => {
     await influx.start()
-    const now = Date.now() - 100_000
+    // All of them in one minute, by which they are counted.
+    const now = Math.floor(Date.now() / 60_000) * 60_000 - 120_000
     const most =
       '"rx_bytes","rx_packets","rx_errs","rx_drop","rx_frame","tx_bytes","tx_packets","tx_errs","tx_drop","tx_colls"'
     const counters = most.replaceAll('",', '":9223372036854775807,').replace(/$/, ':9223372036854775807')
@@ -199,12 +200,12 @@ describe('netq-stats-pushd', () => {
       await until('that is said', () => said.includes(sentence))
       await influx.start()
       await until('the sample is written', async () => (await times()).length === 1)
+      await until('that is over', () => said.includes('statistics: goes on'))
       await influx.kill()
       await add(`${now + 1}-0`, now + 1)
       await influx.start()
       await until('the next sample is written', async () => (await times()).length === 2)
       // Between the two it may say that an InfluxDB which is just starting closed its connection.
-      await until('that is over', () => said.includes('statistics: goes on'))
       const once = said.slice(0, said.indexOf('statistics: goes on'))
       expect(once.filter((one) => one === sentence)).toHaveLength(1)
     } finally {

@@ -168,7 +168,11 @@ test('of hosts that end full readings of many rows together, one is taken at a t
   await larger(rows(0))
   await larger([put('a')])
   await small([put('a')])
-  const answers = await Promise.all([large(gone), larger(gone), larger([put('b')]), small(gone)])
+  // In one write, so that Redis reads them together.
+  network.stream.cork()
+  const asked = [large(gone), larger(gone), larger([put('b')]), small(gone)]
+  network.stream.uncork()
+  const answers = await Promise.all(asked)
   expect(answers).toEqual(['OK 151', expect.stringMatching(/^LIMITED readings 1000 \d+ /), 'OK 3', 'OK 2'])
   // Nobody has to look at that.
   expect(await store.admin.hget(keys.agent('leaf02'), 'limited')).toBeNull()

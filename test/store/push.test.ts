@@ -5,11 +5,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { allEntriesOf } from '../../lab/log.ts'
 import { StateModel } from '../../lab/state-model.ts'
 import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../src/model/batch.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { librarySource } from '../../src/store/library.ts'
 import { REDIS_PORT } from '../../src/store/names.ts'
 import { BatchRefused, Session } from '../../src/store/session.ts'
+import { connect } from '../support/connection.ts'
 import { startStore } from '../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>

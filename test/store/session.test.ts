@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { connect } from '../../src/store/connection.ts'
 import { REDIS_PORT } from '../../src/store/names.ts'
 import { BatchRefused, NotNow, Session } from '../../src/store/session.ts'
 import { freshAddresses } from '../support/addresses.ts'
 import { answering, sent } from '../support/answering.ts'
+import { connect } from '../support/connection.ts'
 
 /*
  * In clear text anybody may be in the place of the master. What a real one answers is tested in push.test.ts.

@@ -1,5 +1,6 @@
 import { asAdmin } from '../../lab/admin.ts'
 import type { LabServer } from '../../lab/server.ts'
+import { until } from './until.ts'
 
 /** What the Redis or the Sentinel of a server answers to its administrator. */
 export async function adminOf(
@@ -13,4 +14,11 @@ export async function adminOf(
   } finally {
     redis.disconnect()
   }
+}
+
+/** Waits until a kill costs this Redis nothing: it puts a write to its file off while the disk is busy. */
+export function written(server: LabServer): Promise<void> {
+  return until(`${server.name} has written all that it has`, async () =>
+    /^aof_buffer_length:0\b/m.test(String(await adminOf(server, 'redis', 'INFO', 'persistence'))),
+  )
 }

@@ -145,7 +145,7 @@ async function inStore<T>(
   look: (redis: Awaited<ReturnType<typeof connect>>, prefix: string) => Promise<T>,
 ): Promise<T> {
   const { prefix } = readSecrets(server.paths)!
-  const redis = await asAdmin(server, 'redis', 10_000)
+  const redis = await asAdmin(server)
   try {
     return await look(redis, prefix)
   } finally {

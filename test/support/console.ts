@@ -29,6 +29,7 @@ export class Consoles {
       server.extras = ['netq-gui']
     }
     await this.cluster.form()
+    await this.cluster.preferStores()
     this.browser = await openBrowser(join(this.cluster.folder, 'browser'))
   }
 

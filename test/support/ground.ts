@@ -107,10 +107,12 @@ export class Ground {
   async places(): Promise<[master: string, next: string, third: string]> {
     let master = ''
     // A Sentinel that has not heard of the last failover yet may begin another.
-    await until('all Sentinels name the master', async () => {
+    await until('all Sentinels name the master, and none is replacing it', async () => {
       master = await this.settled()
-      const named = await Promise.all(this.addresses.map((ip) => this.named(ip)))
-      return named.every((ip) => ip === master)
+      const said = await Promise.all(
+        this.addresses.map((ip) => this.sentinel(ip, 'SENTINEL', 'MASTER', MASTER_NAME)),
+      )
+      return said.every((one) => one.includes(`\nip\n${master}\n`) && one.includes('\nflags\nmaster\n'))
     })
     const [next = '', third = ''] = this.addresses.filter((ip) => ip !== master)
     return [master, next, third]

@@ -11,12 +11,12 @@ import { redisConfig } from '../../src/server/engine/redis-conf.ts'
 import { networkRights } from '../../src/server/engine/users.ts'
 import { loadIdentity } from '../../src/server/members/identity.ts'
 import { ensureStoreCertificate } from '../../src/server/members/store-certificate.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { loadLibrary } from '../../src/store/library.ts'
 import { ADMIN, NOTIFIER, READER, REDIS_PORT } from '../../src/store/names.ts'
 import { LocalReader } from '../../src/store/reader.ts'
 import { freshAddresses } from './addresses.ts'
+import { connect } from './connection.ts'
 import { until } from './until.ts'
 
 /**
@@ -41,9 +41,7 @@ export async function startStore() {
   const run = () => spawn('redis-server', [config], { stdio: 'ignore' })
   let child = run()
   const open: Redis[] = []
-  // A busy machine is late, and no test of the store is about that.
-  const patient = { commandMs: 30_000 }
-  const target = { host: address, port: REDIS_PORT, ...patient }
+  const target = { host: address, port: REDIS_PORT }
   const as = async (login?: { username: string; password: string }) => {
     const redis = await connect({ ...target, ...(login ? { login } : {}) })
     open.push(redis)
@@ -61,7 +59,6 @@ export async function startStore() {
         found = await connect({
           path: paths.redisSocket,
           login: { username: ADMIN, password: 'none' },
-          ...patient,
         })
         open.push(found)
         return true

@@ -10,8 +10,9 @@ test('trap 6: after a full stop without the old master the newer copy is chosen'
   const load = await ground.load({ kind: 'agent', count: 3 })
   await ground.pause(b, 'redis')
   const behind = await load.acknowledged()
+  // Over 3 s of changes: behind a slow fsync Redis puts off writing its file for 2 s.
   await until('only ts03 has what is acknowledged', async () => {
-    return (await load.acknowledged()) > behind + 100
+    return (await load.acknowledged()) > behind + 400
   })
   await Promise.all(ground.cluster.servers.map((server) => server.kill()))
   await ground.at(b).start()

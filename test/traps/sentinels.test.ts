@@ -70,7 +70,7 @@ test('trap 12: Sentinels that were frozen say so for half a minute, and a lost m
   for (const ip of [b, c]) await ground.resume(ip, 'sentinel')
   await until('they are shown so', async () => {
     const lines = await ground.shown('ts01')
-    return lines.filter((line) => line.endsWith(' tilt')).length === 2
+    return [b, c].every((ip) => lines.some((line) => line.startsWith(`${ip} `) && line.endsWith(' tilt')))
   })
   await ground.at(a).kill()
   await ground.promoted(b, c)

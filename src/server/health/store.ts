@@ -7,12 +7,10 @@ import { roleIn } from '../../store/role.ts'
 import { shownAs, tables } from '../../tables/index.ts'
 import type { Figures } from './types.ts'
 
-/** How long an answer may wait for the store, in milliseconds. */
-const DEADLINE_MS = 900
+/** How long the store is waited for, in milliseconds: to connect, for a command, and for all of an answer. */
+const LIMITS = { connectMs: 300, commandMs: 500, deadlineMs: 900 }
 /** What was read is good for this long, in milliseconds: many who ask at once cost one reading. */
 const KEEP_MS = 1000
-const CONNECT_MS = 300
-const COMMAND_MS = 500
 
 /** What to call an agent: see answers/freshness.ts. */
 export type StatusOf = (
@@ -29,12 +27,18 @@ export class HealthStore {
   private readonly own: OwnRedis
   private readonly secrets: Service['secrets']
   private readonly statusOf: StatusOf
+  private readonly deadlineMs: number
   private reading: Promise<Figures> | undefined
   private read: { figures: Figures; at: number } | undefined
   private took: { key: string; since: number } | undefined
 
-  constructor({ paths, secrets }: Pick<Service, 'paths' | 'secrets'>, statusOf: StatusOf) {
-    this.own = redisForReader({ paths, secrets, connectMs: CONNECT_MS, commandMs: COMMAND_MS })
+  constructor(
+    { paths, secrets }: Pick<Service, 'paths' | 'secrets'>,
+    statusOf: StatusOf,
+    { deadlineMs, ...limits } = LIMITS,
+  ) {
+    this.own = redisForReader({ paths, secrets, ...limits })
+    this.deadlineMs = deadlineMs
     this.secrets = secrets
     this.statusOf = statusOf
   }
@@ -79,7 +83,8 @@ export class HealthStore {
   private async inTime<T>(question: Promise<T>): Promise<T> {
     let timer: NodeJS.Timeout | undefined
     const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`Redis did not answer in ${DEADLINE_MS} ms`)), DEADLINE_MS)
+      const ms = this.deadlineMs
+      timer = setTimeout(() => reject(new Error(`Redis did not answer in ${ms} ms`)), ms)
     })
     try {
       return await Promise.race([question, late])
