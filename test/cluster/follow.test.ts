@@ -183,6 +183,23 @@ describe('another list for a cluster', () => {
     expect(command.exit).toBe(EXIT.done)
   })
 
+  test('is not done for one late report while another server has long been away', async () => {
+    reports = healthy(A)(A)
+    const order = [A, C, B]
+    const command = following(change(...order))
+    await pass(1000)
+    outcome = 'made'
+    const desired = { order, clusterId: 'cluster', generation: 2, formed: true }
+    const gone = { unreachable: unreachable.of('not-asked') }
+    reports = healthy(A, { [A]: { desired } })(A).filter(({ ip }) => ip !== C)
+    away = { [C]: gone }
+    await pass(10_000)
+    reports = reports.slice(0, 1)
+    away = { [B]: gone, [C]: gone }
+    await pass(2000)
+    expect(command.exit).toBeUndefined()
+  })
+
   test('is not asked for once whoever typed it has left', async () => {
     reports = healthy(A)(A)
     const command = following(change(B, A, C), false)

@@ -92,7 +92,7 @@ async function followChange(parts: ServerParts, proposal: Proposal, telling: Tel
   const { order } = proposal
   const { say } = telling
   const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
-  let absentSince: number | undefined
+  let absentSince = new Map<string, number>()
   let lack: Reason | undefined
   let untold: number | undefined
   const exit = await followed({
@@ -110,9 +110,9 @@ async function followChange(parts: ServerParts, proposal: Proposal, telling: Tel
       if (made) {
         const absent = absentFrom(order, reports)
         // One report that is late makes no server absent, however long ago the change was made.
-        absentSince = absent.length === 0 ? undefined : (absentSince ?? now)
+        absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
         lack = lacking(reports, order, absent)
-        if ((absentSince === undefined || now - absentSince > ABSENT_MS) && !lack) {
+        if ([...absentSince.values()].every((since) => now - since > ABSENT_MS) && !lack) {
           say(agreement(reports, order, absent))
           return EXIT.done
         }
