@@ -10,6 +10,7 @@ export const PATIENT = { connectMs: 30_000, commandMs: 60_000 }
 export function asAdmin(
   { paths, address }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',
+  limits = PATIENT,
 ): Promise<Redis> {
-  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, PATIENT)
+  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
 }

@@ -1,4 +1,3 @@
-import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { readSecrets } from '../../src/config/secrets.ts'
 import { timeOfEntry } from '../../src/model/entry-id.ts'
 import { keysUnder } from '../../src/store/keys.ts'
@@ -18,8 +17,6 @@ export interface Finding {
   readonly attack: AttackName
   /** The longest time without an acknowledged change, from its beginning to the recovery, in milliseconds. */
   readonly gapMs: number
-  /** The longest for which this process, which has the agents, stood still meanwhile, in milliseconds. */
-  readonly stalledMs: number
   /** The longest time in which no new connection could be made, in milliseconds. */
   readonly refusedMs: number
   /** The masters that were seen after the first. */
@@ -74,8 +71,6 @@ async function attackAsIs(
   const master = await cluster.master()
   const others = cluster.addresses.filter((ip) => ip !== master.address)
   const begun = Date.now()
-  const stalls = monitorEventLoopDelay({ resolution: 20 })
-  stalls.enable()
   const target = { servers: [master.address, ...others], agents: history.hosts, from, ms }
   const become = ['setpriv', `--reuid=${SOMEBODY}`, `--regid=${SOMEBODY}`, '--clear-groups']
   const attacker = isOfUser(attack)
@@ -89,7 +84,8 @@ async function attackAsIs(
   const said = new Set<string>()
   const most = { redis: 0, sentinel: 0 }
   const look = async (service: 'redis' | 'sentinel') => {
-    const connection = await asAdmin(master, service)
+    // Who waits here does not see what the servers say meanwhile.
+    const connection = await asAdmin(master, service, { connectMs: 500, commandMs: 800 })
     try {
       const clients = (await connection.call('CLIENT', 'LIST')) as string
       const bytes = [...clients.matchAll(/ tot-mem=(\d+)/g)].reduce((sum, [, n]) => sum + Number(n), 0)
@@ -135,11 +131,9 @@ async function attackAsIs(
   })
   await until('changes are acknowledged again', () => history.acknowledgedSince(end))
   const now = Date.now()
-  stalls.disable()
   return {
     attack,
     gapMs: history.longestGap(begun, now),
-    stalledMs: Math.round(stalls.max / 1e6),
     refusedMs: Math.round(refusedMs),
     changes,
     redisBytes: most.redis,

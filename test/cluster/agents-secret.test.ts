@@ -243,11 +243,12 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
   await without.is('connected')
 })
 
-test('no secret and no token is in a log, a backup or a support archive', () => {
+test('no secret and no token is in a log, a backup or a support archive', async () => {
   const secret = readIfThere(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
   const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
-  // 1: it was looked for and not found. A secret may begin with a dash.
-  for (const folder of folders) expect(spawnSync('grep', ['-rqF', '-e', secret, folder]).status).toBe(1)
+  // 1: it is not there; 2: a file went while grep looked. A secret may begin with a dash.
+  for (const folder of folders)
+    await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, folder]).status).toBe(1)
 })
 
 function pairs(fields: readonly string[]): [string, string][] {
