@@ -15,6 +15,7 @@ import { endChild } from '../child.ts'
 import type { Answer } from '../command.ts'
 import type { Operated } from '../machine.ts'
 import { until } from '../until.ts'
+import { onOneCore } from './core.ts'
 import { xstateLibrary } from './xstate.ts'
 
 export interface KernelMachineParts {
@@ -86,7 +87,7 @@ export class KernelMachine implements Operated {
       ...['quiet', 'systemd.show_status=no', `systemd.hostname=${name}`],
       ...(tap ? [`vec0:transport=tap,ifname=${tap.name},mac=${macOf(this.address)}`] : []),
     ]
-    const [command = '', ...rest] = [...(tap?.inside ?? []), ...argv]
+    const [command = '', ...rest] = [...onOneCore(), ...(tap?.inside ?? []), ...argv]
     const console = openSync(join(folder, 'console'), 'a')
     this.uml = spawn(command, rest, {
       detached: true,
