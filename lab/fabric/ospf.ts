@@ -12,6 +12,9 @@ import {
 /**
  * OSPF for IPv4 and IPv6 with BFD between all switches, on links that have no address of their own. Servers
  * are routed: each has a network with the first of its leaves.
+ *
+ * BFD is that of OSPFv3 alone. With it, two ospfd of FRR 8.4 that meet again after a fault can end each
+ * other's new session in turn: in 1 of 12 tries for a minute, and once for over two.
  */
 export const ospf: Scenario = {
   name: 'ospf',
@@ -58,8 +61,6 @@ function frrText(node: Node, routers: readonly Neighbour[], servers: readonly Ne
     ({ port }) => `interface ${port}
  ip ospf area 0
  ip ospf network point-to-point
- ip ospf bfd
- ip ospf bfd profile slow
  ipv6 ospf6 area 0
  ipv6 ospf6 network point-to-point
  ipv6 ospf6 bfd profile slow

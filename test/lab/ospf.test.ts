@@ -66,6 +66,6 @@ else
       await strike('heal')
       await fabric.settled()
       await says('passes again', 0, [])
-      expect((await netq('check', 'ospf', 'json')).status).toBe(0)
+      await expect.poll(async () => (await netq('check', 'ospf', 'json')).status).toBe(0)
     })
   })
