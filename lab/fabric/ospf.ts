@@ -13,8 +13,8 @@ import {
  * OSPF for IPv4 and IPv6 with BFD between all switches, on links that have no address of their own. Servers
  * are routed: each has a network with the first of its leaves.
  *
- * BFD is that of OSPFv3 alone. With it, two ospfd of FRR 8.4 that meet again after a fault can end each
- * other's new session in turn: in 1 of 12 tries for a minute, and once for over two.
+ * Only OSPFv3 uses BFD. Two ospfd of FRR 8.4 that meet again after a fault can end each other's new BFD
+ * session in turn: in 1 of 12 tries for a minute, and once for over two.
  */
 export const ospf: Scenario = {
   name: 'ospf',
