@@ -10,7 +10,7 @@ export const PATIENT = { connectMs: 30_000, commandMs: 60_000 }
 export function asAdmin(
   { paths, address }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',
-  limits = PATIENT,
+  limits: Partial<typeof PATIENT> = PATIENT,
 ): Promise<Redis> {
   return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
 }

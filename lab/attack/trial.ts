@@ -84,8 +84,8 @@ async function attackAsIs(
   const said = new Set<string>()
   const most = { redis: 0, sentinel: 0 }
   const look = async (service: 'redis' | 'sentinel') => {
-    // Who waits here does not see what the servers say meanwhile.
-    const connection = await asAdmin(master, service, { connectMs: 500, commandMs: 800 })
+    // With the product's limits: who waits here does not see what the servers say meanwhile.
+    const connection = await asAdmin(master, service, {})
     try {
       const clients = (await connection.call('CLIENT', 'LIST')) as string
       const bytes = [...clients.matchAll(/ tot-mem=(\d+)/g)].reduce((sum, [, n]) => sum + Number(n), 0)

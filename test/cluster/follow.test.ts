@@ -163,13 +163,17 @@ describe('another list for a cluster', () => {
     expect(command.exit).toBe(EXIT.done)
   })
 
-  test('is not done because the report of a server that is not ready is late once, long after', async () => {
+  /** Follows a change until the master has made it; `desired` is what a server reports that has it. */
+  async function made(...order: string[]) {
     reports = healthy(A)(A)
-    const order = [B, A, C]
     const command = following(change(...order))
     await pass(1000)
     outcome = 'made'
-    const desired = { order, clusterId: 'cluster', generation: 2, formed: true }
+    return { command, desired: { order, clusterId: 'cluster', generation: 2, formed: true } }
+  }
+
+  test('is not done because the report of a server that is not ready is late once, long after', async () => {
+    const { command, desired } = await made(B, A, C)
     const lagging = healthy(B, { [A]: { desired }, [B]: { desired } })(A)
     reports = lagging
     await pass(10_000)
@@ -184,12 +188,7 @@ describe('another list for a cluster', () => {
   })
 
   test('is not done for one late report while another server has long been away', async () => {
-    reports = healthy(A)(A)
-    const order = [A, C, B]
-    const command = following(change(...order))
-    await pass(1000)
-    outcome = 'made'
-    const desired = { order, clusterId: 'cluster', generation: 2, formed: true }
+    const { command, desired } = await made(A, C, B)
     const gone = { unreachable: unreachable.of('not-asked') }
     reports = healthy(A, { [A]: { desired } })(A).filter(({ ip }) => ip !== C)
     away = { [C]: gone }

@@ -4,10 +4,10 @@ import type { Secrets } from '../../src/config/secrets.ts'
 import { HistoryFile } from '../../src/history/file.ts'
 import { Follower } from '../../src/history/follower.ts'
 import { PastReader } from '../../src/history/past.ts'
-import { connect } from '../../src/store/connection.ts'
 import { keysUnder } from '../../src/store/keys.ts'
 import { READER, REDIS_PORT } from '../../src/store/names.ts'
 import { OwnRedis } from '../../src/store/own-redis.ts'
+import { connect } from '../support/connection.ts'
 import { startStore } from '../support/redis.ts'
 import { until } from '../support/until.ts'
 
@@ -35,8 +35,7 @@ afterEach(async () => {
 
 /** A connection that waits for a busy machine. */
 async function patient(login?: { username: string; password: string }) {
-  const terms = { connectMs: 60_000, commandMs: 60_000, ...(login ? { login } : {}) }
-  const redis = await connect({ host: store.address, port: REDIS_PORT, ...terms })
+  const redis = await connect({ host: store.address, port: REDIS_PORT, ...(login ? { login } : {}) })
   open.push(redis)
   return redis
 }

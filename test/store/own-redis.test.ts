@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { PATIENT } from '../../lab/admin.ts'
 import { secretsFrom, serviceSecrets, writeSecrets } from '../../src/config/secrets.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
 import { keysUnder } from '../../src/store/keys.ts'
@@ -22,7 +23,6 @@ const reader = (limits = PATIENT) =>
     secrets: () => serviceSecrets(paths()),
     ...limits,
   })
-const PATIENT = { connectMs: 60_000, commandMs: 60_000 }
 
 beforeEach(async () => {
   store = await startStore()
