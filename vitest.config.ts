@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { TIERS } from './scripts/tiers.mjs'
 import LongestFirst from './test/setup/sequencer.ts'
 import WhyReporter from './test/setup/why-reporter.ts'
 
@@ -11,41 +12,51 @@ const shown = ['default', new WhyReporter()] as const
 // What Node has compiled of vitest, and of programs that tests start, is kept, as that of the services is.
 process.env.NODE_COMPILE_CACHE ??= join(import.meta.dirname, 'dist/.compile-cache')
 
-export default defineConfig(({ mode }) => ({
-  plugins: [
-    {
-      // `import source from './lua/batch.lua'` is the file's text, as in the bundles (scripts/build.mjs).
-      name: 'lua-as-text',
-      enforce: 'pre',
-      async load(id) {
-        if (!id.endsWith('.lua')) return null
-        return `export default ${JSON.stringify(await readFile(id, 'utf8'))}`
-      },
-    },
-  ],
+/** `import source from './lua/batch.lua'` is the file's text, as in the bundles (scripts/build.mjs). */
+const luaAsText = {
+  name: 'lua-as-text',
+  enforce: 'pre',
+  async load(id) {
+    if (!id.endsWith('.lua')) return null
+    return `export default ${JSON.stringify(await readFile(id, 'utf8'))}`
+  },
+}
+
+/**
+ * How many test files of a tier run at a time. Clusters run against the product's timeouts of 0.5 to 3 s, so
+ * their number is limited to what two cores serve in time. Booted machines share one network.
+ */
+const WORKERS = { unit: 3, integration: 3, cluster: 2, system: 2, machines: 1 }
+/** Tiers of one group run side by side, and the groups one after the other. */
+const GROUP = { unit: 1, integration: 1, cluster: 2, system: 3, machines: 4 }
+
+export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
-    // They boot machines for minutes: `npm run test:machines`.
-    exclude: mode === 'machines' ? [] : ['test/machines/**'],
-    setupFiles: [
-      'test/setup/share.ts',
-      'test/setup/given-back.ts',
-      'test/setup/seed.ts',
-      'test/setup/transcript.ts',
-      'test/setup/spent.ts',
-    ],
     globalSetup: ['test/setup/leaks.ts'],
-    // Servers that elect a master need seconds; a machine with other work on it needs several times as many.
-    testTimeout: 240_000,
-    hookTimeout: 240_000,
-    expect: { poll: { timeout: 60_000 } },
-    // A cluster under load takes half a core while a test waits, so more leave nothing for the work. The two
-    // files with a network of FRR mostly wait (docs/tests.md).
-    // Booted machines have one network between them.
-    maxWorkers: mode === 'machines' ? 1 : 4,
-    // A process for each file cost 0.35 s of a core each, to load the same modules again (docs/tests.md).
-    isolate: mode === 'machines',
     sequence: { sequencer: LongestFirst },
     reporters: json ? [...shown, ['json', { outputFile: json }]] : [...shown],
+    projects: Object.keys(TIERS).map((tier) => ({
+      extends: false,
+      plugins: [luaAsText],
+      test: {
+        name: tier,
+        include: [`test/${tier}/**/*.test.ts`],
+        setupFiles: [
+          'test/setup/share.ts',
+          'test/setup/given-back.ts',
+          'test/setup/seed.ts',
+          'test/setup/transcript.ts',
+          'test/setup/spent.ts',
+        ],
+        // Deadlines end a test that hangs; they measure nothing.
+        testTimeout: 240_000,
+        hookTimeout: 240_000,
+        expect: { poll: { timeout: 60_000 } },
+        maxWorkers: WORKERS[tier],
+        // A process per file would spend 0.35 s of CPU on loading the same modules again.
+        isolate: tier === 'machines',
+        sequence: { groupOrder: GROUP[tier] },
+      },
+    })),
   },
-}))
+})

@@ -11,18 +11,32 @@ import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
 import { Sentence } from './sentence.mjs'
 import { ensureSystem } from './system.mjs'
+import { DEFAULT_PATHS, planTests, TIERS } from './tiers.mjs'
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
 /** @type {(script: string) => (args: string[]) => Promise<number>} */
 const runs = (script) => (args) => runHere(root, [join(root, script), ...args])
-const vitest = (/** @type {string[]} */ ...args) =>
-  runHere(root, [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root, ...args])
-/** Builds the packages, and then runs what needs them. @param {() => Promise<number>} next */
-const withPackages = async (next) => (await runs('scripts/deb.ts')([])) || next()
 
-/** @typedef {'system' | 'machines' | 'clocks' | 'fabric' | 'bundles'} Need */
-/** @type {Record<string, { needs: Need[], run: (args: string[]) => Promise<number> }>} */
+/** @typedef {import('./tiers.mjs').Need} Need */
+/** @typedef {{ needs: Need[], run: (args: string[]) => Promise<number> }} Target */
+
+/**
+ * A target that runs the tests at `defaults`, or those that its arguments name. It sets up only what their
+ * tiers need.
+ * @param {readonly string[]} defaults
+ * @returns {Target}
+ */
+const testTarget = (defaults) => ({
+  needs: [],
+  async run(args) {
+    const plan = planTests(args, defaults)
+    await setUp(plan.needs)
+    return runHere(root, [join(root, 'node_modules/.bin/vitest'), 'run', '--root', root, ...plan.args])
+  },
+})
+
+/** @type {Record<string, Target>} */
 const targets = {
   demo: { needs: ['system', 'bundles'], run: runs('dist/demo.js') },
   'demo --fabric': {
@@ -30,16 +44,10 @@ const targets = {
     run: (args) => runs('dist/demo.js')(['--fabric', ...args]),
   },
   bench: { needs: ['system', 'bundles'], run: runs('dist/bench.js') },
-  test: { needs: ['system', 'clocks', 'bundles'], run: (args) => vitest(...args) },
-  'test:machines': {
-    needs: ['system', 'machines', 'bundles'],
-    run: (args) =>
-      withPackages(() => vitest('--mode', 'machines', ...(args.length > 0 ? args : ['test/machines']))),
-  },
-  lab: {
-    needs: ['system', 'machines', 'bundles'],
-    run: (args) => withPackages(() => runs('dist/machines.js')(args)),
-  },
+  test: testTarget(DEFAULT_PATHS),
+  'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
+  ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),
+  lab: { needs: ['system', 'machines', 'bundles', 'packages'], run: runs('dist/machines.js') },
   'lab attack': { needs: ['system', 'bundles'], run: runs('dist/attack.js') },
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },
   faults: { needs: ['system', 'clocks', 'bundles'], run: runs('dist/faults.js') },
@@ -87,16 +95,20 @@ async function main([first = '', ...rest]) {
  * @param {readonly Need[]} needs
  */
 async function setUp(needs) {
-  if (needs.includes('system'))
+  if (needs.includes('system') || needs.includes('redis'))
     await ensureSystem({
+      extras: needs.includes('system'),
       machines: needs.includes('machines'),
       clocks: needs.includes('clocks'),
       fabric: needs.includes('fabric'),
     })
   const current = () => modulesAreCurrent(root) && (!needs.includes('bundles') || bundlesAreCurrent(root))
-  if (current()) return
-  await withLock(join(root, 'dist/.lock'), async (lock) => {
-    if (!modulesAreCurrent(root)) await installModules(root, lock)
-    if (needs.includes('bundles') && !bundlesAreCurrent(root)) await build(root)
-  })
+  if (!current()) {
+    await withLock(join(root, 'dist/.lock'), async (lock) => {
+      if (!modulesAreCurrent(root)) await installModules(root, lock)
+      if (needs.includes('bundles') && !bundlesAreCurrent(root)) await build(root)
+    })
+  }
+  if (needs.includes('packages') && (await runs('scripts/deb.ts')([])) !== 0)
+    throw new Sentence('The Debian packages could not be built, for the reason above. Nothing was started.')
 }

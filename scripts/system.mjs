@@ -142,7 +142,7 @@ export function planExtra({ has, root, freeSudo, offers }, [program, debianPacka
  * Installs what is missing; nothing is said or done when nothing is. Throws a Sentence if that is not
  * possible.
  */
-export async function ensureSystem({ machines = false, clocks = false, fabric = false } = {}) {
+export async function ensureSystem({ extras = true, machines = false, clocks = false, fabric = false } = {}) {
   const probes = {
     has: onPath,
     root: process.getuid?.() === 0,
@@ -154,6 +154,7 @@ export async function ensureSystem({ machines = false, clocks = false, fabric = 
   const plan = planSystem(probes, [...needed, ...more])
   if (plan.act === 'refuse') throw new Sentence(plan.sentence)
   if (plan.act === 'install') await install(plan)
+  if (!extras) return
   const ensureExtra = async (/** @type {typeof influx} */ extra, /** @type {string} */ without) => {
     const more = planExtra({ ...probes, offers }, extra)
     if (more.act !== 'install') return

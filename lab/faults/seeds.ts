@@ -7,8 +7,8 @@ export interface Failed {
 }
 
 /**
- * Rounds that failed once, for test/faults/run.test.ts. A plan follows from the seed, the round and the list
- * of faults: whoever changes a fault's weight or adds one makes other plans of them.
+ * Rounds that failed once, for test/system/faults/run.test.ts. A plan follows from the seed, the round and
+ * the list of faults: whoever changes a fault's weight or adds one makes other plans of them.
  */
 export const failed: readonly Failed[] = [
   {

@@ -5,12 +5,12 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 const longest = [
   'lab/fabric',
   'lab/ospf',
-  'cluster/turning-off',
+  'server/turning-off',
   'notifier/cluster',
   'backup/restore',
   'history/cluster',
-  'cluster/interrupted-network',
-  'cluster/interruptions',
+  'server/interrupted-network',
+  'server/interruptions',
   'console/actions',
   'attack/attack',
   'traps/sentinels',
@@ -19,10 +19,10 @@ const longest = [
   'faults/controls',
   'console/console',
   'console/pages',
-  'cluster/clock',
-  'cluster/interrupted-replacement',
+  'server/clock',
+  'server/interrupted-replacement',
   'traps/append-only',
-  'cluster/changes',
+  'server/changes',
 ]
 
 /** Files that run servers begin before those that run none and fill the gaps at the end. */
@@ -34,7 +34,7 @@ export default class LongestFirst extends BaseSequencer {
 }
 
 function rank(path: string): number {
-  const known = longest.findIndex((name) => path.endsWith(`/test/${name}.test.ts`))
+  const known = longest.findIndex((name) => path.endsWith(`/${name}.test.ts`))
   if (known >= 0) return known
   return /\/(lab|support\/(cluster|grounds?|loaded|console|fabric|influx))\b/.test(readFileSync(path, 'utf8'))
     ? longest.length

@@ -1,0 +1,39 @@
+/** The test tiers: one directory under test/ and one Vitest project each (docs/tests.md). */
+
+/** @typedef {'redis' | 'system' | 'machines' | 'clocks' | 'fabric' | 'bundles' | 'packages'} Need */
+
+/**
+ * What each tier needs installed or built, in the order in which the tiers run.
+ * @type {Readonly<Record<string, readonly Need[]>>}
+ */
+export const TIERS = {
+  unit: ['bundles'],
+  integration: ['redis', 'bundles'],
+  cluster: ['redis', 'bundles'],
+  system: ['system', 'clocks', 'bundles'],
+  machines: ['system', 'machines', 'bundles', 'packages'],
+}
+
+/** The paths that `npm test` runs. */
+export const DEFAULT_PATHS = ['test/unit/', 'test/integration/', 'test/cluster/server/failover.test.ts']
+
+/**
+ * Turns a command line into Vitest's arguments and the set-up that they need. Paths below a tier's directory
+ * select the tests; without one, `defaults` do. Any other argument goes to Vitest unchanged.
+ * @param {readonly string[]} args
+ * @param {readonly string[]} defaults
+ * @returns {{ args: string[], needs: Need[] }}
+ */
+export function planTests(args, defaults) {
+  const selected = args.some((arg) => findTier(arg) !== undefined) ? [...args] : [...defaults, ...args]
+  const tiers = Object.keys(TIERS).filter((tier) => selected.some((arg) => findTier(arg) === tier))
+  return {
+    args: [...tiers.map((tier) => `--project=${tier}`), ...selected],
+    needs: [...new Set(tiers.flatMap((tier) => TIERS[tier] ?? []))],
+  }
+}
+
+/** @param {string} path */
+function findTier(path) {
+  return Object.keys(TIERS).find((tier) => new RegExp(`(^|/)test/${tier}(/|$)`).test(path))
+}

@@ -1,0 +1,170 @@
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { agentOver } from '../../../lab/synthetic.ts'
+import { readSecrets } from '../../../src/config/secrets.ts'
+import { type Validation, type ValidationResult, withBuiltIn } from '../../../src/model/validation.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { ntp } from '../../../src/tables/ntp.ts'
+import type { Row } from '../../../src/tables/table.ts'
+import { adminOf } from '../../support/admin.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+let receiver: WebhookReceiver
+let node: ReturnType<typeof agentOver> | undefined
+/** Whether the clock of leaf01 is in sync, as its agent reads it. */
+let inSync: (is: boolean) => void
+
+beforeEach(async () => {
+  cluster = new TestCluster()
+  for (const server of cluster.servers) {
+    server.extras = ['netq-notifier']
+    server.netqdWhenAsked = false
+  }
+  receiver = new WebhookReceiver()
+  await receiver.start()
+})
+afterEach(async () => {
+  await node?.stop()
+  await cluster.end()
+  await receiver.stop()
+})
+
+/** No command takes so short an interval. */
+const EVERY = 3000
+const watch: Validation = {
+  ...{ name: 'watch', check: 'ntp', args: {}, by: 'alice on 10.0.0.5', created: 1, every: EVERY },
+}
+
+/** A node that has a clock, and nothing else. */
+function startNode(): void {
+  node = agentOver({
+    ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, watch: {} },
+    servers: cluster.addresses.slice(0, 3),
+    readings: (onRows) => {
+      let ntpSync = 'yes'
+      const readAll = () => {
+        const known: Row = { ntpSync, ntpApp: 'chrony' }
+        onRows(ntp, [Object.fromEntries(ntp.fields.map((field) => [field, known[field] ?? null]))])
+      }
+      inSync = (is) => {
+        ntpSync = is ? 'yes' : 'no'
+        readAll()
+      }
+      return { readAll, start: readAll, stop: async () => {} }
+    },
+  })
+  node.start()
+}
+
+async function hooked(): Promise<void> {
+  const hook = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
+  expect(await cluster.netq('ts02', 'config', 'ts', ...hook)).toMatchObject({ status: 0 })
+}
+
+/** What `netq show validation watch` says on this server, once it says so. */
+async function shows(name: string, verdict: string, after = 0): Promise<Record<string, unknown>> {
+  let found: Record<string, unknown> = {}
+  await until(`watch is shown as ${verdict} on ${name}`, async () => {
+    const { out, err } = await cluster.netq(name, 'show', 'validation', 'watch', 'json')
+    found = JSON.parse(out).validation[0]
+    if (found.verdict !== verdict || !(Number(found.time) > after)) throw new Error(out + err)
+    return true
+  })
+  return found
+}
+
+const told = () =>
+  receiver.events
+    .filter(({ type }) => type === 'Validation')
+    .map(({ message }) => message.split(':').slice(1, 3))
+
+test('a scheduled check goes on through the loss of the master, and is told once when it fails and once when it passes', async () => {
+  await cluster.form()
+  await hooked()
+  startNode()
+  const add = ['config', 'ts', 'add', 'validation', 'peering', 'type', 'bgp', 'every', '5m']
+  expect(await cluster.netq('ts02', ...add)).toMatchObject({
+    status: 0,
+    out: 'peering: the master makes check bgp every 5m, and tells when it fails and passes again. To see what came of it: netq show validation peering\n',
+  })
+  await expect
+    .poll(async () => (await cluster.netq('ts03', 'config', 'ts', 'show', 'validation')).out)
+    .toMatch(/^peering +bgp +5m /m)
+
+  const [master] = cluster.servers
+  const { prefix } = readSecrets(master!.paths)!
+  const { validations, log } = keysUnder(prefix)
+  await adminOf(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
+  expect(await shows('ts02', 'passed')).toMatchObject({
+    judged: 1,
+    failed: 0,
+    unknown: 0,
+    failingSince: null,
+  })
+
+  inSync(false)
+  const failing = await shows('ts02', 'failed')
+  expect(failing).toMatchObject({ judged: 1, failed: 1, first: 'leaf01 chrony: the clock is not in sync' })
+  // What a master has told and not written down the next one tells again (decision 12).
+  await until('it is told, and the others know that', async () => {
+    for (const name of ['ts02', 'ts03'])
+      expect((await cluster.netq(name, 'show', 'notifications')).out).toMatch(
+        / hook +default +sent .*VALIDATION: watch/,
+      )
+    return true
+  })
+  await master!.kill()
+  const later = await shows('ts02', 'failed', Number(failing.time))
+  expect(later.failingSince).toBe(failing.failingSince)
+  expect(await shows('ts03', 'failed', Number(failing.time))).toMatchObject({ failed: 1 })
+  inSync(true)
+  await shows('ts03', 'passed')
+  await until('its end is told', () => told().length > 1)
+  expect(told()).toEqual([
+    [' watch', ' failed for 1 of 1, first leaf01 chrony'],
+    [' watch', ' passed again'],
+  ])
+
+  // None was made twice.
+  const entries = (await adminOf(cluster.named('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
+    string,
+    string[],
+  ][]
+  const turns = entries.flatMap(([, fields]) => {
+    const [, row] = /^P\tcluster\tvalidation watch\t(.*)$/.exec(fields[fields.indexOf('d') + 1]!) ?? []
+    return row ? [Math.floor(((JSON.parse(row) as ValidationResult).at - watch.created) / EVERY)] : []
+  })
+  expect(turns.length).toBeGreaterThan(3)
+  expect(new Set(turns).size).toBe(turns.length)
+})
+
+test('all checks are made without being asked for, and tell nobody; each server judges the others', async () => {
+  await cluster.form()
+  await hooked()
+  for (const { name } of cluster.servers)
+    await until(`${name} judges all three`, async () => {
+      const { out } = await cluster.netq(name, 'check', 'cluster', 'include', '0,2,4', 'json')
+      const { verdict, summary } = JSON.parse(out)
+      expect([verdict, summary.totalServerCount], out).toEqual(['passed', 3])
+      return true
+    })
+
+  // As if it had been the master since yesterday: the full hour is past.
+  const [master] = cluster.servers
+  const { cluster: state } = keysUnder(readSecrets(master!.paths)!.prefix)
+  await adminOf(master!, 'redis', 'HSET', state, 'writable-since', '1')
+  await until('all are made', async () => {
+    const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
+    const { validation } = JSON.parse(out) as { validation: { time: number | null; first: string | null }[] }
+    const open = validation.filter(({ time }) => time === null)
+    if (open.length > 0 || validation.length < withBuiltIn([]).length) throw new Error(out)
+    // None was asked what it does not understand.
+    return validation.every(({ first }) => !/argument|question/.test(first ?? ''))
+  })
+  const { out } = await cluster.netq('ts02', 'show', 'validation', 'upkeep')
+  expect(out).toMatch(/^upkeep +cluster +unknown .* no backup was made yet$/m)
+  expect(told()).toEqual([])
+})

@@ -1,0 +1,256 @@
+import { spawnSync } from 'node:child_process'
+import { randomUUID } from 'node:crypto'
+import { existsSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { agentOver } from '../../../lab/synthetic.ts'
+import { readSecrets } from '../../../src/config/secrets.ts'
+import type { AgentStatus } from '../../../src/model/requests.ts'
+import { readIfThere, replaceFile } from '../../../src/platform/files.ts'
+import { pathsUnder } from '../../../src/platform/paths.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { REDIS_PORT } from '../../../src/store/names.ts'
+import { Session } from '../../../src/store/session.ts'
+import { tableNamed } from '../../../src/tables/index.ts'
+import { adminOf } from '../../support/admin.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { connect } from '../../support/connection.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+beforeAll(async () => {
+  cluster = new TestCluster()
+  await cluster.form()
+})
+afterAll(() => cluster.end())
+
+const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
+const link = tableNamed('link')!
+
+/** A node: the real agent with one interface, and its files in a folder of its own. */
+function node(host: string, folder: string, ifname: string) {
+  const root = join(cluster.folder, 'nodes', folder)
+  const row = { ...Object.fromEntries(link.fields.map((field) => [field, null])), interface: ifname }
+  let seen = 0
+  const agent = agentOver({
+    host,
+    root,
+    servers: cluster.addresses.slice(0, 3),
+    heartbeatMs: 1000,
+    readings: (onRows) => {
+      const readAll = () => onRows(link, [row])
+      return { start: readAll, readAll, stop: async () => {} }
+    },
+    watch: { acknowledged: (seq) => (seen = seq) },
+  })
+  let running = true
+  const stop = async () => {
+    if (running) await agent.stop()
+    running = false
+  }
+  onTestFinished(stop)
+  agent.start()
+  const paths = pathsUnder(root)
+  const status = () => {
+    const text = readIfThere(paths.agentStatus)
+    return text === undefined ? undefined : (JSON.parse(text) as AgentStatus)
+  }
+  return {
+    paths,
+    stop,
+    status,
+    acknowledged: () => seen,
+    is: (state: AgentStatus['state']) =>
+      until(`${folder} is ${state}`, () => {
+        if (status()?.state === state) return true
+        throw new Error(status()?.sentence)
+      }),
+  }
+}
+
+async function masterServer() {
+  const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  const server = cluster.servers.find(({ address }) => address === master)!
+  return { server, keys: keysUnder(readSecrets(server.paths)!.prefix) }
+}
+
+/** The interfaces that a server shows of a host. */
+async function shown(on: string, host: string): Promise<string> {
+  const { out } = await cluster.netq(on, host, 'show', 'interfaces', 'json')
+  return ((JSON.parse(out).link ?? []) as { interface: string }[]).map((row) => row.interface).join()
+}
+const everywhere = (host: string, interfaces: string) =>
+  until(`every server shows ${interfaces} of ${host}`, async () => {
+    const all = await Promise.all(['ts01', 'ts02', 'ts03'].map((on) => shown(on, host)))
+    if (all.every((one) => one === interfaces)) return true
+    throw new Error(all.join(' | '))
+  })
+
+test('attack 3: who takes the name of a silent host is refused, and its rows and numbers stay', async () => {
+  const real = node('leaf01', 'silent', 'swp1')
+  await everywhere('leaf01', 'swp1')
+  expect(statSync(real.paths.agentSecret).mode & 0o777).toBe(0o600)
+  await real.stop()
+  const { server, keys } = await masterServer()
+  const before = await adminOf(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')
+  await adminOf(server, 'redis', 'HSET', keys.agent('leaf01'), 'seen', String(Date.now() - 600_000))
+  const rogue = await connect({ host: server.address, port: REDIS_PORT })
+  onTestFinished(() => rogue.disconnect())
+  for (const host of ['leaf01', 'LEAF01', 'leaf01.'])
+    for (const secret of [undefined, 'x'.repeat(43)])
+      await expect(new Session('', rogue, host, randomUUID()).hello(Date.now(), { secret })).rejects.toThrow(
+        'leaf01 belongs to another agent',
+      )
+  expect(await adminOf(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
+  const again = node('leaf01', 'silent', 'swp2')
+  await everywhere('leaf01', 'swp2')
+  expect(again.status()).toMatchObject({ state: 'connected' })
+})
+
+test('a node that was reinstalled asks, is shown, and is let in by an operator; its numbers go on', async () => {
+  const first = node('leaf02', 'before', 'swp1')
+  await everywhere('leaf02', 'swp1')
+  await first.stop()
+  const second = node('leaf02', 'after', 'swp9')
+  await second.is('refused')
+  const { sentence, asks, fingerprint } = second.status()!
+  expect({ sentence, asks }).toEqual({
+    sentence:
+      'leaf02 belongs to another agent. If it is to be this one, on a telemetry server: netq config ts accept agent leaf02',
+    asks: true,
+  })
+  expect(fingerprint).toMatch(/^([0-9A-F]{4}-){3}[0-9A-F]{4}$/)
+  await until('ts02 shows that it asks', async () => {
+    const { err } = await cluster.netq('ts02', 'leaf02', 'show', 'agents')
+    return new RegExp(
+      `^ASKING: another agent calls itself leaf02, at 127[.0-9]+ as it says, with the fingerprint ${fingerprint}, for \\d+s; ` +
+        'nothing of it is taken. If that node was reinstalled: netq config ts accept agent leaf02$',
+      'm',
+    ).test(err)
+  })
+  const { out } = await cluster.netq('ts03', 'leaf02', 'show', 'agents', 'json')
+  expect(JSON.parse(out).agents).toMatchObject([{ hostname: 'leaf02', asking: { fingerprint } }])
+  expect(await shown('ts01', 'leaf02')).toBe('swp1')
+  const plan = await ts('ts03', 'accept', 'agent', 'leaf02')
+  expect(plan.out).toContain(`leaf02 would be the agent with the fingerprint ${fingerprint}, at 127.`)
+  expect(await ts('ts03', 'accept', 'agent', 'Leaf02', 'yes')).toMatchObject({
+    status: 0,
+    out: 'leaf02 is accepted; an agent that waits comes within 10 s.\n',
+  })
+  await second.is('connected')
+  await everywhere('leaf02', 'swp9')
+  await until('it is acknowledged', () => second.acknowledged() > 0)
+  const { server, keys } = await masterServer()
+  const log = (await adminOf(server, 'redis', 'XRANGE', keys.log, '-', '+')) as [string, string[]][]
+  const own = log
+    .map(([, fields]) => Object.fromEntries(pairs(fields)))
+    .filter(({ h, q }) => h === 'leaf02' && q !== '0')
+  const jumps = own.filter(({ p }, i) => i > 0 && p !== own[i - 1]!.q)
+  expect(own.length).toBeGreaterThan(1)
+  expect(jumps).toEqual([])
+
+  const former = node('leaf02', 'before', 'swp1')
+  await former.is('refused')
+  expect(await shown('ts01', 'leaf02')).toBe('swp9')
+  // By the fingerprint that its own screen says, though another may be listed.
+  const named = ['accept', 'agent', 'leaf02', 'fingerprint', former.status()!.fingerprint!]
+  expect(await ts('ts02', ...named, 'yes')).toMatchObject({ status: 0 })
+  await former.is('connected')
+  await everywhere('leaf02', 'swp1')
+  await second.is('refused')
+})
+
+test('upgrade: an agent that said hello as version 0.1.0 does, under a name in capitals, goes on', async () => {
+  const { server, keys } = await masterServer()
+  const root = join(cluster.folder, 'nodes', 'old')
+  const id = randomUUID()
+  const old = await connect({ host: server.address, port: REDIS_PORT })
+  onTestFinished(() => old.disconnect())
+  await new Session('', old, 'Leaf03', id).hello(Date.now())
+  expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
+  const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
+  replaceFile(pathsUnder(root).agentState, JSON.stringify(state))
+  const upgraded = node('leaf03', 'old', 'swp3')
+  await everywhere('leaf03', 'swp3')
+  expect(upgraded.status()).toMatchObject({ state: 'connected' })
+  expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
+  await expect(new Session('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow('leaf03 belongs to')
+})
+
+test('new hosts wait for an operator, or come with a token, as is chosen; those that are known stay', async () => {
+  const known = node('leaf04', 'known', 'swp4')
+  await known.is('connected')
+  expect(await ts('ts02', 'set', 'enrolment', 'approve')).toMatchObject({
+    status: 0,
+    out: 'New hosts wait until an operator lets them in. Hosts that are known stay.\n',
+  })
+  await until('ts01 has it', async () => /\(approve\)/.test((await ts('ts01', 'show', 'enrolment')).out))
+  const fresh = node('vm1', 'vm1', 'eth0')
+  await fresh.is('refused')
+  await until('ts03 lists it', async () => {
+    const { out } = await ts('ts03', 'show', 'enrolment', 'json')
+    const { enrolment, asking } = JSON.parse(out)
+    const named = asking.find((one: { hostname: string }) => one.hostname === 'vm1')
+    return enrolment === 'approve' && named?.fingerprint === fresh.status()!.fingerprint && !named.known
+  })
+  expect((await ts('ts03', 'show', 'enrolment')).out).toMatch(
+    /\nvm1 +to be let in +\d+s +\d+s ago +127[.0-9]+ +/,
+  )
+  expect((await cluster.netq('ts03', 'show', 'agents')).err).toContain(
+    'ASKING: 1 new host waits to be let in: netq config ts show enrolment',
+  )
+  expect(await ts('ts01', 'accept', 'agent', 'nobody*', 'yes')).toMatchObject({
+    status: 1,
+    out: 'No agent asks for the name nobody*. Nothing was changed. To see who asks: netq config ts show enrolment\n',
+  })
+  expect(await ts('ts01', 'accept', 'agent', 'vm*', 'yes')).toMatchObject({ status: 0 })
+  await fresh.is('connected')
+  await everywhere('vm1', 'eth0')
+  expect(known.status()).toMatchObject({ state: 'connected' })
+
+  expect(await ts('ts01', 'set', 'enrolment', 'token')).toMatchObject({ status: 0 })
+  const made = await ts('ts03', 'add', 'enrolment-token', 'rack7')
+  expect(made.out).toMatch(/^enrol_[\w-]{43}\n$/)
+  expect(made.err).toMatch(/^This is the enrolment token rack7\. It is shown this once\./)
+  expect(await ts('ts02', 'add', 'enrolment-token', 'rack7')).toMatchObject({ status: 1 })
+  const root = join(cluster.folder, 'nodes', 'vm2')
+  replaceFile(pathsUnder(root).agentToken, made.out, 0o600)
+  const withToken = node('vm2', 'vm2', 'eth0')
+  await withToken.is('connected')
+  const without = node('vm3', 'vm3', 'eth0')
+  await without.is('refused')
+  expect(without.status()!.sentence).toMatch(
+    /^the servers do not know vm3, and take new hosts with a token only/,
+  )
+  expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({ status: 0 })
+  expect(await ts('ts02', 'del', 'enrolment-token', 'rack7')).toMatchObject({
+    status: 1,
+    err: 'There is no enrolment token rack7. Nothing was changed. To see them: netq config ts show enrolment\n',
+  })
+  const early = ['accept', 'agent', 'vm4', 'fingerprint', 'ABCD-EF01-2345-6789']
+  expect((await ts('ts02', ...early)).out).toContain(
+    'vm4 would be let in with the fingerprint ABCD-EF01-2345-6789, whenever it comes.\n',
+  )
+  expect(await ts('ts02', ...early, 'yes')).toMatchObject({ status: 0 })
+  await until('ts01 shows whom it waits for', async () =>
+    /^vm4 +ABCD-EF01-2345-6789$/m.test((await ts('ts01', 'show', 'enrolment')).out),
+  )
+  expect(await cluster.netq('ts01', 'decommission', 'VM4', 'yes')).toMatchObject({
+    status: 0,
+    out: 'vm4 is decommissioned.\n',
+  })
+  expect(await ts('ts01', 'set', 'enrolment', 'open')).toMatchObject({ status: 0 })
+  await without.is('connected')
+})
+
+test('no secret and no token is in a log, a backup or a support archive', async () => {
+  const secret = readIfThere(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
+  const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
+  // 1: it is not there; 2: a file went while grep looked. A secret may begin with a dash.
+  for (const folder of folders)
+    await expect.poll(() => spawnSync('grep', ['-rqF', '-e', secret, folder]).status).toBe(1)
+})
+
+function pairs(fields: readonly string[]): [string, string][] {
+  return fields.flatMap((field, i) => (i % 2 === 0 ? [[field, fields[i + 1]!] as [string, string]] : []))
+}

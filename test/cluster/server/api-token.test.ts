@@ -1,0 +1,203 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { isDeepStrictEqual } from 'node:util'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { restCommands } from '../../../src/answers/rest/commands.ts'
+import { laneOf } from '../../../src/model/questions.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { needed } from '../../support/needed.ts'
+import { begun, got } from '../../support/rest.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+beforeAll(async () => {
+  cluster = new TestCluster()
+  // REST is netqd's.
+  for (const server of cluster.servers) server.netqdWhenAsked = false
+  await cluster.form()
+  await cluster.load(2)
+})
+afterAll(() => cluster.end())
+
+const NAMES = ['ts01', 'ts02', 'ts03']
+const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
+const get = (name: string, path: string, token?: string) =>
+  got(cluster.named(name).address, `/api/v1/${path}`, { token })
+/** The status of a question with this token, on each of these servers. */
+const statuses = (names: readonly string[], token: string) =>
+  Promise.all(names.map(async (name) => (await get(name, 'agents', token)).status))
+
+async function made(on: string, name: string): Promise<string> {
+  const { status, out, err } = await ts(on, 'add', 'api-token', name)
+  expect({ status, err }).toEqual({
+    status: 0,
+    err: `This is the token ${name}. It is shown this once, and good on every telemetry server.\n`,
+  })
+  expect(out).toMatch(/^netq_[\w-]{43}\n$/)
+  return out.trim()
+}
+
+const listed = async (on: string) => {
+  const { tokens } = JSON.parse((await ts(on, 'show', 'api-token', 'json')).out)
+  return (tokens as { name: string }[]).map(({ name }) => name)
+}
+
+it('a token that is made on any server is good on all, through the loss of the master, until it is deleted', async () => {
+  const empty = 'There is no token for the REST API. To make one: netq config ts add api-token <name>\n'
+  expect(await ts('ts02', 'show', 'api-token')).toMatchObject({ status: 0, out: empty })
+  // netqd opens its port once the server has a certificate.
+  await until('every server answers, and refuses without a token', async () => {
+    const before = await Promise.all(NAMES.map((name) => get(name, 'agents')))
+    expect(before.map(({ status }) => status)).toEqual([401, 401, 401])
+    return true
+  })
+
+  // Not on the master.
+  const token = await made('ts02', 'dashboard')
+  await until('every server takes it', async () => {
+    return (await statuses(NAMES, token)).join() === '200,200,200'
+  })
+  expect(await ts('ts03', 'add', 'api-token', 'dashboard')).toMatchObject({
+    status: 1,
+    err: 'There is a token dashboard already. Nothing was changed. To see them: netq config ts show api-token\n',
+  })
+  // For programs each of them is a line of JSON, and has its exit status.
+  const lines = async (...words: string[]) =>
+    (await ts('ts03', ...words, 'json')).out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+  expect(await lines('add', 'api-token', 'dashboard')).toEqual([
+    { code: 'token-taken', facts: { name: 'dashboard' }, sentence: expect.any(String), exit: 1 },
+  ])
+  const [{ code, facts }, end] = await lines('add', 'api-token', 'playbook')
+  expect([code, facts.name, end]).toEqual(['api-token-made', 'playbook', { exit: 0 }])
+  await until('the token of a playbook is taken', async () => {
+    return (await statuses(['ts01'], facts.token)).join() === '200'
+  })
+  expect(await lines('del', 'api-token', 'playbook')).toMatchObject([
+    { code: 'api-token-deleted' },
+    { exit: 0 },
+  ])
+  expect((await ts('ts01', 'add', 'api-token', '-x')).status).not.toBe(0)
+  expect(await ts('ts01', 'add', 'api-token', 'a/b')).toMatchObject({
+    status: 1,
+    err: expect.stringMatching(/^The name of a token has 1 to 64 letters/),
+  })
+  const other = await made('ts01', 'backup-script')
+  expect(other).not.toBe(token)
+  await until('ts03 lists both', async () => (await listed('ts03')).length === 2)
+  const { out } = await ts('ts03', 'show', 'api-token')
+  expect(out).toMatch(/^Name +Made +By\n/)
+  expect(out).toMatch(new RegExp(`\nbackup-script +\\d+s ago +uid 0 on ${cluster.named('ts01').address}\n`))
+  expect(out).toMatch(new RegExp(`\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.named('ts02').address}\n$`))
+  const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']
+  expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
+
+  const master = await cluster.master()
+  const left = NAMES.filter((name) => name !== master.name)
+  await master.kill()
+  await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
+  const { address } = cluster.named(left[1]!)
+  const followed = await begun(address, '/api/v1/stream?question=agents', { token })
+  const events = text(followed)
+  await until('one of the others is the master', async () => (await cluster.master()) !== master)
+  await until('it has the token', async () => (await statuses(left, token)).join() === '200,200')
+  await until('it takes the edit', async () => {
+    const { status, err } = await ts(left[0]!, 'del', 'api-token', 'dashboard')
+    // The try before may have been carried out, and not confirmed in time.
+    return status === 0 || err.startsWith('There is no token dashboard')
+  })
+  await until('both others refuse it', async () => {
+    return (await statuses(left, token)).join() === '401,401'
+  })
+  // It ends with the token.
+  expect(await events).toMatch(/^event: answer\ndata: \{.*"agents":\[\{"hostname":/)
+  expect(await ts(left[1]!, 'del', 'api-token', 'dashboard')).toMatchObject({
+    status: 1,
+    err: 'There is no token dashboard. Nothing was changed. To see them: netq config ts show api-token\n',
+  })
+
+  await master.startAgain()
+  await until('the server that was away refuses it too, and takes the other', async () => {
+    const seen = [...(await statuses([master.name], token)), ...(await statuses([master.name], other))]
+    return seen.join() === '401,200'
+  })
+
+  // No file of any server, no log and no list of processes has either.
+  const processes = execFileSync('ps', ['-eo', 'args'], { encoding: 'utf8' })
+  for (const text of [token, other]) {
+    expect(processes).not.toContain(text)
+    expect(() => execFileSync('grep', ['-rqF', text, cluster.folder])).toThrow()
+  }
+})
+
+it('every question has the same answer over REST as the command has on the same server', async () => {
+  const token = await made('ts01', 'same')
+  await until('every server takes it', async () => {
+    return (await statuses(NAMES, token)).join() === '200,200,200'
+  })
+  // 80 changes a second left no moment between two in which both were asked, on a busy machine.
+  await cluster.quiet()
+  const name = 'ts02'
+  for (const [question, { line }] of restCommands()) {
+    const { query = '', words = '' } = needed[question] ?? {}
+    const fixed = line.usage.replace(/ all\|.*/, '').replace(/ [[(<].*/, '')
+    await until(`${name} says the same of ${question}`, async () => {
+      // Ages go on: in the end both are asked within one second.
+      const typed = await cluster.netq(name, ...`${fixed} ${words} json`.split(/ +/))
+      const { status, body } = await get(name, question + query, token)
+      // Neither InfluxDB nor netq-history runs here.
+      if (laneOf({ question, args: {} }) === 'past' || question === 'interface-stats') {
+        const [said, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
+        return status === 503 && said.code === code && said.sentence === detail
+      }
+      if (status !== 200) throw new Error(body)
+      if (isDeepStrictEqual(JSON.parse(body), JSON.parse(typed.out))) return true
+      throw new Error(`${body}\n${typed.out}${typed.err}`)
+    })
+  }
+})
+
+it('the examples of docs/rest.md do what they say', async () => {
+  const token = await made('ts01', 'docs')
+  await until('ts01 takes it', async () => (await statuses(['ts01'], token))[0] === 200)
+  const folder = mkdtempSync(join(tmpdir(), 'curl-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'token'), `${token}\n`)
+  const page = readFileSync(join(import.meta.dirname, '../../../docs/rest.md'), 'utf8')
+  const blocks = [...page.matchAll(/^```\n(.*?)^```$/gms)].map(([, text = '']) => text)
+  const script = blocks.filter((text) => /^(openssl|echo) /.test(text)).join('')
+  expect(script.match(/^ts01 /gm)?.length).toBeGreaterThan(3)
+  const here = `set -e\n${script}`.replaceAll('10.0.0.5', cluster.named('ts01').address)
+  const said = execFileSync('bash', ['-c', here], { cwd: folder, encoding: 'utf8' })
+  expect(said).toMatch(/^sha256 Fingerprint=/i)
+  for (const key of ['agents', 'bgp', 'count', 'route', 'truncatedResult']) expect(said).toContain(`"${key}"`)
+  // No InfluxDB runs here.
+  expect(said).toContain('"code":"unavailable"')
+})
+
+it('a suppression that is made on one server is known to all, until it is deleted', async () => {
+  const add = (...words: string[]) => ts('ts02', 'add', 'suppression', 'spare', 'check', ...words)
+  expect(await add('nothing')).toMatchObject({
+    status: 1,
+    err: expect.stringContaining('There is no check nothing'),
+  })
+  expect((await add('bgp', 'about', 'reason=/(/')).err).toMatch(/regular expression.* Nothing was changed/)
+  expect((await add('interfaces', 'about', 'swp3*', 'for', '2h')).out).toMatch(
+    /^spare: check interfaces does not count these failures until .*Z\. Each answer that this changes says so\.\n$/,
+  )
+  for (const name of NAMES)
+    await until(`${name} has it`, async () => {
+      const { suppressions } = JSON.parse((await ts(name, 'show', 'suppression', 'json')).out)
+      expect(suppressions).toMatchObject([
+        { name: 'spare', check: 'interfaces', about: 'swp3*', hostname: null },
+      ])
+      return true
+    })
+  expect(await ts('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 0 })
+  expect(await ts('ts03', 'del', 'suppression', 'spare')).toMatchObject({ status: 1 })
+})

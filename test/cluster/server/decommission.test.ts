@@ -1,0 +1,86 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readSecrets } from '../../../src/config/secrets.ts'
+import { lineOf } from '../../../src/model/batch.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { REDIS_PORT } from '../../../src/store/names.ts'
+import { adminOf } from '../../support/admin.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { connect } from '../../support/connection.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+beforeAll(async () => {
+  cluster = new TestCluster()
+  await cluster.form()
+})
+afterAll(() => cluster.end())
+
+/** Hosts with a row each, the first of which have not been heard for two minutes. */
+async function hosts(names: readonly string[], silent: number): Promise<void> {
+  const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
+  const server = cluster.servers.find(({ address }) => address === master)!
+  const redis = await connect({ host: master, port: REDIS_PORT })
+  const keys = keysUnder(readSecrets(server.paths)!.prefix)
+  try {
+    for (const [i, name] of names.entries()) {
+      await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
+      const row = lineOf.put('link', 'swp1', '{"ifname":"swp1"}')
+      await redis.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, Date.now(), '', row)
+      if (i < silent)
+        await adminOf(server, 'redis', 'HSET', keys.agent(name), 'seen', String(Date.now() - 120_000))
+    }
+  } finally {
+    redis.disconnect()
+  }
+}
+
+/** The hosts that `netq show agents` has on a server. */
+async function shown(name: string): Promise<string> {
+  const { out } = await cluster.netq(name, 'show', 'agents', 'json')
+  const { agents } = JSON.parse(out) as { agents: { hostname: string }[] }
+  return agents.map(({ hostname }) => hostname).join()
+}
+const everywhere = (hosts: string) =>
+  until(`every server has ${hosts}`, async () =>
+    (await Promise.all(['ts01', 'ts02', 'ts03'].map(shown))).every((one) => one === hosts),
+  )
+
+test.each(['ts01', 'ts02'])(
+  'typed on %s, hosts that are silent go from every screen, and one that is heard stays',
+  async (on) => {
+    await hosts(['vm1', 'vm2', 'vm3'], 2)
+    await everywhere('vm1,vm2,vm3')
+    const plan = await cluster.netq(on, 'decommission', 'vm[12]')
+    expect(plan.out).toContain(
+      'vm1 and vm2 would be removed from every screen, with all that is stored of them; the log keeps the past.\n',
+    )
+    expect(await shown(on)).toBe('vm1,vm2,vm3')
+    const done = await cluster.netq(on, 'decommission', 'vm*', 'yes')
+    expect(done).toMatchObject({
+      status: 1,
+      out: 'vm3 is heard and stays: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.\nvm1 and vm2 are decommissioned.\n',
+    })
+    await everywhere('vm3')
+    for (const name of ['ts01', 'ts03']) {
+      const { out } = await cluster.netq(name, 'vm1', 'show', 'interfaces', 'json')
+      expect(JSON.parse(out).link ?? []).toEqual([])
+    }
+  },
+)
+
+test('who is heard, or not known, is said; nothing is changed', async () => {
+  await hosts(['leaf01'], 0)
+  expect(await cluster.netq('ts01', 'decommission', 'leaf01', 'yes')).toMatchObject({
+    status: 1,
+    out: 'leaf01 is heard and stays: stop the agent there (netq config stop agent), and wait until netq show agents says Rotten.\n',
+  })
+  expect(await cluster.netq('ts01', 'decommission', 'leaf99', 'yes')).toMatchObject({
+    status: 1,
+    out: 'No host leaf99 is known. Nothing was changed. To see them all: netq show agents\n',
+  })
+  const json = await cluster.netq('ts01', 'decommission', 'leaf01', 'yes', 'json')
+  expect(JSON.parse(json.out.split('\n')[0]!)).toMatchObject({
+    code: 'hosts-heard',
+    facts: { hosts: ['leaf01'], more: 0 },
+  })
+})

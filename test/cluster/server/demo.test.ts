@@ -1,0 +1,47 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { workingIn } from '../../../lab/ending.ts'
+import { formCluster } from '../../../lab/form.ts'
+import { Progress } from '../../../lab/progress.ts'
+import { TestCluster } from '../../support/cluster.ts'
+import { until } from '../../support/until.ts'
+
+let cluster: TestCluster
+beforeEach(() => {
+  cluster = new TestCluster()
+})
+afterEach(() => cluster.end())
+
+test('a demo that is started again keeps the list; a killed server of it is started again with what it had', async () => {
+  const [a, b, c] = cluster.addresses as [string, string, string]
+  const form = () => formCluster(cluster, new Progress(process.stderr))
+  await cluster.start()
+  await form()
+  expect(await cluster.listOf('ts01')).toBe(`${a} ${b} ${c}`)
+  expect(await cluster.addServers('ts01', [b, a, c])).toMatchObject({ status: 0 })
+  await cluster.agreed(['ts01', 'ts02', 'ts03'])
+
+  await cluster.stop()
+  const server = cluster.named('ts01')
+  server.extras = ['netq-notifier']
+  await cluster.start()
+  await form()
+  expect((await cluster.agreed(['ts01', 'ts02', 'ts03'])).order).toBe(`${b} ${a} ${c}`)
+
+  // As the demo tells: kill -9 of all that its files name.
+  const { pids } = server.paths
+  for (const name of readdirSync(pids))
+    process.kill(Number.parseInt(readFileSync(join(pids, name), 'utf8'), 10), 'SIGKILL')
+  server.extras = []
+  await until('it is dead', () => workingIn(server.paths.root).length === 0)
+  await server.startAgain()
+  await cluster.answers('ts01')
+  expect((await cluster.netq('ts01', 'config', 'ts', 'show', 'server')).status).toBe(0)
+  expect(await server.services.running('netq-notifier')).toBeDefined()
+  await until('it is in order again', async () => {
+    const shown = await cluster.shown('ts01')
+    if (shown.some((line) => !line.endsWith(' ok'))) throw new Error(shown.join('; '))
+    return true
+  })
+})

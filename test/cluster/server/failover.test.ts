@@ -1,0 +1,10 @@
+import { expect, onTestFinished, test } from 'vitest'
+import { check } from '../../../lab/check.ts'
+import { Progress } from '../../../lab/progress.ts'
+import { TestCluster } from '../../support/cluster.ts'
+
+test('kills the master under load: nothing acknowledged is lost, nothing is doubled, order is kept', async () => {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.end())
+  expect(await check(cluster, new Progress(process.stdout))).toBe(0)
+})

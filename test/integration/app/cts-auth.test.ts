@@ -1,0 +1,74 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { CtsAuth } from '../../../src/app/cts-auth.ts'
+import { ask } from '../../../src/platform/ask.ts'
+import type { Log } from '../../../src/platform/log.ts'
+import { serviceManager } from '../../../src/platform/notify.ts'
+import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { Releasers } from '../../../src/platform/releasers.ts'
+import { childServices } from '../../../src/platform/services.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import { until } from '../../support/until.ts'
+
+const [address] = freshAddresses()
+let paths: Paths
+let said: string[]
+let ends: number
+let daemon: CtsAuth
+beforeEach(() => {
+  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'cts-auth-')))
+  said = []
+  ends = 0
+  daemon = made()
+})
+afterEach(async () => {
+  await daemon.stop()
+  const services = childServices(paths)
+  for (const name of ['sentinel', 'redis'] as const) await services.stop(name)
+  rmSync(paths.root, { recursive: true, force: true })
+})
+
+/** One that runs in this process, with an address of its own. */
+function made(): CtsAuth {
+  const tell = (sentence: string) => said.push(sentence)
+  const log: Log = { debug: () => {}, info: tell, warning: tell, error: tell }
+  const end = () => {
+    ends += 1
+  }
+  const manager = serviceManager({})
+  return new CtsAuth({ paths, given: address, log, manager, releasers: new Releasers(), end })
+}
+
+const shown = () =>
+  ask<{ servers: { server: string; status: string }[] }>(paths.ctsAuthSocket, '/v1/servers/show', {
+    json: true,
+  })
+const isOk = async () => (await shown()).servers[0]?.status === 'ok'
+
+test('nothing is done before it is started; then it serves, and stops and starts again, while Redis goes on', async () => {
+  expect(existsSync(paths.ctsAuthSocket)).toBe(false)
+  await daemon.start()
+  await until('it is a single server in order', isOk)
+  const redis = await childServices(paths).running('redis')
+  expect(redis?.pid).toBeGreaterThan(0)
+
+  await daemon.stop()
+  await expect(shown()).rejects.toThrow()
+  daemon = made()
+  await daemon.start()
+  await until('it is in order again', isOk)
+  expect((await childServices(paths).running('redis'))?.pid).toBe(redis?.pid)
+  expect(ends).toBe(0)
+})
+
+test('what keeps it from starting is one sentence, and what it had is released', async () => {
+  const other = made()
+  await other.start()
+  await expect(daemon.start()).rejects.toThrow()
+  await daemon.stop()
+  await other.stop()
+  daemon = made()
+  await daemon.start()
+})

@@ -1,0 +1,67 @@
+import type { Redis } from 'ioredis'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { Secrets } from '../../../src/config/secrets.ts'
+import { HistoryFile } from '../../../src/history/file.ts'
+import { Follower } from '../../../src/history/follower.ts'
+import { PastReader } from '../../../src/history/past.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { READER, REDIS_PORT } from '../../../src/store/names.ts'
+import { OwnRedis } from '../../../src/store/own-redis.ts'
+import { connect } from '../../support/connection.ts'
+import { startStore } from '../../support/redis.ts'
+import { until } from '../../support/until.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+let file: HistoryFile
+let own: OwnRedis<Secrets>
+const open: Redis[] = []
+const log = { info() {}, warning() {}, error() {}, debug() {} }
+
+beforeEach(async () => {
+  store = await startStore()
+  file = new HistoryFile(':memory:')
+  own = new OwnRedis(
+    () => store.secrets,
+    ({ reader }) => patient({ username: READER, password: reader }),
+  )
+  await store.admin.hset(keysUnder(store.secrets.prefix).cluster, 'marker-time', Date.now())
+})
+afterEach(async () => {
+  own.close()
+  for (const redis of open.splice(0)) redis.disconnect()
+  file.close()
+  await store.stop()
+})
+
+/** A connection that waits for a busy machine. */
+async function patient(login?: { username: string; password: string }) {
+  const redis = await connect({ host: store.address, port: REDIS_PORT, ...(login ? { login } : {}) })
+  open.push(redis)
+  return redis
+}
+
+async function agent(host: string) {
+  const network = await patient()
+  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', Date.now())
+  let seq = 0
+  return async (...lines: string[]) => {
+    const batch = [seq, ++seq, Date.now(), '', lines.join('\n')]
+    expect((await network.call('FCALL', 'netq_push', 0, host, 'bb', ...batch)) as string[]).toContain('OK')
+  }
+}
+
+test('an agent whose rows are more than Redis gives out at once does not end the past of the others', async () => {
+  const [noisy, other] = [await agent('leaf01'), await agent('leaf02')]
+  await other('P\tlink\tswp1\t{"interface":"swp1","mtu":1500}')
+  const follower = new Follower(own, file, log)
+  await follower.step()
+  await store.admin.config('SET', 'client-output-buffer-limit', 'normal 6mb 6mb 1')
+  const long = 'x'.repeat(200_000)
+  for (let i = 0; i < 60; i++) await noisy(`P\tlink\tswp1\t{"interface":"${long}${i}"}`)
+  await other('P\tlink\tswp1\t{"interface":"swp1","mtu":9000}')
+  await until('what came after them is known', async () => {
+    await follower.step().catch(() => {})
+    const [rows = []] = await new PastReader(file, Date.now()).rows(['link'], ['leaf02'])
+    return rows[0]?.row.mtu === 9000
+  })
+})

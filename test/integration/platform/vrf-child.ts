@@ -1,0 +1,46 @@
+/*
+ * One side of vrf.test.ts, in a network namespace of its own: `serve <name> <folder>` answers on the port of
+ * netqd until it is ended; `ask <vrf> <address> <folder>` prints what a Redis and a netqd that are reached by
+ * a VRF say of themselves.
+ */
+import { createServer } from 'node:https'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { SHOW_PORT } from '../../../src/model/requests.ts'
+import { KnownServers } from '../../../src/node/known-servers.ts'
+import { Relay } from '../../../src/node/relay/relay.ts'
+import { makeLog, sentenceOf } from '../../../src/platform/log.ts'
+import { pathsUnder } from '../../../src/platform/paths.ts'
+import { boundVrf } from '../../../src/platform/vrf.ts'
+import { loadIdentity } from '../../../src/server/members/identity.ts'
+import { connect } from '../../../src/store/connection.ts'
+import { REDIS_PORT } from '../../../src/store/names.ts'
+
+const [what, first = '', second = '', third = ''] = process.argv.slice(2)
+
+function serve(name: string, folder: string): void {
+  const { key, certificate } = loadIdentity(pathsUnder(folder))
+  const server = createServer({ key, cert: certificate }, (_, response) => response.end(name))
+  server.listen(SHOW_PORT, () => console.log('listening'))
+}
+
+async function ask(vrf: string, host: string, folder: string): Promise<void> {
+  const way = boundVrf(vrf)
+  const redis = async () => {
+    const target = { host, port: REDIS_PORT, ...(way === undefined ? {} : { vrf: way }) }
+    const connection = await connect(target)
+    const said = await connection.get('name')
+    connection.disconnect()
+    return said
+  }
+  const log = makeLog('test', 'error')
+  const relay = new Relay(() => [host], new KnownServers(join(folder, `known-${vrf}`), log), log, way)
+  const netqd = async () => {
+    const { body } = await relay.show({ question: 'interfaces', args: {} })
+    return typeof body === 'string' ? body : text(body)
+  }
+  console.log(JSON.stringify([await redis().catch(sentenceOf), await netqd().catch(sentenceOf)]))
+}
+
+if (what === 'serve') serve(first, second)
+else await ask(first, second, third)

@@ -1,0 +1,87 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join, resolve } from 'node:path'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { whyNoNetwork } from '../../../lab/netns.ts'
+import { REDIS_PORT } from '../../../src/store/names.ts'
+import { skip } from '../../setup/skip.ts'
+import { freshFolder } from '../../support/node/helpers.ts'
+import { until } from '../../support/until.ts'
+
+const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')
+/** Both servers have it, each in a network of its own. */
+const ADDRESS = '10.99.7.1'
+
+const ip = (...args: string[]) => execFileSync('ip', args, { stdio: 'pipe' })
+
+beforeEach(() => {
+  const why = whyNoNetwork()
+  if (why) skip(why)
+})
+
+/** A namespace that is gone after the test. */
+function namespace(name: string): string {
+  const full = `nqt-${process.env.NETQ_TEST_RUN}-${name}`
+  ip('netns', 'add', full)
+  onTestFinished(() => void ip('netns', 'delete', full))
+  ip('-n', full, 'link', 'set', 'lo', 'up')
+  return full
+}
+
+/** A program in a namespace, ended after the test. */
+function inside(name: string, ...argv: string[]) {
+  const child = spawn('ip', ['netns', 'exec', name, ...argv], { stdio: ['ignore', 'pipe', 'inherit'] })
+  onTestFinished(async () => {
+    if (child.exitCode !== null || child.signalCode !== null) return
+    child.kill('SIGKILL')
+    await once(child, 'exit')
+  })
+  return child
+}
+
+/**
+ * Whether this kernel has VRFs; where it has none, a device to which a socket is bound is as much of one as
+ * can be had.
+ */
+function makeVrf(node: string, device: string): string {
+  try {
+    ip('-n', node, 'link', 'add', 'mgmt', 'type', 'vrf', 'table', '1001')
+  } catch {
+    return device
+  }
+  ip('-n', node, 'link', 'set', 'mgmt', 'up')
+  ip('-n', node, 'link', 'set', device, 'master', 'mgmt')
+  return 'mgmt'
+}
+
+test('what an agent and a netqd of a node connect to is what their VRF leads to, and a VRF that is not there is said', async () => {
+  const folder = freshFolder()
+  const node = namespace('vrf-node')
+  for (const name of ['plain', 'mgmt']) {
+    const server = namespace(`vrf-${name}`)
+    ip('-n', node, 'link', 'add', `to-${name}`, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', server)
+    ip('-n', server, 'addr', 'add', `${ADDRESS}/24`, 'dev', 'eth0')
+    ip('-n', server, 'link', 'set', 'eth0', 'up')
+    ip('-n', node, 'addr', 'add', '10.99.7.2/24', 'dev', `to-${name}`)
+    ip('-n', node, 'link', 'set', `to-${name}`, 'up')
+    inside(server, 'redis-server', '--port', String(REDIS_PORT), '--save', '', '--protected-mode', 'no')
+    const netqd = inside(server, process.execPath, CHILD, 'serve', name, join(folder, name))
+    await once(netqd.stdout, 'data')
+    await until(`Redis of ${name} answers`, async () => {
+      ip('netns', 'exec', server, 'redis-cli', 'set', 'name', name)
+      return true
+    })
+  }
+  const vrf = makeVrf(node, 'to-mgmt')
+  const ask = (by: string) => {
+    const argv = ['netns', 'exec', node, process.execPath, CHILD, 'ask', by, ADDRESS, folder]
+    return JSON.parse(execFileSync('ip', argv, { encoding: 'utf8' })) as unknown
+  }
+  expect(ask('default')).toEqual(['plain', 'plain'])
+  expect(ask(vrf)).toEqual(['mgmt', 'mgmt'])
+  const missing = 'cannot be reached: this node has no VRF called nowhere'
+  expect(ask('nowhere')).toEqual([
+    `${ADDRESS}:${REDIS_PORT} ${missing}`,
+    expect.stringContaining(`${ADDRESS} does not answer: ${missing}`),
+  ])
+})

@@ -1,0 +1,29 @@
+import { once } from 'node:events'
+import { connect, createServer } from 'node:net'
+import { pipeline } from 'node:stream'
+import { onTestFinished, test } from 'vitest'
+import { dialAsAgent } from '../../../src/store/dial.ts'
+import { REDIS_PORT, tlsPortBeside } from '../../../src/store/names.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import { startStore } from '../../support/redis.ts'
+import { until } from '../../support/until.ts'
+
+test('an agent whose handshake is cut off, as by a promotion, comes to the same port again', async () => {
+  const store = await startStore()
+  const [host, port] = [freshAddresses()[0]!, tlsPortBeside(REDIS_PORT)]
+  let connections = 0
+  const way = createServer((socket) => {
+    if (connections++ === 0) socket.destroy()
+    else pipeline(socket, connect({ host: store.address!, port }), socket, () => {})
+  })
+  onTestFinished(() => store.stop().finally(() => way.close()))
+  await once(way.listen({ host, port }), 'listening')
+  const dial = dialAsAgent({ knows: () => true, check: () => {} }, REDIS_PORT, undefined)
+  // A busy machine is later than an agent waits.
+  await until('one search gets through', async () => {
+    connections = 0
+    const { redis, secure } = await dial({ host, port: REDIS_PORT })
+    redis.disconnect()
+    return secure
+  })
+})

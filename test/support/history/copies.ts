@@ -1,0 +1,55 @@
+import { Backfill } from '../../../src/history/backfill.ts'
+import { eachTransition, type Transition } from '../../../src/history/changes.ts'
+import { excerptOf, spanOf } from '../../../src/history/excerpt.ts'
+import type { HistoryFile } from '../../../src/history/file.ts'
+import { seal } from '../../../src/history/keeper.ts'
+import { stateAt } from '../../../src/history/past.ts'
+import { HOSTS, TABLES } from './random.ts'
+
+const tell = () => {}
+const log = { info: tell, warning: tell, error: tell, debug: tell }
+
+/** Has a server take all that another one can give. @param meanwhile is done before each portion */
+export async function filled(
+  file: HistoryFile,
+  other: HistoryFile,
+  until: number,
+  most?: number,
+  meanwhile = () => {},
+): Promise<void> {
+  const others = {
+    servers: async () => ['ts02'],
+    span: async () => ({ ...spanOf(other), settled: until }),
+    async excerpt(_: string, asked: Parameters<typeof excerptOf>[1]) {
+      meanwhile()
+      const found = excerptOf(other, asked, most)
+      // It goes on with its own work between two portions.
+      for (const host of HOSTS) seal(other, host, until)
+      return found
+    },
+  }
+  const backfill = new Backfill(others, log)
+  while ((await backfill.step(file, 0)) < 5000);
+}
+
+export function rowsAt(file: HistoryFile, at: number) {
+  const rows = HOSTS.flatMap((host) =>
+    TABLES.flatMap((table) =>
+      [...stateAt(file, host, table, at)].map(([key, { row }]) => [`${host} ${table} ${key}`, row] as const),
+    ),
+  )
+  return Object.fromEntries(rows)
+}
+
+export function changesOf(file: HistoryFile, to: number) {
+  const changes: Omit<Transition, 'changed'>[] = []
+  for (const host of HOSTS)
+    eachTransition(file, host, TABLES, { from: 0, to }, ({ changed, ...change }) => changes.push(change))
+  return changes
+}
+
+/** Turns one bit of a piece, as a disk may. @param id its number in the file */
+export function spoil(file: HistoryFile, id: number): void {
+  const { bytes } = file.piecesAfter(id - 1, 1)[0]!
+  file.run('update piece set bytes = ? where id = ?', bytes.with(-5, bytes.at(-5)! ^ 1), id)
+}

@@ -1,0 +1,246 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { createServer, type RequestListener, type Server } from 'node:http'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { leafSpine, type Node, neighboursOf, type Sizes } from '../../../lab/fabric/topology.ts'
+import { byPath } from '../../../src/answers/network-door.ts'
+import { momentAsked } from '../../../src/answers/past.ts'
+import { restListener } from '../../../src/answers/rest/listener.ts'
+import { consoleListener } from '../../../src/console/listener.ts'
+import { Pages } from '../../../src/console/pages.ts'
+import { CLUSTER } from '../../../src/history/agents.ts'
+import { showListener } from '../../../src/http/show-listener.ts'
+import { Unread } from '../../../src/http/unread.ts'
+import type { ConsoleChanges, ConsoleCluster, ConsoleServer } from '../../../src/model/console.ts'
+import type { ShowRequest } from '../../../src/model/requests.ts'
+import type { StoreReader } from '../../../src/model/rows.ts'
+import { makeLog } from '../../../src/platform/log.ts'
+import { pathsUnder } from '../../../src/platform/paths.ts'
+import { tableNamed } from '../../../src/tables/index.ts'
+import type { Row } from '../../../src/tables/table.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import { HOUR, NOW, SECOND, show } from '../../support/answers/fake-reader.ts'
+import { linkLocal, MadeUp } from '../../support/answers/made-up.ts'
+import { PastMade } from '../../support/answers/past-kept.ts'
+
+export const BEGIN = NOW - 48 * HOUR
+
+/**
+ * The console over a network that is written down, and the log of which has every moment: the pages, the
+ * doors and the answers are the real ones, the agents and the store are not there.
+ */
+export class MadeUpConsole {
+  readonly past = new PastMade(BEGIN)
+  /** What else the answers are made of, besides the network: the statistics, a blueprint ... */
+  said: Parameters<typeof show>[6] = {}
+  /** Where packets are traced, if that is another network. */
+  traced: StoreReader | undefined
+  readonly address = `http://${freshAddresses()[0]}:9443`
+  readonly folder = mkdtempSync(join(tmpdir(), 'console-'))
+  private readonly servers: Server[] = []
+
+  async start(): Promise<void> {
+    const paths = pathsUnder(this.folder)
+    const log = makeLog('console', 'error')
+    const parts = { log, unread: new Unread(), token: async () => ({ name: 'root' }) }
+    const show = (request: ShowRequest) => this.show(request)
+    const netqd = byPath(showListener({ ...parts, show }), restListener({ ...parts, show }))
+    const accounts = {
+      personOf: async () => ({ user: 'root', administers: true }),
+      logIn: async () => ({ ok: false, why: 'somebody is logged in already' }) as const,
+      logOut: async () => {},
+    }
+    const pages = new Pages(join(import.meta.dirname, '../../../dist/web'))
+    const door = consoleListener({ paths, accounts, pages, log })
+    for (const socket of [paths.netqdSocket, paths.ctsAuthSocket])
+      mkdirSync(dirname(socket), { recursive: true })
+    await this.listen(createServer(netqd), { path: paths.netqdSocket })
+    await this.listen(createServer(ctsAuth), { path: paths.ctsAuthSocket })
+    const { hostname: host, port } = new URL(this.address)
+    // Somebody is logged in.
+    const open = createServer((call, response) => {
+      call.headers.cookie = '__Host-netq=somebody'
+      door(call, response)
+    })
+    await this.listen(open, { host, port: Number(port) })
+  }
+
+  close(): void {
+    for (const server of this.servers) {
+      server.close()
+      server.closeAllConnections()
+    }
+    this.past.close()
+    rmSync(this.folder, { recursive: true })
+  }
+
+  private async listen(server: Server, where: { path: string } | { host: string; port: number }) {
+    this.servers.push(server)
+    await new Promise<void>((resolve, reject) => server.once('error', reject).listen(where, resolve))
+  }
+
+  private async show(request: ShowRequest) {
+    const { kept: past } = this.past
+    const at = momentAsked(request, NOW) ?? NOW
+    const [suppressions, servers] = [undefined, undefined]
+    const store = (request.question === 'trace' && this.traced) || past.at(at, NOW)
+    const { body, exit } = await show(request, store, at, past, suppressions, servers, this.said)
+    return { status: 200, type: 'application/json', body, ...(exit === undefined ? {} : { exit }) }
+  }
+}
+
+const IN_SECONDS = NOW / 1000
+
+const serverAt = (server: string, more: Partial<ConsoleServer>): ConsoleServer => ({
+  ...{ server, role: 'replica', status: 'ok', grade: 0, since: IN_SECONDS - 4 * 3600, version: '0.1.0' },
+  ...{ redis: true, sentinel: true, agents: 0, lagSeconds: 0, applied: 812_000 },
+  room: { memoryUsed: 210e6, memoryMax: 4e9, diskFree: 61e9, diskTotal: 80e9 },
+  ...more,
+})
+
+const CLUSTER_NOW: ConsoleCluster = {
+  ...{ self: '10.0.0.6', at: IN_SECONDS, formed: true, state: 'degraded', writesTaken: true },
+  reasons: ['10.0.0.7 is away for 12m:0s: the others go on, and one more loss would end writes.'],
+  servers: [
+    serverAt('10.0.0.5', { role: 'master', agents: 27, lagSeconds: null }),
+    serverAt('10.0.0.6', {}),
+    serverAt('10.0.0.7', {
+      ...{ status: 'unreachable', grade: 2, since: IN_SECONDS - 720, redis: null, sentinel: null },
+      ...{ lagSeconds: null, applied: null, version: null, room: null },
+    }),
+  ],
+  agents: '27 fresh, 0 waiting, 1 rotten; 0 batches in their spools',
+  sentinels: { agree: 2, all: 3, needed: 2 },
+}
+
+const CHANGES_OF_MASTER: ConsoleChanges = {
+  changes: [
+    {
+      ...{ time: IN_SECONDS - 4 * 3600, from: '10.0.0.7', to: '10.0.0.5', gapSeconds: 0.38, resent: 4 },
+      why: 'failover: the master was lost',
+    },
+    {
+      ...{ time: IN_SECONDS - 30 * 3600, from: '10.0.0.5', to: '10.0.0.7', gapSeconds: 0.15, resent: 0 },
+      why: 'asked for by an operator',
+    },
+  ],
+}
+
+/** What cts-auth would say to everybody. */
+const ctsAuth: RequestListener = ({ url }, response) => {
+  const answer = url === '/v1/console' ? CLUSTER_NOW : url === '/v1/history' ? CHANGES_OF_MASTER : undefined
+  response.writeHead(answer ? 200 : 404, { 'content-type': 'application/json' })
+  response.end(JSON.stringify(answer ?? { error: 'nobody is there' }))
+}
+
+/** A fabric of leaves and spines whose agents have told all of it from the beginning. */
+export class MadeUpFabric {
+  private readonly past: PastMade
+  private readonly topology: ReturnType<typeof leafSpine>
+
+  constructor(past: PastMade, sizes: Sizes) {
+    this.past = past
+    this.topology = leafSpine(sizes)
+    past.file.addAgent(CLUSTER, BEGIN, JSON.stringify({ writableSince: BEGIN }))
+    for (const node of this.topology.nodes) this.begin(node)
+  }
+
+  private begin(node: Node): void {
+    const neighbours = neighboursOf(this.topology, node.name)
+    const isSwitch = node.role !== 'server'
+    const info = {
+      version: '0.1.0',
+      systemStart: BEGIN - 30 * 24 * HOUR,
+      agentStart: BEGIN,
+      ntpSync: true,
+      spooledBatches: 0,
+      spooledBytes: 0,
+      heartbeatMs: 30 * SECOND,
+      unreadable: {},
+    }
+    this.past.add(BEGIN, node.name, {
+      inventory: rowOf('inventory', {
+        switch: isSwitch ? 'SN2410' : null,
+        os: isSwitch ? 'Cumulus Linux' : 'Debian GNU/Linux',
+        cpu: 'x86_64',
+        asic: isSwitch ? 'Spectrum' : null,
+        ports: isSwitch ? '48 x 25G-SFP28 & 8 x 100G-QSFP28' : null,
+      }),
+      link: neighbours.map(({ port }) => linkRow(port, 'up')),
+      lldp: neighbours.map(({ port, peer, peerPort }) => ({
+        interface: port,
+        peerHostname: peer.name,
+        peerInterface: peerPort,
+      })),
+      bgp: neighbours
+        .filter(({ peer }) => isSwitch && peer.role !== 'server')
+        .map(({ port, peer }) => sessionRow(port, node, peer, 'established')),
+    })
+    this.past.file.addAgent(node.name, BEGIN, JSON.stringify({ skew: 0, initialized: BEGIN, info }))
+  }
+
+  /** A cable breaks: both ends see it, LLDP forgets who was there, and BGP fails. */
+  cut(at: number, hostname: string, port: string): void {
+    const [{ peer, peerPort }] = neighboursOf(this.topology, hostname).filter((one) => one.port === port) as [
+      ReturnType<typeof neighboursOf>[number],
+    ]
+    const own = this.topology.nodes.find(({ name }) => name === hostname)!
+    for (const [here, name, there, far] of [
+      [own, port, peer, peerPort],
+      [peer, peerPort, own, port],
+    ] as const) {
+      this.past.add(at, here.name, { link: linkRow(name, 'down') })
+      this.past.add(at + SECOND, here.name, { lldp: `${name} ${there.name} ${far}` })
+      if ([here, there].every(({ role }) => role !== 'server'))
+        this.past.add(at + SECOND, here.name, { bgp: sessionRow(name, here, there, 'failed') })
+    }
+  }
+
+  /** An agent is not heard any more. */
+  silence(at: number, hostname: string): void {
+    const before = JSON.parse(this.past.file.agentsAt(at).get(hostname)!)
+    this.past.file.addAgent(hostname, at, JSON.stringify({ ...before, seen: at }))
+  }
+}
+
+/** A row with what its table has, null where nothing is given. */
+function rowOf(table: string, values: Row): Row {
+  return Object.fromEntries(tableNamed(table)!.fields.map((field) => [field, values[field] ?? null]))
+}
+
+const linkRow = (name: string, state: string) =>
+  rowOf('link', {
+    ...{ interface: name, type: name.startsWith('eth') ? 'eth' : 'swp', state, adminState: 'up' },
+    ...{ vrf: 'default', mtu: 9216, members: [], vlans: [], active: [] },
+  })
+
+const sessionRow = (port: string, own: Node, peer: Node, state: string) =>
+  rowOf('bgp', {
+    ...{ vrf: 'default', peerName: port, peerHostname: peer.name, state },
+    ...{ asn: 65000 + own.id, peerAsn: 65000 + peer.id },
+    reason: state === 'failed' ? 'Interface down' : null,
+  })
+
+/** server01 reaches 10.1.2.101 of server02 by two spines; the second does not know the way. */
+export function twoWays(): MadeUp {
+  const network = new MadeUp()
+  for (const i of [1, 2]) {
+    const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
+    network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
+    const [gateway, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
+    network.own(leaf, 'swp1', `${subnet}.1/24`).own(server, 'eth1', `${subnet}.101/24`)
+    network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, gateway)
+    network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
+  }
+  for (const i of [1, 2])
+    for (const j of [1, 2]) network.routed(`leaf0${i}`, `swp5${j}`, `spine0${j}`, `swp${i}`)
+  for (const [from, to] of [
+    [1, 2],
+    [2, 1],
+  ] as const) {
+    const up = [1, 2].map((j) => `${linkLocal(`spine0${j}`, `swp${from}`)}: swp5${j}`)
+    network.route(`leaf0${from}`, `10.1.${to}.0/24`, up)
+    network.route('spine01', `10.1.${to}.0/24`, [`${linkLocal(`leaf0${to}`, 'swp51')}: swp${to}`])
+  }
+  return network
+}

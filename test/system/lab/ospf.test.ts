@@ -1,0 +1,71 @@
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { faults } from '../../../lab/fabric/faults.ts'
+import { whyNoFabric } from '../../../lab/fabric/network.ts'
+import { ospf } from '../../../lab/fabric/ospf.ts'
+import { skip } from '../../setup/skip.ts'
+import { WatchedFabric } from '../../support/fabric.ts'
+import { until } from '../../support/until.ts'
+
+/** A pair of leaves with a cable between them, and one to a spine each. */
+const SIZES = { spines: 1, leaves: 2, servers: 0, exits: 0 }
+
+/** Faults, where they strike, and what `netq check ospf` says of them. */
+const FOUND = [
+  ['ospf-hello', 'leaf01', 'swp51', /^leaf01 +swp51 +spine01 +swp1 +Hello interval mismatch \(5, 10\)/m],
+  ['ospf-type', 'leaf02', 'swp51', /^leaf02 +swp51 +spine01 +swp2 +Network type mismatch \(/m],
+  ['mtu', 'leaf02', 'swp49', /^leaf01 +swp49 +leaf02 +swp49 +MTU mismatch \(1500, 1400\)/m],
+  [
+    'ospf-area',
+    'leaf01',
+    'swp49',
+    /^leaf01 +swp49 +leaf02 +swp49 +Area mismatch \(0\.0\.0\.1, 0\.0\.0\.0\)/m,
+  ],
+  ['ospf-router-id', 'leaf02', '10.0.0.2', /^leaf02 .* 10\.0\.0\.2 is that of leaf01, too/m],
+] as const
+
+/** Routers that have forgotten each other meet again after 40 s, and on a busy machine at the second try. */
+const MEET_MS = 200_000
+
+const why = whyNoFabric()
+if (why !== undefined) it('a network of OSPF', () => skip(why))
+else
+  describe('a network of OSPF', () => {
+    const watched = new WatchedFabric(ospf, SIZES)
+    const { fabric, netq } = watched
+    beforeAll(() => watched.start())
+    afterAll(() => watched.remove())
+
+    const says = (what: string, status: number, lines: readonly RegExp[]) =>
+      until(
+        `netq check ospf ${what}`,
+        async () => {
+          const { out, status: is } = await netq('check', 'ospf')
+          if (is === status && lines.every((line) => line.test(out))) return true
+          throw new Error(`\n${out}`)
+        },
+        MEET_MS,
+      )
+    const strike = (act: 'begin' | 'heal') =>
+      Promise.all(
+        FOUND.map(([name, node, port]) => {
+          const fault = faults.find((one) => one.name === name)!
+          return fabric.named(node).script(fault[act](port))
+        }),
+      )
+
+    it('has adjacencies that the check finds right, and faults that it finds until they are healed', {
+      timeout: 3 * MEET_MS,
+    }, async () => {
+      await says('passes', 0, [/^Total Nodes: 3, Failed Nodes: 0, .*Failed Adjacencies: 0/m])
+      await strike('begin')
+      await says(
+        'finds them',
+        1,
+        FOUND.map(([, , , line]) => line),
+      )
+      await strike('heal')
+      await fabric.settled()
+      await says('passes again', 0, [])
+      await expect.poll(async () => (await netq('check', 'ospf', 'json')).status).toBe(0)
+    })
+  })

@@ -1,0 +1,54 @@
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { commandsFor } from '../../../src/cli/commands.ts'
+import { expectedAfter, find, following, quoted } from '../../../src/cli/find.ts'
+import { tables } from '../../../src/tables/index.ts'
+
+const commands = commandsFor(tables)
+const keywords = [...new Set(commands.flatMap(({ usage }) => usage.match(/[a-z][\w-]*/g) ?? []))]
+const ODD = ['', '-', '*', '[', '10.0.0.1', '10.0.0.0/99', '2h', '\x1b[2J', 'constructor', '__proto__']
+const anyWord = fc.oneof(
+  fc.constantFrom(...keywords),
+  fc.constantFrom(...ODD),
+  fc.string({ unit: 'binary', maxLength: 12 }),
+)
+
+/** The beginning of a command, as completion leads there, and anything behind it. */
+const anyLine = fc
+  .tuple(fc.array(fc.nat(), { maxLength: 5 }), fc.array(anyWord, { minLength: 1, maxLength: 3 }))
+  .map(([choices, rest]) => {
+    const words: string[] = []
+    for (const choice of choices) {
+      const next = following(commands, words)
+      if (next.length > 0) words.push(next[choice % next.length]!)
+    }
+    return [...words, ...rest]
+  })
+
+test('whatever is typed is a command, or is refused in one line that names what was typed', () => {
+  const isAnswered = (words: string[]) => {
+    expectedAfter(commands, words)
+    const found = find(commands, words)
+    if (!('problem' in found)) return
+    expect(found.problem).toMatch(/^\P{Cc}+[.?]$/u)
+    const named = [words, ...words.map((word) => [word])].map(quoted)
+    expect(
+      named.some((text) => found.problem.includes(text)),
+      found.problem,
+    ).toBe(true)
+  }
+  fc.assert(fc.property(anyLine, isAnswered), { numRuns: 300, seed: 13 })
+})
+
+test.each([
+  ['check mlag json', 'check clag json'],
+  ['config ts show retention', 'show retention'],
+  ['check all save before', 'config ts add moment before'],
+  ['config ts add validation pairs type mlag every 5m', 'config ts add validation pairs type clag every 5m'],
+])('netq %s asks the same as netq %s', (...lines) => {
+  const [one, other] = lines.map((line) => {
+    const found = find(commands, line.split(' '))
+    return 'command' in found && 'request' in found.command ? found.command.request(found.args) : line
+  })
+  expect(one).toEqual(other)
+})

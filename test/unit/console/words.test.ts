@@ -1,0 +1,18 @@
+import { expect, it } from 'vitest'
+import { asLine, wordsOf } from '../../../web/words.ts'
+
+it.each([
+  ["  'leaf*' show  interfaces ", ['leaf*', 'show', 'interfaces']],
+  [`a"b c"'d'\\ e`, ['ab cd e']],
+  [`'' "it's"`, ['', "it's"]],
+  ['$(id) | sh; `id` > x', ['$(id)', '|', 'sh;', '`id`', '>', 'x']],
+  ["'open", undefined],
+  ['', []],
+])('parts a line as a shell does, and does no more of what a shell does: %s', (line, words) => {
+  expect(wordsOf(line)).toEqual(words)
+})
+
+it('writes words so that they are read as the same', () => {
+  const words = ['show', '', 'leaf*', "it's", 'a b', '\\', '"']
+  expect(wordsOf(asLine(words))).toEqual(words)
+})

@@ -1,0 +1,168 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { describe, expect, it } from 'vitest'
+
+/*
+ * Nobody finds out what goes on by looking into a sentence of the project's own: those are values, and a
+ * wording that is mended must break nothing (decision 22). What is looked into here is what foreign programs
+ * write.
+ */
+
+const root = resolve(import.meta.dirname, '../../..')
+/**
+ * `model` declares the values and knows former words for one upgrade, `tables` reads programs, `text` makes
+ * words fit.
+ */
+const LEFT = /^src\/(model|tables|text)\//
+
+/** Words of others that are looked for, by file; `*`: the whole file is about them. */
+const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
+  'src/answers/query/question.ts': { why: 'SQLite', literals: ['/^no such /'] },
+  'src/answers/rest/listener.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
+  'src/cli/http.ts': { why: 'HTTP', literals: ['/chunked/i'] },
+  'src/cli/main.ts': { why: 'the line of a command', literals: ['/^(config show|help|example) /'] },
+  'src/node/named.ts': {
+    why: 'host names as systems come',
+    literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
+  },
+  'src/notifier/channels/answer.ts': { why: 'answers of receivers', literals: ['*'] },
+  'src/server/backup/aof.ts': {
+    why: "Redis' manifest",
+    literals: ['/^file ([^\\s/]+) seq \\d+ type ([bi])$/gm'],
+  },
+  'src/server/backup/files.ts': {
+    why: 'names of files',
+    literals: ['/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz$/'],
+  },
+  'src/server/backup/scratch.ts': {
+    why: 'redis-server and zlib',
+    literals: [
+      "/Can't handle RDB format version/",
+      '/Unexpected end of file|Short read|truncated/i',
+      '/Bad file format/',
+      'incorrect header check',
+    ],
+  },
+  'src/server/control/clear-text.ts': {
+    why: 'PEM',
+    literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
+  },
+  'src/server/control/report.ts': {
+    why: 'Sentinel, and its configuration',
+    literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
+  },
+  'src/server/engine/settings-mark.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
+  'src/store/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
+  'src/store/administrator.ts': {
+    why: "Redis' configuration",
+    literals: ['/^unixsocket /m', '/^port \\d+$/m', '/^port 0$/m'],
+  },
+  'src/store/connection.ts': {
+    why: 'Node and ioredis',
+    literals: [
+      '/timeout|timed out/i',
+      'Command timed out',
+      'Unknown RESP type',
+      "/^Connection is closed|^Stream isn't/",
+    ],
+  },
+  'src/store/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
+  'src/support/collect.ts': { why: 'names of files', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
+  'src/support/secrets.ts': { why: 'keys of configurations', literals: ['*'] },
+}
+
+const REGEX =
+  /(?<=[=(,:!&|?{;[]\s*|\breturn\s+|\n\s*)\/(?![*/\s])(?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+\/[dgimsuvy]*/g
+const SEARCHED = /\.(?:startsWith|endsWith|includes|indexOf|search|match)\(\s*(['"`])((?:\\.|(?!\1).)*)\1/g
+const COMPARED = /[!=]==?\s*(['"`])((?:\\.|(?!\1).)*)\1|\bcase (['"`])((?:\\.|(?!\3).)*)\3:/g
+
+/** A regular expression without what is no letter of it: classes, escapes, names of groups. */
+const bare = (regex: string) =>
+  regex
+    .replace(/\/[a-z]*$/, '')
+    .replace(/\\[pP]\{[^}]*\}|\\.|\[(?:[^\]\\]|\\.)*\]/g, '.')
+    .replace(/\(\?<\w+>/g, '(')
+
+/** A word in small letters that is no name of a field, nor a part of one. */
+const WORD = /(?<![\w.@"-])[A-Z]?[a-z]{4,}(?![\w=_.?-]|:(?! ))/
+const TWO_WORDS = /[A-Za-z]{2}:? [A-Za-z]/
+/** The end of a word and a space, which a sentence would go on after. */
+const BEGINS = /[a-z]{2}:? $|[A-Z]{2}: $/
+
+/** What a file looks for in texts that are sentences, or might be. */
+function proseIn(source: string): string[] {
+  const code = source
+    .replace(/\/\*[\s\S]*?\*\//g, (comment) => comment.replace(/[^\n]/g, ' '))
+    .replace(/(^|\s)\/\/ .*$/gm, '')
+  const regexes = [...code.matchAll(REGEX)].map(([found]) => found)
+  const searched = [...code.matchAll(SEARCHED)].map((match) => match[2] ?? '')
+  const compared = [...code.matchAll(COMPARED)].map((match) => match[2] ?? match[4] ?? '')
+  return [
+    ...regexes.filter((regex) => WORD.test(bare(regex)) || TWO_WORDS.test(bare(regex))),
+    ...searched.filter((text) => TWO_WORDS.test(text) || BEGINS.test(text)),
+    ...[...code.matchAll(/\.(?:startsWith|endsWith)\(\s*'([a-z]{4,})'/g)].map((match) => match[1] ?? ''),
+    ...compared.filter((text) => TWO_WORDS.test(text)),
+  ]
+}
+
+const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => `src/${name}`)
+  .filter((name) => !LEFT.test(name))
+const found = new Map(files.map((file) => [file, proseIn(readFileSync(join(root, file), 'utf8'))]))
+
+describe('a sentence', () => {
+  it('is looked into by nobody, but where foreign programs wrote it', () => {
+    const wrong = [...found].flatMap(([file, prose]) => {
+      const allowed = FOREIGN[file]?.literals ?? []
+      return allowed.includes('*')
+        ? []
+        : prose.filter((text) => !allowed.includes(text)).map((text) => `${file}: ${text}`)
+    })
+    expect(wrong).toEqual([])
+  })
+
+  it('that may be looked into is', () => {
+    const idle = Object.entries(FOREIGN).flatMap(([file, { literals }]) => {
+      const prose = found.get(file) ?? []
+      return literals
+        .filter((text) => (text === '*' ? prose.length === 0 : !prose.includes(text)))
+        .map((text) => `${file}: ${text}`)
+    })
+    expect(idle).toEqual([])
+  })
+})
+
+describe('the rule itself', () => {
+  it.each([
+    // As they were.
+    ["'unreachable' in seen && /certificate/.test(seen.unreachable)", '/certificate/'],
+    ["if (/holds data and/.test(report?.doing ?? '')) {", '/holds data and/'],
+    [
+      'if (/put aside|agents wait|takes the place/.test(line)) say(line)',
+      '/put aside|agents wait|takes the place/',
+    ],
+    ["role === 'master' && !/^(unreachable|Redis )/.test(status)", '/^(unreachable|Redis )/'],
+    ['return /^no writes/.test(master.status)', '/^no writes/'],
+    [
+      'const onItsWay = /^(loading|starting|stale|not configured)\\b/',
+      '/^(loading|starting|stale|not configured)\\b/',
+    ],
+    ["status.replace(/^unreachable:.*/, '')", undefined],
+    ["why?.startsWith('failover')", 'failover'],
+    ["why.startsWith('not running')", 'not running'],
+    ["mistake.replace(/^command, line \\d+: /, '')", '/^command, line \\d+: /'],
+    ["const isUnknown = (note: string) => note.startsWith('UNKNOWN: ')", 'UNKNOWN: '],
+    ["if (to === 'no quorum')", 'no quorum'],
+    ["case 'Redis is down':", 'Redis is down'],
+    // What is no sentence.
+    ["if (status === 'ok')", undefined],
+    ['/^used_memory:(\\d+)/m.exec(text)', undefined],
+    ['if (/^slave\\d+$/.test(name))', undefined],
+    ["flags.includes('failover_in_progress')", undefined],
+    ["error.message.startsWith('READONLY')", undefined],
+    ['// what is /put aside/ here', undefined],
+  ])('%s', (line, what) => {
+    expect(proseIn(line)[0]).toBe(what)
+  })
+})

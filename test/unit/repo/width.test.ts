@@ -1,0 +1,67 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, it } from 'vitest'
+
+const root = join(import.meta.dirname, '../../..')
+const COLUMNS = 110
+const LINES = 300
+const read = (file: string) => readFileSync(join(root, file), 'utf8')
+
+/** The project's own texts; what was recorded of other programs is as they print it. */
+const files = execFileSync('git', ['-C', root, 'ls-files'], { encoding: 'utf8' })
+  .split('\n')
+  .filter((file) => /\.(tsx?|mjs|cjs|lua|md)$/.test(file) && !file.startsWith('test/fixtures/'))
+
+/** Lines that are longer and could be broken: comments, and prose outside of tables and printed screens. */
+function tooLong(file: string): string[] {
+  let printed = false
+  return read(file)
+    .split('\n')
+    .flatMap((line, index) => {
+      if (/^\s*```/.test(line)) printed = !printed
+      const prose = file.endsWith('.md')
+        ? !printed && !/^\s*(\||- `)/.test(line)
+        : (file.endsWith('.lua') ? /^\s*-- ?(?!\s{4})/ : /^\s*(\/\/|\/?\*) ?(?!\s*\||\s{4})/).test(line)
+      return prose && line.length > COLUMNS ? [`${file}:${index + 1}`] : []
+    })
+}
+
+it('comments and prose are within 110 columns', () => {
+  expect(files.flatMap(tooLong)).toEqual([])
+})
+
+it('a heading is a line by itself: the text below it does not go on with it', () => {
+  const joined = (file: string) =>
+    [...read(file).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
+  expect(files.filter((file) => file.endsWith('.md')).flatMap(joined)).toEqual([])
+})
+
+it('a file of more than 300 lines is named in the architecture, with its reason', () => {
+  const [, named = ''] = /A file has 300 lines at most([\s\S]*?)\n\n/.exec(read('docs/architecture.md')) ?? []
+  const long = files.filter(
+    (file) => file.startsWith('src/') && read(file).trimEnd().split('\n').length > LINES,
+  )
+  expect([...named.matchAll(/`([^`]+)`/g)].map(([, file]) => `src/${file}`).sort()).toEqual(long.sort())
+})
+
+/** Files that a text names, `store/lua/batch.lua` or `act.ts`: in comments, and anywhere in a document. */
+function namedIn(file: string): string[] {
+  const isComment = file.endsWith('.lua') ? /^\s*--/ : /^\s*(\/\/|\/?\*)/
+  return read(file)
+    .split('\n')
+    .filter((line) => file.endsWith('.md') || isComment.test(line))
+    .flatMap((line) => line.match(/(?<![\w@.<>*/-])([\w@-]+\/)*[\w-]+(\.[\w-]+)*\.(ts|lua|mjs|md)\b/g) ?? [])
+}
+
+it('a file that a comment or a document names is there', () => {
+  const ends = new Set(
+    files.flatMap((file) => file.split('/').map((_, i, parts) => parts.slice(i).join('/'))),
+  )
+  const wrong = files.flatMap((file) =>
+    namedIn(file)
+      .filter((name) => !ends.has(name))
+      .map((name) => `${file}: ${name}`),
+  )
+  expect(wrong).toEqual([])
+})

@@ -1,0 +1,22 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { expect, it } from 'vitest'
+import { librarySource } from '../../../src/store/library.ts'
+import prelude from '../../../src/store/lua/prelude.lua'
+
+const folder = join(resolve(import.meta.dirname, '../../..'), 'src/store/lua')
+
+it('an imported .lua file is its text', () => {
+  expect(prelude).toBe(readFileSync(join(folder, 'prelude.lua'), 'utf8'))
+})
+
+it('the library has every file, its name in the first line, and what stands for names in place of them', () => {
+  const text = librarySource('nq:1:')
+  expect(text).toMatch(/^#!lua name=netq\n/)
+  expect(text).not.toMatch(/@[A-Z]+@/)
+  expect(text).toMatch(/^local TOLD = \{ \['link'\] = true, .*\['bgp'\] = true/m)
+  for (const name of readdirSync(folder)) {
+    const parts = readFileSync(join(folder, name), 'utf8').split(/@[A-Z]+@/)
+    for (const part of parts) expect(text, name).toContain(part)
+  }
+})

@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest'
+import { firstFailures, tally, together } from '../../../scripts/tally.mjs'
+
+const file = (status: string, ...tests: string[]) => ({
+  status,
+  assertionResults: tests.map((status) => ({ status })),
+})
+
+describe('the closing line', () => {
+  it('counts the tests', () => {
+    const results = {
+      testResults: [file('passed', 'passed', 'pending', 'todo'), file('failed', 'failed', 'passed')],
+    }
+    expect(tally(results, 1)).toEqual(['2 passed, 1 failed, 2 skipped'])
+    expect(tally({ testResults: [file('passed', 'passed')] }, 0)).toEqual(['1 passed, 0 failed, 0 skipped'])
+  })
+
+  it('counts a file that could not be loaded', () => {
+    expect(tally({ testResults: [file('passed', 'passed'), file('failed')] }, 1)).toEqual([
+      '1 passed, 1 failed, 0 skipped',
+    ])
+  })
+
+  it('sums several runs, and keeps what was said of each', () => {
+    const passed = tally({ testResults: [file('passed', 'passed', 'pending')] }, 0)
+    expect(together([passed, tally(undefined, 124)])).toEqual([
+      'The run itself ended with status 124 and left no results, see above; that is counted as one failure.',
+      '1 passed, 1 failed, 1 skipped',
+    ])
+  })
+
+  it('never says 0 failed of a run that failed', () => {
+    expect(tally({ testResults: [file('passed', 'passed')] }, 1)).toEqual([
+      'The run itself ended with status 1 though no test failed, see above; that is counted as one failure.',
+      '1 passed, 1 failed, 0 skipped',
+    ])
+    expect(tally(undefined, 124).at(-1)).toBe('0 passed, 1 failed, 0 skipped')
+  })
+})
+
+it('names the first failure of each file, with its line and without its transcript', () => {
+  const failure = (title: string) => ({
+    status: 'failed',
+    title,
+    failureMessages: ['Error: not within 60000 ms\n--- what was typed\n    at a.test.ts:17:3'],
+  })
+  const testResults = [
+    file('passed', 'passed'),
+    { status: 'failed', name: 'a.test.ts', assertionResults: [failure('the cause'), failure('after it')] },
+    { ...file('failed'), name: 'b.test.ts', message: 'no cluster' },
+  ]
+  expect(firstFailures({ testResults })).toEqual([
+    'Failed: a.test.ts:17 the cause\n  Error: not within 60000 ms',
+    'Failed: b.test.ts (outside of its tests)\n  no cluster',
+  ])
+})

@@ -1,0 +1,92 @@
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { readNetqConfig } from '../../../src/config/netq-yml.ts'
+import { UserCommands } from '../../../src/node/user-commands.ts'
+import { readIfThere } from '../../../src/platform/files.ts'
+import { pathsUnder } from '../../../src/platform/paths.ts'
+import { services } from '../../../src/tables/services.ts'
+import { screen } from '../../support/tables/fixtures.ts'
+
+function node(yml: string) {
+  const root = mkdtempSync(join(tmpdir(), 'commands-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const paths = pathsUnder(root)
+  mkdirSync(paths.netqConfigFolder, { recursive: true })
+  writeFileSync(join(paths.netqConfigFolder, 'netq-agent-commands.yml'), yml)
+  return { root, paths }
+}
+
+/** As NetQ's manual writes them: periods are texts, one command is a list of a single line. */
+const commands = (mark: string) => `user-commands:
+  - service: misc
+    commands:
+      - period: "60"
+        key: kept
+        command: "echo said && touch ${mark}"
+  - service: web
+    commands:
+      - period: 60
+        key: ping
+        run: always
+        command: ['exit 7 # https://example.org/']
+      - period: 60
+        key: words
+        run: always
+        command: [test, "it's one", '=', "it's one"]
+      - period: 60
+        key: missing
+        run: always
+        command: no-such-program
+  - service: no-such-service-of-systemd
+    commands: [{ period: 60, key: unmeant, command: 'true' }]
+`
+
+it("an operator's commands are run, and shown as services", { timeout: 90_000 }, async () => {
+  const { root, paths } = node('')
+  writeFileSync(join(paths.netqConfigFolder, 'netq-agent-commands.yml'), commands(join(root, 'mark')))
+  const { userCommands } = await readNetqConfig(paths)
+  const said: string[] = []
+  const note = (sentence: string) => void said.push(sentence)
+  const log = { debug: note, info: note, warning: note, error: note }
+  const running = new UserCommands({ commands: userCommands, file: paths.agentCommands, server: 'ts', log })
+  running.start()
+  onTestFinished(() => running.stop())
+  const shown = (args = {}) =>
+    screen(services.shows[0]!, services.parse(['', '', readIfThere(paths.agentCommands)]), args).map((line) =>
+      line
+        .split(' | ')
+        .filter((_, index) => [0, 6].includes(index))
+        .join(' '),
+    )
+  await expect
+    .poll(() => shown(), { timeout: 60_000 })
+    .toEqual(['misc:kept ok', 'web:missing error', 'web:ping error', 'web:words ok'])
+  expect(existsSync(join(root, 'mark'))).toBe(true)
+  expect(shown({ name: 'web', status: true, ok: true })).toEqual(['web:words ok'])
+  expect(said.sort()).toEqual([
+    'the command web:missing does not succeed: a program of it is not installed',
+    'the command web:ping does not succeed: the script "web:ping" exited with 7',
+  ])
+})
+
+it('all mistakes are told, with their lines', async () => {
+  const { paths } = node(`user-commands:
+  - service: web
+    commands:
+      - { period: 5, key: ping, command: 'true' }
+      - { period: 60, key: ping, command: [] }
+      - { period: 60, key: a b, command: 'true', run: sometimes }
+      - { period: 60, key: a, command: 'true', always: yes }
+`)
+  const mistakes = await readNetqConfig(paths).catch((error: Error) => error.message.split('\n'))
+  const file = join(paths.netqConfigFolder, 'netq-agent-commands.yml')
+  expect(mistakes).toEqual([
+    `${file}, line 4: \`period\` must be whole seconds, from 10 to 86400`,
+    `${file}, line 5: \`command\` must be a line for the shell, or a list of a program and its arguments`,
+    `${file}, line 6: \`key\` must be a name: letters, digits, dots, dashes, underscores, at most 64`,
+    `${file}, line 6: \`run\` must be always, or be left out`,
+    `${file}, line 7: the key \`always\` is not known (known: period, key, command, run)`,
+  ])
+})

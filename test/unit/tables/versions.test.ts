@@ -1,0 +1,82 @@
+import { expect, test } from 'vitest'
+import { tableNamed } from '../../../src/tables/index.ts'
+import { interfacesOf3 } from '../../../src/tables/ospf-interfaces.ts'
+import { captured } from '../../support/tables/fixtures.ts'
+
+// What programs print in versions and in states that the lab does not have: written by hand.
+
+const AT = 1_795_446_000
+const rows = (table: string, ...outputs: unknown[]) =>
+  tableNamed(table)!.parse(
+    outputs.map((one) => JSON.stringify(one)),
+    1000 * AT,
+  )
+
+test('FRR 9 without EVPN has no VNI', () => {
+  expect(rows('evpn', {}, {}, {}, {})).toEqual([])
+})
+
+test('an L3 VNI without an interface is not in the kernel, whatever bgpd says', () => {
+  const vni = { vni: 4001, type: 'L3' }
+  expect(rows('evpn', [{ ...vni, vxlanIntf: 'None' }], { 4001: { ...vni, inKernel: 'True' } })).toMatchObject(
+    [{ inKernel: false }],
+  )
+})
+
+test('the states of OSPFv3 are called as those of OSPFv2', () => {
+  const neighbors = captured('frr/ospf6-neighbors').replaceAll('"Full"', '"Twoway"')
+  const all = interfacesOf3(captured('frr/ospf6-interfaces'), neighbors)
+  expect(new Set(all.flatMap(({ neighborStates }) => neighborStates))).toEqual(new Set(['2-Way']))
+})
+
+test.each([3600, 86_405, 30 * 86_400 + 3600])('a session that was reset %i s ago was reset then', (ago) => {
+  for (const told of [ago, ago % 86_400]) {
+    const swp1 = { bgpTimerUpMsec: 1000 * (ago - 20), lastResetTimerMsecs: 1000 * told }
+    expect(rows('bgp-details', { default: { swp1 } })).toMatchObject([{ lastReset: AT - ago }])
+  }
+})
+
+test('a container has its own name, and no masquerade in an internal network', () => {
+  const container = { Id: 'ab', Names: ['/app/db', '/postgres'], NetworkSettings: { Networks: { back: {} } } }
+  const network = { Name: 'back', Driver: 'bridge', Internal: true }
+  expect(rows('docker-container', [container], [network])).toMatchObject([
+    { name: 'postgres', ipMasq: false },
+  ])
+})
+
+test('two VXLAN interfaces without a bridge may know the same address', () => {
+  const names = ['vx10', 'vx20']
+  const entries = names.map((ifname) => ({
+    mac: '02:00:00:00:00:01',
+    ifname,
+    dst: '10.0.0.1',
+    flags: ['self'],
+  }))
+  const links = names.map((ifname, i) => ({ ifindex: i + 2, ifname, linkinfo: { info_kind: 'vxlan' } }))
+  expect(rows('mac', entries, links).map(({ egressPort }) => egressPort)).toEqual(names)
+})
+
+test('a rule has its masks, and what it suppresses', () => {
+  const rule = { priority: 5, src: 'all', table: 'main', dport: 1024 }
+  const all = rows(
+    'rule',
+    [
+      { ...rule, dport_mask: '0xffff' },
+      { ...rule, dport_mask: '0xfc00', suppress_ifgroup: '5' },
+    ],
+    [],
+  )
+  expect(all.map(({ packets, action }) => `${packets} ${action}`)).toEqual([
+    'from all dport 1024 lookup main',
+    'from all dport 1024/0xfc00 lookup main suppress_ifgroup 5',
+  ])
+})
+
+test('BFD may have two sessions between two addresses', () => {
+  const session = { peer: '10.0.0.2', local: '10.0.0.1', status: 'up' }
+  expect(rows('bfd', [session, { ...session, multihop: true }])).toHaveLength(2)
+})
+
+test('a stratum that timesyncd does not tell is not made up', () => {
+  expect(tableNamed('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
+})

@@ -1,0 +1,94 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { complete } from '../../../src/cli/completion.ts'
+import { checkOutput } from '../../../src/model/check.ts'
+import { reasons } from '../../../src/model/reason.ts'
+import { incidentOf } from '../../../src/notifier/channels/pagerduty/incident.ts'
+import { slackText } from '../../../src/notifier/channels/slack/text.ts'
+import { logLine } from '../../../src/notifier/channels/syslog/line.ts'
+import type { Notification } from '../../../src/notifier/types.ts'
+import { makeLog } from '../../../src/platform/log.ts'
+import { exposition } from '../../../src/server/health/exposition.ts'
+import { fitted } from '../../../src/text/fit.ts'
+import { jsonText } from '../../../src/text/json-text.ts'
+import { textTable } from '../../../src/text/table.ts'
+
+/**
+ * A name from the network, at every door by which one gets onto a terminal: C1 controls drive it (U+009B is
+ * ESC and `[` in one), U+202E turns what follows around, and U+200B makes two names look like one.
+ */
+const HOSTILE = 'ev\u202eil\u009b2J\u200bx\u2066y\u00adz\u{e0041}\u2028'
+const HARMFUL = /[\p{Cf}\p{Zl}\p{Zp}\0-\x08\x0b-\x1f\x7f-\x9f]/u
+
+const notification: Notification = {
+  filter: HOSTILE,
+  event: {
+    id: '1-0.0',
+    time: 0,
+    hostname: HOSTILE,
+    type: 'Link',
+    severity: 'ERROR',
+    message: HOSTILE,
+    subject: HOSTILE,
+    recovers: false,
+  },
+}
+const checked = {
+  state: 'degraded',
+  exit: 1,
+  writesTaken: true,
+  master: HOSTILE,
+  reasons: [{ code: 'unanswered', facts: { problem: HOSTILE }, sentence: HOSTILE }],
+  ageSeconds: 0,
+} as const
+const { payload } = incidentOf(notification) as {
+  payload: { summary: string; component: string; custom_details: object }
+}
+
+afterEach(() => vi.restoreAllMocks())
+
+test.each([
+  ['a table', textTable(['Hostname'], [[HOSTILE]])],
+  ['a text on a terminal', fitted(`${HOSTILE}\n`, 80)],
+  ['a text on a narrow one', fitted(`${HOSTILE}\n`, 10)],
+  ['JSON of an older server on a terminal', fitted(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
+  ['JSON', jsonText({ [HOSTILE]: HOSTILE }, 2)],
+  ['the check as JSON', checkOutput(checked, true)],
+  ['a reason', reasons.words(reasons.schema.parse(reasons.of('replica', { server: HOSTILE })))],
+  [
+    'a metric',
+    exposition([{ name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] }]),
+  ],
+  ['the log of the notifier', logLine(notification, 'ts01', 1)],
+  ['Slack', slackText([notification], undefined)],
+  ['PagerDuty', [payload.summary, payload.component, JSON.stringify(payload.custom_details)].join()],
+])('%s is harmless', (_, text) => {
+  expect(text).toMatch(/il/)
+  expect(text).not.toMatch(HARMFUL)
+})
+
+test('a log is harmless', () => {
+  const lines: string[] = []
+  vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  makeLog('program', 'info', (line) => lines.push(line)).info(`from ${HOSTILE}`)
+  expect(lines.join('')).toMatch(/INFO: from ev\?il\?2J\?x\?y\?z\?\?\n$/)
+})
+
+test('two names that differ in what cannot be seen are two labels', () => {
+  const samples = ['a', 'a\u200b'].map((host) => ({ labels: { host }, value: 1 }))
+  const lines = exposition([{ name: 'm', type: 'gauge', help: 'h', samples }])
+    .split('\n')
+    .slice(2, 4)
+  expect(lines).toEqual(['m{host="a"} 1', 'm{host="a\\\\u200b"} 1'])
+})
+
+test('completion offers no name that cannot be printed', async () => {
+  const places = {
+    named: true,
+    servers: [
+      { root: '/', name: 'ts01' },
+      { root: '/', name: HOSTILE },
+    ],
+    node: { root: '/', name: 'node' },
+  }
+  expect(await complete([], ['--on', ''], places)).toEqual(['ts01', 'node'])
+})
