@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import type { Span } from '../history/changes.ts'
+import { OlderFormatError } from '../history/database.ts'
 import { HistoryFile } from '../history/file.ts'
 import { PastReader } from '../history/past.ts'
 import { roomFor, usedBytes } from '../history/room.ts'
@@ -7,6 +8,7 @@ import { limitsOf } from '../model/limits.ts'
 import { notes } from '../model/note.ts'
 import { Declined, refusals } from '../model/refusal.ts'
 import type { StoreReader } from '../model/rows.ts'
+import { FORMAT_VERSIONS, NewerFormatError } from '../platform/storage-format.ts'
 import { printable } from '../text/table.ts'
 import { isoSecond, momentOf } from '../text/time.ts'
 import type { Asked, KeptFile, KnownSpan, PastKept } from './question.ts'
@@ -116,13 +118,26 @@ export class Past implements PastKept {
 
   private opened(): HistoryFile {
     const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
-    if (this.file && inode === this.inode) return this.file
-    this.close()
+    if (inode !== this.inode) this.close()
     if (inode === undefined) throw new Declined(refusals.of('no-past'))
-    this.file = new HistoryFile(this.path, true)
+    try {
+      // A later release of netq-history migrates the file in place, while this connection stays open.
+      this.file?.requireCurrentFormat()
+      this.file ??= new HistoryFile(this.path, true)
+    } catch (error) {
+      this.close()
+      throw toFormatRefusal(error) ?? error
+    }
     this.inode = inode
     return this.file
   }
+}
+
+function toFormatRefusal(error: unknown): Declined | undefined {
+  if (!(error instanceof NewerFormatError || error instanceof OlderFormatError)) return undefined
+  if (error.found === 0) return new Declined(refusals.of('no-past'))
+  const code = error instanceof NewerFormatError ? 'history-format-newer' : 'history-not-migrated'
+  return new Declined(refusals.of(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
 }
 
 const isoOf = (ms: number) => new Date(ms).toISOString()

@@ -6,6 +6,7 @@ import { isDamage, openAnother, openHistory } from '../history/damaged.ts'
 import { pastDoor } from '../history/door.ts'
 import { Follower } from '../history/follower.ts'
 import { forgetOld, oldestKept } from '../history/forget.ts'
+import { migrateHistory } from '../history/migration.ts'
 import { othersBy } from '../history/others.ts'
 import { makeRoom } from '../history/room.ts'
 import { cutOut, leavingOut, Scrub } from '../history/scrub.ts'
@@ -25,6 +26,7 @@ export class HistoryDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, log, manager, releasers } = this.parts
     mkdirSync(dirname(paths.history), { recursive: true, mode: 0o750 })
+    await migrateHistory(paths.history, log, manager)
     let file = openHistory(paths.history, log)
     releasers.add('the past', () => file.close())
     const own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })

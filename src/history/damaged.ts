@@ -1,6 +1,5 @@
 import { renameSync, rmSync } from 'node:fs'
 import { type Log, sentenceOf } from '../platform/log.ts'
-import { OtherVersion } from './database.ts'
 import { HistoryFile } from './file.ts'
 import { RottenFile } from './scrub.ts'
 
@@ -12,7 +11,7 @@ export const asideOf = (path: string) => `${path}.aside`
 
 /**
  * Opens the past. A file that cannot be read is put aside, and the past begins again from now: the other
- * servers have theirs.
+ * servers have theirs. A file of another format version is intact: it is left in place, and this throws.
  */
 export function openHistory(path: string, log: Log): HistoryFile {
   try {
@@ -37,8 +36,7 @@ export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
 /** Whether another file is needed; anything else may pass, as a full disk does. */
 export function isDamage(error: unknown): boolean {
   const { errcode = 0 } = error as { errcode?: number }
-  const isOther = error instanceof OtherVersion || error instanceof OtherStore
-  return isOther || error instanceof RottenFile || DAMAGED.has(errcode & 255)
+  return error instanceof OtherStore || error instanceof RottenFile || DAMAGED.has(errcode & 255)
 }
 
 /** What the file has is no past of this server's store. */

@@ -1,4 +1,5 @@
 import { DatabaseSync, type StatementSync } from 'node:sqlite'
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../platform/storage-format.ts'
 
 /** What is left in the log of the database after it was written into the file, in bytes. */
 const LOG_BYTES = 64 * 2 ** 20
@@ -9,35 +10,45 @@ interface Form {
   readonly readOnly: boolean
   /** Makes the tables of a new file. */
   readonly schema: string
-  /** What a file of another shape is not read with. */
-  readonly format: number
 }
 
 /** A file of SQLite that one process writes, while others read. */
 export class Database {
+  private readonly path: string
   private readonly database: DatabaseSync
   private readonly statements = new Map<string, StatementSync>()
 
-  /** Throws if it cannot be opened, or is no such file. */
-  constructor(path: string, { readOnly, schema, format }: Form) {
+  /** Throws if the file cannot be opened, is not a database, or has another format version. */
+  constructor(path: string, { readOnly, schema }: Form) {
+    // Closing a writable connection checkpoints the WAL, which would modify a file that is refused.
+    if (!readOnly) requireSupportedVersion('history', path, probeFormatVersion(path) ?? 0)
+    this.path = path
     this.database = new DatabaseSync(path, { readOnly })
     try {
-      this.database.exec('pragma cache_size = -8000; pragma busy_timeout = 5000')
+      this.database.exec('pragma busy_timeout = 5000')
+      const isNew = !readOnly && this.pragma('user_version') === 0
+      if (!isNew) this.requireCurrentFormat()
+      this.database.exec('pragma cache_size = -8000')
       if (readOnly) this.database.exec('pragma query_only = 1')
       else {
         this.database.exec(
           `pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
            pragma journal_size_limit = ${LOG_BYTES}`,
         )
-        if (this.pragma('user_version') === 0)
-          this.database.exec(`begin; ${schema} pragma user_version = ${format}; commit`)
+        if (isNew)
+          this.database.exec(`begin; ${schema} pragma user_version = ${FORMAT_VERSIONS.history}; commit`)
       }
-      if (this.pragma('user_version') !== format)
-        throw new OtherVersion(`${path} is of another version of netq`)
     } catch (error) {
       this.database.close()
       throw error
     }
+  }
+
+  /** Throws NewerFormatError or OlderFormatError unless the file has the current format version. */
+  requireCurrentFormat(): void {
+    const version = this.pragma('user_version')
+    requireSupportedVersion('history', this.path, version)
+    if (version !== FORMAT_VERSIONS.history) throw new OlderFormatError(this.path, version)
   }
 
   close(): void {
@@ -97,5 +108,29 @@ export class Database {
   }
 }
 
-/** The file is whole, and nothing here can read it. */
-export class OtherVersion extends Error {}
+/**
+ * Reads the format version without modifying the file. Returns undefined if the file is missing or
+ * unreadable: opening it for use then reports why.
+ */
+export function probeFormatVersion(path: string): number | undefined {
+  let database: DatabaseSync | undefined
+  try {
+    database = new DatabaseSync(path, { readOnly: true })
+    database.exec('pragma busy_timeout = 5000')
+    return Number(database.prepare('pragma user_version').get()?.user_version)
+  } catch {
+    return undefined
+  } finally {
+    database?.close()
+  }
+}
+
+/** The file has not been migrated yet (migration.ts). Version 0 is a file whose tables do not exist yet. */
+export class OlderFormatError extends Error {
+  readonly found: number
+
+  constructor(path: string, found: number) {
+    super(`${path} has format version ${found} and has not been migrated to ${FORMAT_VERSIONS.history}`)
+    this.found = found
+  }
+}

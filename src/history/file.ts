@@ -3,9 +3,6 @@ import type { Gap } from '../model/rows.ts'
 import { AgentsKept } from './agents-kept.ts'
 import { type Piece, unpacked } from './piece.ts'
 
-/** What a file of another shape is not read with. */
-const FORMAT = 2
-
 /**
  * `entry` is the newest part of the log as it came. `piece` is all before that: one row for a while of one
  * table of one host (piece.ts). `agent` is what was known of each agent itself, where that changed; the host
@@ -48,7 +45,7 @@ export interface KeptPiece extends PackedPiece {
 export class HistoryFile extends AgentsKept {
   /** Throws if it cannot be opened, or is no such file. */
   constructor(path: string, readOnly = false) {
-    super(path, { readOnly, schema: SCHEMA, format: FORMAT })
+    super(path, { readOnly, schema: SCHEMA })
   }
 
   /** What it takes of the disk. */

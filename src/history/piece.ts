@@ -100,7 +100,7 @@ export function isWhole(bytes: Uint8Array): boolean {
 }
 
 /** Where there is no memory for a piece, it may be whole: it must not be thrown away for that. */
-const isFromBytes = (error: unknown) =>
+export const isFromBytes = (error: unknown) =>
   !['ERR_MEMORY_ALLOCATION_FAILED', 'ZSTD_error_memory_allocation'].includes(
     (error as { code?: string }).code ?? '',
   ) && !(error instanceof RangeError && !('code' in error))

@@ -345,6 +345,16 @@ const missing = {
   'no-past': plain(
     'This server keeps no past: netq-history has not run here yet. To start it: sudo systemctl start netq-history',
   ),
+  'history-format-newer': kind(
+    { found: amount, supported: amount },
+    (f) =>
+      `The history on this server has format version ${f.found}, and this release of netq reads up to version ${f.supported}. It is intact, but cannot be queried or extended. Upgrade netq on this server, or query another server`,
+  ),
+  'history-not-migrated': kind(
+    { found: amount, supported: amount },
+    (f) =>
+      `The history on this server has format version ${f.found}, and netq-history has not finished migrating it to version ${f.supported}. Try again later, or query another server. For details: journalctl -u netq-history`,
+  ),
 }
 
 /**

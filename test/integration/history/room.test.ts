@@ -179,14 +179,6 @@ test.each([
       truncateSync(path, 10_000)
     },
   ],
-  [
-    'of another version',
-    (path: string) => {
-      const one = new HistoryFile(path)
-      one.all('pragma user_version = 77')
-      one.close()
-    },
-  ],
 ])('a file that is %s is put aside, and the past starts over', (_, make) => {
   const path = join(folder, 'other.db')
   make(path)

@@ -1,0 +1,28 @@
+/**
+ * The newest format version that this release reads, by kind of stored data. Versions start at 1.
+ */
+export const FORMAT_VERSIONS = {
+  history: 2,
+} as const
+
+export type StorageFormat = keyof typeof FORMAT_VERSIONS
+
+/** A later release wrote the data. It is intact, so it must not be repaired, replaced or removed. */
+export class NewerFormatError extends Error {
+  readonly found: number
+  readonly supported: number
+
+  constructor(path: string, found: number, supported: number) {
+    super(
+      `${path} has format version ${found}, and this release of netq reads up to version ${supported}. ` +
+        'Nothing was changed. Upgrade netq to the release that wrote it, or a later one',
+    )
+    this.found = found
+    this.supported = supported
+  }
+}
+
+/** Throws NewerFormatError if `version` is newer than this release reads. */
+export function requireSupportedVersion(format: StorageFormat, path: string, version: number): void {
+  if (version > FORMAT_VERSIONS[format]) throw new NewerFormatError(path, version, FORMAT_VERSIONS[format])
+}
