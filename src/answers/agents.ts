@@ -10,7 +10,7 @@ import { limitNotes, limitRecord, limitSchema } from './limited.ts'
 import type { Listing } from './listing.ts'
 import { agentNotes } from './notes.ts'
 import { answerOf, fitting, hostNotes, type Question } from './question.ts'
-import { number, oneOf, secondsOrNull, text } from './schema.ts'
+import { number, numberOrNull, oneOf, secondsOrNull, text } from './schema.ts'
 import { corrected } from './times.ts'
 import {
   leftOutNotes,
@@ -43,6 +43,7 @@ export const agentsQuestion: Question = {
         reason: text,
         ntpSync: oneOf('yes', 'no', 'unknown'),
         version: text,
+        protocol: numberOrNull,
         sysUptime: secondsOrNull,
         agentUptime: secondsOrNull,
         reinitializeTime: secondsOrNull,
@@ -129,6 +130,7 @@ function agentRecord(
     reason,
     ntpSync: ntpSync(agent),
     version: agent.info.version,
+    protocol: agent.info.protocol ?? null,
     sysUptime: seconds(start(agent.info.systemStart, agent)),
     agentUptime: seconds(start(agent.info.agentStart, agent)),
     reinitializeTime: seconds(agent.initialized),

@@ -192,6 +192,8 @@ export interface BackupsTold {
 export interface ServerReport {
   readonly ip: string
   readonly version: string
+  /** See protocol.ts. */
+  readonly protocol: number
   readonly fingerprint: string
   /** The certificate of that fingerprint, as PEM. Absent: its Redis cannot be spoken with over TLS. */
   readonly certificate?: string
@@ -199,11 +201,6 @@ export interface ServerReport {
   readonly doorFingerprint?: string
   /** What its clock said when it made this, ms since the epoch. Absent: version 0.1.0. */
   readonly clock?: number
-  /**
-   * Its cts-auth alone administers its Redis, and is asked for what another server needs of it. Absent:
-   * version 0.1.0.
-   */
-  readonly ownAdmin?: boolean
   readonly desired?: Desired
   /** What its control loop decided last and why, or what keeps it from doing so. */
   readonly doing: Reason

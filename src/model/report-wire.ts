@@ -9,6 +9,7 @@ import {
 } from './cluster.ts'
 import { backupsSchema } from './cluster-view.ts'
 import { MOST_HELD, type Policed } from './connections.ts'
+import { PROTOCOL, resolveProtocol } from './protocol.ts'
 import { type Reason, reasons } from './reason.ts'
 import { name, text as sentence } from './vocabulary.ts'
 import { anything, counter, type Every, id, ip, known, order, servers } from './wire.ts'
@@ -115,11 +116,11 @@ const policed = z.object({
 const fields = z.object({
   ip,
   version: name,
+  protocol: anything,
   fingerprint: name,
   certificate: z.exactOptional(z.string().max(4000)),
   doorFingerprint: z.exactOptional(name),
   clock: z.exactOptional(z.number()),
-  ownAdmin: z.exactOptional(z.boolean()),
   desired: z.exactOptional(
     z.object({ order, clusterId: z.string().max(100), generation: counter, formed: z.boolean() }),
   ),
@@ -151,15 +152,20 @@ const fields = z.object({
 } satisfies Every<ServerReport>)
 
 /** `doing` is a sentence on the wire, for former versions; `reason` beside it is the same as a value. */
-export const report = fields.extend({ reason: anything }).transform(({ doing, reason, ...rest }) => ({
-  ...rest,
-  doing: heard({ sentence: doing, reason }),
-})) satisfies z.ZodType<ServerReport>
+export const report = fields
+  .extend({ reason: anything, ownAdmin: z.exactOptional(z.boolean()) })
+  .transform(({ doing, reason, protocol, ownAdmin, ...rest }) => ({
+    ...rest,
+    protocol: resolveProtocol(protocol, ownAdmin === true),
+    doing: heard({ sentence: doing, reason }),
+  })) satisfies z.ZodType<ServerReport>
 
 /** A report as it goes over the wire, and as it is shown in JSON. */
 export function reportOnWire({ doing, refusal, ...rest }: ServerReport): object {
   return {
     ...rest,
+    // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
+    ...(rest.protocol >= PROTOCOL.localAdministration ? { ownAdmin: true } : {}),
     doing: reasons.words(doing),
     reason: doing,
     ...(refusal

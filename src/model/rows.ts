@@ -27,6 +27,8 @@ export interface AgentRecord {
 
 export interface AgentInfo {
   readonly version: string
+  /** See protocol.ts. Undefined before the first heartbeat, and in history recorded before release 0.2.0. */
+  readonly protocol?: number
   /** When the node was booted and when the agent was started, by the agent's clock, ms since the epoch. */
   readonly systemStart: number
   readonly agentStart: number

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { resolveProtocol } from './protocol.ts'
 import { name } from './vocabulary.ts'
 import { ip, servers } from './wire.ts'
 
@@ -30,6 +31,11 @@ export const functionAnswer = z.tuple(
   z.string().max(20_000),
 )
 export type FunctionAnswer = z.infer<typeof functionAnswer>
+
+/** Returns the protocol version of the store that sent this reply to `netq_hello`. */
+export function parseStoreProtocol([, , , , feature, , , declared]: FunctionAnswer): number {
+  return resolveProtocol(Number(declared), feature === 'push')
+}
 
 /** ROLE: of a master its replicas are counted, of a replica it is known whom it follows. */
 export const roleAnswer = z.tuple([name], z.unknown()).transform(([role, follows, attached]) => ({

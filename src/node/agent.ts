@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { type Batch, Payloads } from '../model/batch.ts'
+import { PROTOCOL_VERSION } from '../model/protocol.ts'
 import type { AgentStatus } from '../model/requests.ts'
 import type { AgentInfo, Unreadable } from '../model/rows.ts'
 import { readIfThere, replaceFile } from '../platform/files.ts'
@@ -272,6 +273,7 @@ export class Agent {
     const onTheirWay = [...this.unreadableBefore].map(([name, { was }]) => [shownAs(name), was] as const)
     return {
       version: VERSION,
+      protocol: PROTOCOL_VERSION,
       systemStart: this.systemStart.time,
       agentStart: this.agentStart.time,
       spooledBatches: this.spool!.count + this.backlog.count,

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Redis } from 'ioredis'
+import { PROTOCOL_VERSION } from '../model/protocol.ts'
 import { tables } from '../tables/index.ts'
 import admission from './lua/admission.lua'
 import agents from './lua/agents.lua'
@@ -28,6 +29,7 @@ export function librarySource(prefix: string): string {
   const named = tables.map(({ name }) => `'${name}'`)
   return PARTS.join('\n')
     .replaceAll('@PREFIX@', prefix)
+    .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
     .replace('@TOLD@', told.join(', '))
     .replace('@TABLES@', named.join(', '))
 }

@@ -4,6 +4,7 @@ import type { Asking } from '../model/enrolment.ts'
 import { timeOfEntry } from '../model/entry-id.ts'
 import { limitationOf } from '../model/limitation.ts'
 import type { SentRecord } from '../model/notifications.ts'
+import { resolveProtocol } from '../model/protocol.ts'
 import type {
   AgentInfo,
   AgentRecord,
@@ -225,6 +226,7 @@ function agentRecord(hostname: string, hash: Record<string, string>): AgentRecor
   const leftOut = Object.entries(said.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))
   const info: AgentInfo = {
     version: typeof said.version === 'string' ? said.version : '',
+    ...(hash.info === undefined ? {} : { protocol: resolveProtocol(said.protocol, 'heartbeatMs' in said) }),
     systemStart: number('systemStart'),
     agentStart: number('agentStart'),
     spooledBatches: number('spooledBatches'),

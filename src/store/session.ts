@@ -3,8 +3,9 @@ import type { Redis } from 'ioredis'
 import type { Batch } from '../model/batch.ts'
 import { limitationOf, limitations } from '../model/limitation.ts'
 import { whyNoWrite } from '../model/no-writes.ts'
+import { PROTOCOL } from '../model/protocol.ts'
 import type { AgentInfo } from '../model/rows.ts'
-import { type FunctionAnswer, functionAnswer } from '../model/store-wire.ts'
+import { type FunctionAnswer, functionAnswer, parseStoreProtocol } from '../model/store-wire.ts'
 import { checked } from '../model/wire.ts'
 import { type Standing, standingOf, vouched } from './standing.ts'
 
@@ -71,8 +72,8 @@ export class Session {
   private readonly agent: string
   private readonly id = randomUUID()
   private highAvailability = false
-  /** Whether this master takes several batches in one call; one of before netq_push takes each by itself. */
-  private together = false
+  /** The protocol version of the master, known after the hello. */
+  private protocol: number = PROTOCOL.initial
 
   /** @param secure whether the connection is over TLS, to a server that is known by its certificate */
   constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
@@ -95,7 +96,7 @@ export class Session {
     const [reply] = await this.run([hello])
     const answer = answerIn(reply)
     const standing = vouched(answer, this.secure)
-    this.together = answer[4] === 'push'
+    this.protocol = parseStoreProtocol(answer)
     this.highAvailability = standing.servers.length > 1
     if (this.highAvailability) this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
     return standing
@@ -109,9 +110,10 @@ export class Session {
    * @param resentUpTo batches up to this number were sent before, on another connection
    */
   async push(batches: readonly Batch[], resentUpTo: number): Promise<Standing> {
-    const calls = this.together
-      ? [this.callFor(batches, resentUpTo)]
-      : batches.map((batch) => this.callForOne(batch, resentUpTo))
+    const calls =
+      this.protocol >= PROTOCOL.localAdministration
+        ? [this.callFor(batches, resentUpTo)]
+        : batches.map((batch) => this.callForOne(batch, resentUpTo))
     const replies = await this.run(calls, this.highAvailability ? 1 : 0)
     const replicas = this.highAvailability ? Number(replies.pop()) : 0
     let standing: Standing | undefined

@@ -4,6 +4,7 @@ import type { Redis } from 'ioredis'
 import type { ServerReport } from '../../model/cluster.ts'
 import { EXIT } from '../../model/exit.ts'
 import { obstacles } from '../../model/obstacle.ts'
+import { PROTOCOL } from '../../model/protocol.ts'
 import { RESTORE_STEPS } from '../../model/reason.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { NEEDS_YES, type RestoreRequest } from '../../model/requests.ts'
@@ -148,13 +149,14 @@ async function bring(parts: RestoreParts, bringing: Bringing, say: Say, stays: S
 /** Where the master takes what is staged: here, or of its cts-auth. */
 async function stageOf(
   { self, local, peers, state, controller }: RestoreParts,
-  { ip, ownAdmin }: ServerReport,
+  { ip, protocol }: ServerReport,
 ): Promise<Stage> {
   if (ip === self) {
     const { prefix } = controller.secrets
     return new StoreStage(await local.patientRedis(), prefix, state.desired?.formed === true)
   }
-  if (!ownAdmin) throw new Error(`${ip} runs an older version of netq: upgrade it first`)
+  if (protocol < PROTOCOL.localAdministration)
+    throw new Error(`${ip} runs an older version of netq: upgrade it first`)
   return new PeerStage(peers!, ip)
 }
 

@@ -1,6 +1,7 @@
 import type { Secrets } from '../../config/secrets.ts'
 import { CAUSES } from '../../model/cause.ts'
 import type { Seen, ServerReport } from '../../model/cluster.ts'
+import { PROTOCOL_VERSION } from '../../model/protocol.ts'
 import { type Reason, reasons } from '../../model/reason.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Services } from '../../platform/services.ts'
@@ -137,9 +138,9 @@ export class Controller {
     return {
       ip: this.self,
       version: this.version,
+      protocol: PROTOCOL_VERSION,
       ...this.shown,
       clock: Date.now(),
-      ownAdmin: true,
       ...(this.state.desired ? { desired: this.state.desired } : {}),
       ...(this.state.proposal ? { proposal: this.state.proposal } : {}),
       ...(this.actor.refusal ? { refusal: this.actor.refusal } : {}),

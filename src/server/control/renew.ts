@@ -1,3 +1,4 @@
+import { PROTOCOL } from '../../model/protocol.ts'
 import { reasons } from '../../model/reason.ts'
 import type { Decision, View } from './decision.ts'
 import type { Reports } from './picture.ts'
@@ -43,7 +44,7 @@ export function letFormerIn(
 ): Decision | undefined {
   // What 0.1.0 started knows that log-in as its administrator's.
   if (mine.outdated?.includes('redis')) return undefined
-  const former = [...members.values()].find((r) => !r.ownAdmin)
+  const former = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const lets = mine.redis?.letsFormerIn === true
   if (former && !lets) {
     const why = reasons.of('former-let-in', { server: former.ip })

@@ -166,6 +166,7 @@ export function serverDetail(
     sentinelProblem,
     fingerprint,
     version,
+    protocol,
     desired,
     refuses,
     policed,
@@ -173,7 +174,7 @@ export function serverDetail(
     doorFingerprint,
   } = seen.report
   const markNow = clockOfMarks(seen.report, master, now)
-  rows.push(['Version', version], ['Fingerprint', fingerprint])
+  rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (doorFingerprint) rows.push(['Fingerprint in a browser', doorFingerprint])
   if (certificate) rows.push(['Certificate', validity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])

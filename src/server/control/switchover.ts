@@ -1,5 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { Secrets } from '../../config/secrets.ts'
+import { PROTOCOL } from '../../model/protocol.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { speaksOnlyTls } from '../../store/administrator.ts'
 import { connect } from '../../store/connection.ts'
@@ -42,7 +43,7 @@ export class Switchover {
     const peers = required(this.peers)
     const redis = await this.local.redis()
     const seen = view.peers.get(to)
-    if (seen && 'report' in seen && seen.report.ownAdmin)
+    if (seen && 'report' in seen && seen.report.protocol >= PROTOCOL.localAdministration)
       await handOver(redis, to, (offset) => peers.takeOver(to, offset), this.judgeOf(to))
     else await this.handOverToFormer(redis, self, to)
     await peers.hurry(to)

@@ -32,17 +32,19 @@ local function fenced(cluster)
     and redis.error_reply('RESTORING a backup is being restored; what changes is kept, and sent after')
 end
 
--- The last word is for agents that could not know: this master has netq_push.
+-- The last element tells protocol 2 agents that this master has netq_push.
 local function answer(status, mark, cluster)
   return { status, int(mark), cluster[1] or '', cluster[2] or '', 'push' }
 end
 
 -- The same for an agent that says hello or lives, with what netq_vouch was given: what it learns so over TLS,
--- from a server that it knows, it believes. The last word are the clusters that this store was of before.
+-- from a server that it knows, it believes. Then follow the IDs of the clusters that this store belonged to
+-- before, and the protocol version (model/protocol.ts).
 local function answer_vouched(mark, cluster)
   local all = answer('OK', mark, cluster)
   all[6] = cluster[4] or ''
-  all[7] = cluster[6] or nil
+  all[7] = cluster[6] or ''
+  all[8] = '@PROTOCOL@'
   return all
 end
 
