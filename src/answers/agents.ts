@@ -48,6 +48,7 @@ export const agentsQuestion: Question = {
         agentUptime: secondsOrNull,
         reinitializeTime: secondsOrNull,
         skewSeconds: number,
+        skew: { ...number, description: 'the same as skewSeconds' },
         spooledBatches: number,
         spooledBytes: number,
         unreadable: { type: ['array', 'null'], items: unreadableSchema },
@@ -135,6 +136,8 @@ function agentRecord(
     agentUptime: seconds(start(agent.info.agentStart, agent)),
     reinitializeTime: seconds(agent.initialized),
     skewSeconds: agent.skew / 1000,
+    // The key of build f0105f5.
+    skew: agent.skew / 1000,
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
     // null: the agent is of a version that does not say.

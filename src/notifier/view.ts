@@ -29,7 +29,12 @@ export interface NotifierShown {
 
 /** `netq config ts show notifier json`: what may be shown to everybody. */
 export function withoutSecrets({ settings, ...rest }: NotifierShown): object {
-  const shown = { ...rest, settings: { ...settings, integrations: settings.integrations.map(shownOf) } }
+  const shown = {
+    ...rest,
+    // Build f0105f5 has `mistakes` inside `status`.
+    status: rest.status && { ...rest.status, mistakes: rest.mistakes },
+    settings: { ...settings, integrations: settings.integrations.map(shownOf) },
+  }
   return inSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
 }
 

@@ -93,6 +93,8 @@ export function historyJson(changes: readonly MasterChange[]): object {
         epoch,
         gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
         stopSeconds: known?.stopped ? known.gap / 1000 : null,
+        // The key of build f0105f5: milliseconds, and absent if unknown.
+        ...(known ? { gap: known.gap } : {}),
         exact: known?.exact ?? null,
         resent,
       }

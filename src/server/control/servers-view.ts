@@ -129,12 +129,19 @@ export function serversJson(lines: readonly ServerLine[]): object {
 /** The detail of one server in JSON: its line, and what it says of itself, or why it does not. */
 export function detailJson(line: ServerLine, seen: Seen): object {
   const [shown] = (serversJson([line]) as { servers: object[] }).servers
-  if (!('report' in seen)) return { ...shown, unreachable: unreachable.words(seen.unreachable) }
-  const { redis } = seen.report
-  const replicas = redis?.replicas.map(({ lag, ...replica }) => ({ ...replica, lagSeconds: lag }))
-  const { certificate: _, ...report } = seen.report
+  const common = { ...shown, ...(seen.newer ? { newer: seen.newer } : {}) }
+  if (!('report' in seen)) return { ...common, unreachable: unreachable.words(seen.unreachable) }
+  const { certificate: _, redis, sentinel, ...report } = seen.report
+  const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
   const said = { ...reportOnWire(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
-  return { ...shown, report: inSeconds(said, ['at', 'time', 'markerTime', 'clock']) }
+  return {
+    ...common,
+    report: {
+      ...(inSeconds(said, ['at', 'time', 'markerTime', 'clock']) as object),
+      // `noQuorumMs`, like `lag` above, is the key of build f0105f5.
+      ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
+    },
+  }
 }
 
 /**
