@@ -14,6 +14,8 @@ export interface Made {
   readonly first?: number
   /** How many replicas have to confirm before a plain writer believes. */
   readonly replicas?: number
+  /** The source tree whose agent code runs, such as that of an earlier release. Default: this one. */
+  readonly checkout?: string | undefined
 }
 
 /** What can be asked of the process that pushes; times are ms since the epoch. */
@@ -53,7 +55,8 @@ export class Load {
   }
 
   start(): void {
-    const script = join(import.meta.dirname, 'load-child.ts')
+    const { checkout = join(import.meta.dirname, '../..') } = this.made
+    const script = join(checkout, 'test/support/load-child.ts')
     const [command = '', ...argv] = [...this.inside, process.execPath, script, JSON.stringify(this.made)]
     this.child = spawn(command, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
     this.child.on('message', (answer: Answer) => {

@@ -1,0 +1,102 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { whyNoMachines } from '../../lab/base-image.ts'
+import { PROTOCOL, PROTOCOL_VERSION } from '../../src/model/protocol.ts'
+import { VERSION } from '../../src/version.ts'
+import { skip } from '../setup/skip.ts'
+import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
+import { keepLogsOfFailures, packageFile } from '../support/machines.ts'
+import { buildRelease } from '../support/release.ts'
+import { until } from '../support/until.ts'
+
+const PREVIOUS = { commit: '4e69027', version: '0.1.0', protocol: PROTOCOL.localAdministration }
+const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
+/** Three agents push 40 interfaces each. */
+const PUSHED_INTERFACES = 120
+
+const TITLE = `a rolling upgrade from ${PREVIOUS.commit}`
+const skipReason = whyNoMachines()
+if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
+else describe(TITLE, defineTests)
+
+function defineTests(): void {
+  let directory: string
+  let cluster: MachineCluster
+  /** A time before the upgrade, in ms since the epoch, and the interfaces that the old release had for it. */
+  let before: { time: number; interfaces: object[] }
+
+  const query = async (name: string, command: string) =>
+    JSON.parse(await cluster.run(name, `netq ${command} json`))
+  const readInterfaces = async (name: string, time: number): Promise<object[]> =>
+    (await query(name, `'agent*' show interfaces around ${time}`)).link
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'm-'))
+    cluster = new MachineCluster(directory, buildRelease(PREVIOUS.commit))
+    await cluster.start()
+    await until(
+      'all interfaces are stored',
+      async () => (await query('ts01', "'agent*' show interfaces count")).count === PUSHED_INTERFACES,
+    )
+    const time = Date.now()
+    // The rows of a timestamp are final once the history holds a later change.
+    await until('the history has passed the timestamp', async () => {
+      const rows = (await readInterfaces('ts01', Date.now())) as { lastChanged: number }[]
+      return rows.some(({ lastChanged }) => lastChanged * 1000 > time)
+    })
+    before = { time, interfaces: await readInterfaces('ts01', time) }
+    expect(before.interfaces).toHaveLength(PUSHED_INTERFACES)
+  }, 1_800_000)
+
+  afterAll(async () => {
+    await cluster?.remove()
+    rmSync(directory, { recursive: true, force: true })
+  })
+
+  keepLogsOfFailures(() => cluster.set.machines)
+
+  it('keeps the cluster healthy after each server, and shows which ones are upgraded', async () => {
+    const master = await cluster.findMaster()
+    const upgraded: string[] = []
+    for (const name of [...SERVERS.filter((server) => server !== master), master]) {
+      const output = await cluster.set
+        .named(name)
+        .install([packageFile('netq-agent'), packageFile('netq-ts')])
+      if (name === master) expect(output).toMatch(/hands over to/)
+      upgraded.push(name)
+      await cluster.waitUntilHealthy()
+      for (const peer of SERVERS) {
+        const { report } = await query(name, `config ts show server ${cluster.set.named(peer).address}`)
+        const { version, protocol } = upgraded.includes(peer) ? CURRENT : PREVIOUS
+        expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
+      }
+    }
+  }, 600_000)
+
+  it('serves the old agents and the old CLI of a node', async () => {
+    expect(await cluster.run('switch', 'netq --version')).toBe(`netq ${PREVIOUS.version}\n`)
+    const { version, protocol } = PREVIOUS
+    const hostnames = ['agent1', 'agent2', 'agent3', 'switch']
+    await expect
+      .poll(async () => (await query('switch', 'show agents')).agents)
+      .toEqual(
+        expect.arrayContaining(
+          hostnames.map((hostname) =>
+            expect.objectContaining({ hostname, status: 'Fresh', version, protocol }),
+          ),
+        ),
+      )
+  })
+
+  it('has the same history for a time before the upgrade, on every server', async () => {
+    for (const name of SERVERS)
+      expect(await readInterfaces(name, before.time), name).toMatchObject(before.interfaces)
+  })
+
+  it('loses and duplicates no change, and logs no error', async () => {
+    await cluster.expectNothingLost()
+    await cluster.expectNoErrorsLogged()
+  })
+}

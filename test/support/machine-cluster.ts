@@ -1,0 +1,113 @@
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { baseImage } from '../../lab/base-image.ts'
+import { MachineSet } from '../../lab/machine-set.ts'
+import { LabServer } from '../../lab/server.ts'
+import { Load } from './load.ts'
+import { complaintsOf, installOn } from './machines.ts'
+import { expectHealthy, expectTable } from './page.ts'
+import type { ReleaseBuild } from './release.ts'
+import { until } from './until.ts'
+
+export const SERVERS = ['ts01', 'ts02', 'ts03']
+const HOSTS = [
+  { name: 'ts01', address: '10.0.0.5' },
+  { name: 'ts02', address: '10.0.0.6' },
+  { name: 'ts03', address: '10.0.0.7' },
+  { name: 'switch', address: '10.0.0.20' },
+]
+const SERVER_ADDRESSES = HOSTS.filter(({ name }) => SERVERS.includes(name)).map(({ address }) => address)
+
+/**
+ * Three booted servers and the node `switch`, installed from packages. Three more agents (`agent1` to
+ * `agent3`) push numbered changes from outside the machines, so that every change can be accounted for.
+ */
+export class MachineCluster {
+  readonly set: MachineSet
+  readonly load: Load
+  private readonly packages: string | undefined
+
+  /** @param release the packages to install and the code of the pushing agents; default: this checkout */
+  constructor(directory: string, { packages, checkout }: Partial<ReleaseBuild> = {}) {
+    this.packages = packages
+    this.set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, directory, baseImage(), HOSTS)
+    const folder = join(directory, 'load')
+    this.load = new Load(
+      { kind: 'agent', count: 3, servers: SERVER_ADDRESSES, folder, checkout },
+      this.set.outside,
+    )
+  }
+
+  /** Boots and installs the machines, forms the cluster and starts the agents. */
+  async start(): Promise<void> {
+    this.set.create()
+    await Promise.all(
+      this.set.machines.map(async (machine) => {
+        await machine.boot()
+        await installOn(machine, SERVERS.includes(machine.name) ? 'server' : 'node', this.packages)
+      }),
+    )
+    for (const name of SERVERS)
+      await this.run(name, `netq config ts add server ${SERVER_ADDRESSES.join(' ')}`)
+    await this.run('switch', `netq config add server ${SERVER_ADDRESSES.join(' ')}`)
+    await this.run('switch', 'netq config restart agent')
+    await this.waitForOutput('switch', 'netq show agents', /^switch +Fresh /m)
+    this.load.start()
+    await this.waitUntilHealthy()
+  }
+
+  async remove(): Promise<void> {
+    await this.load.stop()
+    this.set.remove()
+  }
+
+  /** Runs a command as the operator, expects exit status 0 and returns the standard output. */
+  async run(name: string, command: string): Promise<string> {
+    const { out, err, status } = await this.set.named(name).type('cumulus', command)
+    expect(`${command}: ${status === 0 ? '' : `exit status ${status}: ${out}${err}`}`).toBe(`${command}: `)
+    return out
+  }
+
+  async waitForOutput(name: string, command: string, pattern: RegExp): Promise<void> {
+    await until(`${command} on ${name} has ${pattern}`, async () => {
+      const { out, err } = await this.set.named(name).type('cumulus', command)
+      if (pattern.test(out)) return true
+      throw new Error(out + err)
+    })
+  }
+
+  /** Waits until all servers are ok, no systemd unit has failed, and changes are acknowledged. */
+  async waitUntilHealthy(): Promise<void> {
+    for (const name of SERVERS) await expectTable(this.set.named(name))
+    await expectHealthy(this.set.machines)
+    const now = Date.now()
+    await until('changes are acknowledged', () => this.load.acknowledgedSince(now))
+  }
+
+  /** Returns the name of the master's machine. */
+  async findMaster(): Promise<string> {
+    const { servers } = JSON.parse(await this.run('ts01', 'netq config ts show server json')) as {
+      servers: { server: string; role: string }[]
+    }
+    const master = servers.find(({ role }) => role === 'master')?.server
+    return HOSTS.find(({ address }) => address === master)!.name
+  }
+
+  /** Stops the changes, and expects every server to hold each of them exactly once. */
+  async expectNothingLost(): Promise<void> {
+    await this.load.quiet()
+    await until('everything is acknowledged', () => this.load.complete())
+    for (const { name, address, root } of SERVERS.map((server) => this.set.named(server))) {
+      await until(`${name} holds everything once`, async () => {
+        const { acknowledged, ...verdict } = await this.load.check(new LabServer(name, address, root))
+        expect(verdict).toEqual({ lost: 0, duplicated: 0, faults: [] })
+        return acknowledged > 0
+      })
+    }
+  }
+
+  async expectNoErrorsLogged(): Promise<void> {
+    for (const machine of this.set.machines)
+      expect(`${machine.name}: ${await complaintsOf(machine)}`).toBe(`${machine.name}: `)
+  }
+}
