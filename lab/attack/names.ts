@@ -8,7 +8,7 @@ const LAST = String(2 ** 53 - 1)
 
 /**
  * Says hello as each of the hosts that are known, in all spellings, with another secret and as an agent of
- * version 0.1.0, and spends all their numbers in one batch.
+ * build f0105f5, and spends all their numbers in one batch.
  */
 export function names(sockets: Sockets, { servers, agents }: Target): Promise<void> {
   const places = servers.map((host) => ({ host, port: REDIS_PORT }))

@@ -10,7 +10,7 @@ const HOST = 'rogue'
 const SESSION = '0abc'
 
 /**
- * Questions in one write, whose answers nobody reads. The rows that 0.1.0 told to everybody, and what makes
+ * Questions in one write, whose answers nobody reads. The rows that f0105f5 told to everybody, and what makes
  * the longest answers of what is left: refusals of a command of one byte.
  */
 export async function unread(sockets: Sockets, { servers }: Target): Promise<void> {

@@ -120,7 +120,7 @@ const REFUSED = 403
 
 /**
  * On the first socket that is for this user. Who may not use the one for administrators is refused on the
- * other, in cts-auth's words and with a line in its log; a cts-auth of version 0.1.0 has only the other.
+ * other, in cts-auth's words and with a line in its log; a cts-auth of build f0105f5 has only the other.
  */
 async function postToFirst([socket = '', ...others]: readonly string[], send: Send): Promise<Answer> {
   try {

@@ -23,7 +23,7 @@ export interface Secrets {
   readonly notifier: string
   readonly replica: string
   readonly sentinel: string
-  /** Of version 0.1.0, where every server administered every other's Redis with it. */
+  /** Of build f0105f5, where every server administered every other's Redis with it. */
   readonly formerAdmin: string
 }
 
@@ -52,7 +52,7 @@ export function secretsFrom(key: string): Secrets {
 export function ensureSecrets(paths: Paths, tell: Tell = () => {}): Secrets {
   const secrets = readSecrets(paths)
   if (!secrets) return newSecrets(paths, tell)
-  // Version 0.1.0 had none for the services; and it may have ended between the two files.
+  // Build f0105f5 had none for the services; and it may have ended between the two files.
   if (readIfFile(paths.serviceSecrets) !== textFor(secrets)) writeServiceSecrets(paths, secrets, tell)
   return secrets
 }

@@ -167,7 +167,7 @@ export const answers = {
 /** Each question that says anything. */
 export const questions = {
   vote: z.object({ epoch: counter }),
-  /** The version 0.1.0 says no epoch. */
+  /** Build f0105f5 sends no epoch. */
   failover: z.object({ epoch: counter.default(0) }),
   cancel: z.object({ id }),
   trust: z.object({ server: ip, fingerprint: z.string().regex(FINGERPRINT) }),

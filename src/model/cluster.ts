@@ -95,7 +95,7 @@ export interface RedisReport {
   readonly loading: boolean
   /** The network's user cannot come in yet: so Redis starts, until its data are loaded. */
   readonly closed?: boolean
-  /** A master of version 0.1.0 may log in to hand over to it. */
+  /** A master of build f0105f5 may log in to hand over to it. */
   readonly letsFormerIn?: boolean
   /** Percent of the full synchronisation under way. */
   readonly syncing?: number
@@ -197,9 +197,9 @@ export interface ServerReport {
   readonly fingerprint: string
   /** The certificate of that fingerprint, as PEM. Absent: its Redis cannot be spoken with over TLS. */
   readonly certificate?: string
-  /** Of the certificate on 9002 and 9443. Absent: version 0.1.0, which shows the other one there. */
+  /** Of the certificate on 9002 and 9443. Absent: build f0105f5, which shows the other one there. */
   readonly doorFingerprint?: string
-  /** What its clock said when it made this, ms since the epoch. Absent: version 0.1.0. */
+  /** What its clock said when it made this, ms since the epoch. Absent: build f0105f5. */
   readonly clock?: number
   readonly desired?: Desired
   /** What its control loop decided last and why, or what keeps it from doing so. */

@@ -43,7 +43,7 @@ export const done = vocabulary({
   ),
   'limit-of-all': kind({ limit, table: text }, (f) => `The limit ${f.limit} is for ${f.table} as for all.`),
   'clear-text-refused': plain(
-    'Clear text is refused: within seconds the servers and their agents speak over TLS only. Agents of version 0.1.0 cannot report any more.',
+    'Clear text is refused: within seconds the servers and their agents speak over TLS only. Agents of protocol 1 (build f0105f5) cannot report any more.',
   ),
   'clear-text-allowed': plain('Clear text is allowed. Agents that know the servers go on over TLS.'),
   'look-at-clear-text': plain('To look: netq config ts show clear-text'),

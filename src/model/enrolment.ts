@@ -18,7 +18,7 @@ export interface Asking {
   readonly since: number
   /** When it asked last; it does so every 10 s. */
   readonly asked: number
-  /** SHA-1 of its secret; undefined: it has none, as of version 0.1.0. */
+  /** SHA-1 of its secret; undefined: it has none, as of build f0105f5. */
   readonly digest?: string
   /** Where it is, as it says itself; undefined: it does not say. */
   readonly address?: string

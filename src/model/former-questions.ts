@@ -1,12 +1,12 @@
 import type { ShowRequest } from './requests.ts'
 
 /*
- * Version 0.1.0 asks for a table and for the place of a show in the table's list of then. Nodes may be
+ * Build f0105f5 asks for a table and for the place of a show in the table's list of then. Nodes may be
  * upgraded before the servers and after them, so for one upgrade both forms go both ways. This file is all
  * that knows of the former one.
  */
 
-/** By the names of the tables of 0.1.0: their shows, in the order of then. */
+/** By the names of the tables of f0105f5: their shows, in the order of then. */
 const SHOWS: Readonly<Record<string, readonly string[]>> = {
   agents: ['agents'],
   link: ['interfaces', 'interfaces-type'],
@@ -25,14 +25,14 @@ const SHOWS: Readonly<Record<string, readonly string[]>> = {
   names: ['names'],
 }
 
-/** How 0.1.0 asks a question. */
+/** How f0105f5 asks a question. */
 export interface FormerRequest {
   readonly table: string
   readonly show: number
 }
 
 /**
- * The question that 0.1.0 asks so; one that it did not have goes by its table's name, and is not known then.
+ * Converts a request of build f0105f5. A query that it did not have keeps its table's name and is unknown.
  */
 export function questionOfFormer<T extends Pick<ShowRequest, 'args'>>(
   { table, show }: FormerRequest,

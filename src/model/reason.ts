@@ -30,9 +30,9 @@ export const reasons = vocabulary({
   ),
   'former-let-in': kind(
     server,
-    (f) => `${f.server} runs version 0.1.0: it is let in here, to hand over if it is the master`,
+    (f) => `${f.server} runs build f0105f5 (protocol 1): it is let in here, to hand over if it is the master`,
   ),
-  'former-shut-out': plain('no server runs version 0.1.0 any more: its log-in ends'),
+  'former-shut-out': plain('no server runs build f0105f5 (protocol 1) any more: its log-in ends'),
 
   // A single server.
   'lost-cluster': kind(

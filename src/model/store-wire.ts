@@ -24,7 +24,7 @@ const list = z
 
 /**
  * What the functions of store/lua/agents.lua and batch.lua answer: the status, the agent's mark, the servers
- * and the id of the cluster, and what else each says. Version 0.1.0 says no more than these four.
+ * and the id of the cluster, and what else each says. Build f0105f5 says no more than these four.
  */
 export const functionAnswer = z.tuple(
   [z.string().max(20), number, list, z.string().regex(/^[!-~]{0,100}$/)],

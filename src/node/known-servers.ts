@@ -26,7 +26,7 @@ export class KnownServers {
   /**
    * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
    * known from now on.
-   * @param own of the certificate that this one has signed: a node of version 0.1.0 wrote that down
+   * @param own of the certificate that this one has signed: a node of build f0105f5 wrote that down
    */
   check(address: string, fingerprint: string | undefined, own = fingerprint): void {
     if (!fingerprint) throw new Error('it showed no certificate')

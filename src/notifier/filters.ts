@@ -136,7 +136,7 @@ function misses(rule: Rule, event: Event): string[] {
         return SEVERITIES.indexOf(event.severity) >= least ? [] : [`severity ${value} is below ${wanted}`]
       }
     }
-    // Host names are kept in lower case; version 0.1.0 told of them as they were, and filters may be of then.
+    // Host names are kept in lower case; build f0105f5 told of them as they were, and filters may be of then.
     const pattern = key === 'hostname' ? `(?i)${wanted}` : wanted
     return matchesWhole(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} is not ${wanted}`]
   })

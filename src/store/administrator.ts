@@ -14,7 +14,7 @@ export interface Administered {
 
 /**
  * A connection to the Redis or the Sentinel of this server as its administrator, over the unix socket; the
- * caller disconnects it. What version 0.1.0 started, and has not been started since, has no such socket: it
+ * caller disconnects it. What build f0105f5 started, and has not been started since, has no such socket: it
  * is asked over this machine's own address. Rejects with one sentence.
  */
 export async function openAsAdmin(
@@ -47,7 +47,7 @@ function placeOf(
 }
 
 /**
- * Whether what runs (or ran last) was started with a unix socket, as every version after 0.1.0 does. Only a
+ * Whether what runs (or ran last) was started with a unix socket, as every build after f0105f5 does. Only a
  * whole file without one is that version's: one that is gone or damaged says nothing, and what runs still has
  * its socket.
  */

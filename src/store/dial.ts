@@ -40,7 +40,7 @@ export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, 
 /**
  * As an agent: over TLS wherever it is offered. A server that was ever known by its certificate is spoken
  * with over TLS only: whoever is in its place cannot talk an agent into clear text. One that was never seen
- * with TLS (version 0.1.0, or a firewall that lets the page's ports through only) is spoken with as before.
+ * with TLS (build f0105f5, or a firewall that lets the page's ports through only) is spoken with as before.
  * It is its Redis that shows that first: in an upgrade a Sentinel has TLS before. Where clear text is
  * refused, TLS is on the page's port, and nothing on the one beside it.
  * @param redisPort where the Redis of the servers is in clear text

@@ -7,7 +7,7 @@ export const MASTER_NAME = 'netq'
 /** The network's own user is Redis' `default`, without a password. */
 /** Whoever administers the Redis and the Sentinel of this server: cts-auth, over their unix sockets. */
 export const ADMIN = 'netq-local'
-/** The administrator of version 0.1.0, with one password for the whole cluster, over the network. */
+/** The administrator of build f0105f5, with one password for the whole cluster, over the network. */
 export const FORMER_ADMIN = 'netq-admin'
 export const READER = 'netq-reader'
 export const REPLICA = 'netq-replica'

@@ -34,7 +34,7 @@ export function vouched(answer: FunctionAnswer, secure: boolean): Standing {
 
 /**
  * What a server has of its cluster, replica or master, without a word of any agent. Rejects where it does not
- * say: version 0.1.0 cannot.
+ * say: build f0105f5 cannot.
  */
 export async function standingAt({ redis, secure }: Dialled): Promise<Standing> {
   const reply = await redis.call('FCALL', 'netq_vouched', '0')

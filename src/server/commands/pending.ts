@@ -9,7 +9,7 @@ export interface Pending {
   readonly proposal: Proposal
   /** The server where it was asked for, and which keeps it. */
   readonly origin: string
-  /** What the clock there says, ms since the epoch; undefined: version 0.1.0. */
+  /** What the clock there says, ms since the epoch; undefined: build f0105f5. */
   readonly clock: number | undefined
   readonly waitsFor: Wait
 }

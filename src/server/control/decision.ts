@@ -47,7 +47,7 @@ export type Action =
   | { readonly do: 'form' }
   | { readonly do: 'join'; readonly member: string }
   | { readonly do: 'open' }
-  /** Whether a master of version 0.1.0 may log in here to hand over. */
+  /** Whether a master of build f0105f5 may log in here to hand over. */
   | { readonly do: 'let-former-in'; readonly really: boolean }
   /** Whether the Redis here speaks over TLS only. */
   | { readonly do: 'refuse-clear-text'; readonly really: boolean }

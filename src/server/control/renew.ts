@@ -33,7 +33,7 @@ export function renew(
 }
 
 /**
- * A master of version 0.1.0 hands over by logging in to its successor's Redis, so in an upgrade the servers
+ * A master of build f0105f5 hands over by logging in to its successor's Redis, so in an upgrade the servers
  * that are new already let it, and no longer than that: once all members are there, and none is so old, it
  * may not.
  */
@@ -42,7 +42,7 @@ export function letFormerIn(
   members: Reports,
   order: readonly string[],
 ): Decision | undefined {
-  // What 0.1.0 started knows that log-in as its administrator's.
+  // What f0105f5 started knows that log-in as its administrator's.
   if (mine.outdated?.includes('redis')) return undefined
   const former = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const lets = mine.redis?.letsFormerIn === true

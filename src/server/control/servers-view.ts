@@ -206,7 +206,8 @@ export function serverDetail(
       ['Age of the last mark', redis.markerTime === 0 ? '-' : ago(Math.max(0, markNow - redis.markerTime))],
       ['Batches applied', String(redis.applied)],
     )
-    if (redis.onlyTls) rows.push(['Clear text', 'refused: agents of version 0.1.0 cannot report'])
+    if (redis.onlyTls)
+      rows.push(['Clear text', 'refused: agents of protocol 1 (build f0105f5) cannot report'])
     if (redis.load) {
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = redis.diskOk ? 'ok' : 'the last write failed'

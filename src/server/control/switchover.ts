@@ -54,7 +54,7 @@ export class Switchover {
     return speaksOnlyTls(this.paths) ? judgeOf(this.state, ip) : undefined
   }
 
-  /** The cts-auth of version 0.1.0 cannot be asked to take over: its Redis is told, as its administrator. */
+  /** The cts-auth of build f0105f5 cannot be asked to take over: its Redis is told, as its administrator. */
   private async handOverToFormer(redis: Redis, self: string, to: string): Promise<void> {
     const login = { username: FORMER_ADMIN, password: this.secrets().formerAdmin }
     const successor = await connect({ host: to, port: REDIS_PORT, login })

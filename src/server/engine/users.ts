@@ -49,7 +49,7 @@ export function networkRights({ prefix }: Secrets): string[] {
 }
 
 /**
- * Lets a master of version 0.1.0 hand over to this server, which it does by logging in: for as long as there
+ * Lets a master of build f0105f5 hand over to this server, which it does by logging in: for as long as there
  * is such a member.
  */
 export function formerRights(secrets: Secrets): string[] {

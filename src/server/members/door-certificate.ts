@@ -14,7 +14,7 @@ const EXTENSIONS = [`subjectAltName=DNS:${SERVER_NAME}`, 'extendedKeyUsage=serve
  * Makes the key and the certificate that netqd and the console show (signed.ts), unless there are such of
  * this identity. They are one file, which the services' group may read.
  *
- * A server that comes from version 0.1.0 goes on showing its identity, until an operator removes that file:
+ * A server that comes from build f0105f5 goes on showing its identity, until an operator removes that file:
  * nodes of that version know it by nothing else. Call it before `ensureStoreCertificate`.
  * @param tell is told what was damaged, what could not be made, and that the services hold the identity
  * @returns the SHA-256 of the certificate, as a browser shows it; undefined: it could not be written
@@ -40,7 +40,7 @@ export function ensureDoorCertificate(
   }
   if (pem === pemOf(identity))
     tell(
-      'netqd and the console hold the key of this server, as nodes of version 0.1.0 know no other. ' +
+      'netqd and the console hold the key of this server, as nodes of build f0105f5 know no other. ' +
         `Once all nodes are upgraded, remove ${paths.door} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256

@@ -106,7 +106,7 @@ end
 
 -- Gives a name to an agent that may have it, and returns nil; or returns what it is answered, and it is shown
 -- as asking. The first secret that is presented by the agent that has the name is its owner's. An agent of
--- version 0.1.0 knows the answer NAMEINUSE.
+-- build f0105f5 knows the answer NAMEINUSE.
 -- known: the agent that wrote for this host last, if any did (id, seen, heartbeat).
 local function admit(host, asker, known, now)
   local owner = call('HGET', OWNERS, host)

@@ -168,7 +168,7 @@ end
 local function move_mark(w)
   if w.applied == 0 then return end
   call('HSET', agent_key(w.host), 'mark', int(w.mark), 'seen', int(w.now), 'heard', w.cluster[7] or '')
-  -- Not INCRBY: the network has no right to it, and a Redis that was started by 0.1.0 gives none.
+  -- Not INCRBY: the network has no right to it, and a Redis that was started by f0105f5 gives none.
   for _ = 1, w.applied do call('INCR', DATA .. 'applied') end
 end
 

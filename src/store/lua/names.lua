@@ -1,5 +1,5 @@
 -- For cts-auth: hosts that are stored under another spelling than their canonical one (host_in). Version
--- 0.1.0 took names letter by letter, and so have its backups.
+-- f0105f5 took names letter by letter, and so have its backups.
 
 -- Renames one, with all that it has. Of two hosts that are one now, that stays which was heard last; the
 -- other is decommissioned, and its agent, if it lives, is refused.
