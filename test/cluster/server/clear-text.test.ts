@@ -71,7 +71,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
     expect(config).toMatch(/^tls-replication yes$/m)
   }
   const detail = await cluster.netq('ts01', 'config', 'ts', 'show', 'server', cluster.addresses[1]!)
-  expect(detail.out).toMatch(/^Clear text +refused: agents of version 0\.1\.0 cannot report$/m)
+  expect(detail.out).toMatch(/^Clear text +refused: agents of protocol 1 \(build f0105f5\) cannot report$/m)
   // A node that knows no server yet finds its way, too.
   const root = join(cluster.folder, 'agents', 'fresh')
   const { agent, quiet } = syntheticAgent({

@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { allEntriesOf } from '../../../lab/log.ts'
 import { changesIn, lineOf } from '../../../src/model/batch.ts'
+import { PROTOCOL_VERSION } from '../../../src/model/protocol.ts'
 import { removeHosts } from '../../../src/store/hosts.ts'
 import { keysUnder } from '../../../src/store/keys.ts'
 import { startStore } from '../../support/redis.ts'
@@ -75,6 +76,8 @@ test('one with a slow heartbeat is silent later, and one that comes again starts
     '',
     'push',
     '',
+    '',
+    String(PROTOCOL_VERSION),
   ])
 })
 

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { RedisReport } from '../../../src/model/cluster.ts'
+import { PROTOCOL } from '../../../src/model/protocol.ts'
 import { reasons } from '../../../src/model/reason.ts'
 import { decide } from '../../../src/server/control/decide.ts'
 import type { Action, View } from '../../../src/server/control/decision.ts'
@@ -79,7 +80,7 @@ describe('what runs with the settings of another version', () => {
 })
 
 describe('a member of version 0.1.0, which hands over by logging in', () => {
-  const former = { ownAdmin: undefined } as const
+  const former = { protocol: PROTOCOL.initial } as const
   const lets = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
   test.each<readonly [string, View, Action]>([
     ['is let in', view(healthy(A, { [A]: former })(B)), { do: 'let-former-in', really: true }],

@@ -1,4 +1,5 @@
 import type { RedisReport, Seen, SentinelReport, ServerReport } from '../../../../src/model/cluster.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol.ts'
 import { reasons } from '../../../../src/model/reason.ts'
 import { unreachable } from '../../../../src/model/unreachable.ts'
 import type { View } from '../../../../src/server/control/decision.ts'
@@ -72,7 +73,7 @@ export function member(ip: string, parts: Parts<ServerReport> = {}): ServerRepor
     {
       ip,
       version: '1',
-      ownAdmin: true,
+      protocol: PROTOCOL_VERSION,
       fingerprint: ip,
       doing: said('its work'),
       greets: [],

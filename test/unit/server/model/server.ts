@@ -1,4 +1,5 @@
 import type { Desired, Proposal, RedisReport, Seen, ServerReport } from '../../../../src/model/cluster.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol.ts'
 import { said, silent } from '../../../support/server/model/reports.ts'
 import { ModelController } from './controller.ts'
 import { type Copy, EMPTY, ModelRedis } from './redis.ts'
@@ -124,7 +125,7 @@ export class ModelServer {
     return {
       ip: this.ip,
       version: '',
-      ownAdmin: true,
+      protocol: PROTOCOL_VERSION,
       fingerprint: disk.identity,
       ...(disk.desired ? { desired: disk.desired } : {}),
       ...(disk.proposal ? { proposal: disk.proposal } : {}),
