@@ -160,7 +160,7 @@ test('a node that was reinstalled asks, is shown, and is let in by an operator; 
   await second.is('refused')
 })
 
-test('upgrade: an agent that said hello as version 0.1.0 does, under a name in capitals, goes on', async () => {
+test('upgrade: an agent that said hello as build f0105f5 does, under a name in capitals, goes on', async () => {
   const { server, keys } = await masterServer()
   const root = join(cluster.folder, 'nodes', 'old')
   const id = randomUUID()

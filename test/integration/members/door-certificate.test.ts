@@ -61,7 +61,7 @@ test('where it cannot be written that is said, and cts-auth goes on', () => {
   expect(told).toEqual([expect.stringMatching(/^netqd and the console have no certificate until /)])
 })
 
-test('a server of 0.1.0 shows what its nodes know, and says so, until the operator ends that', () => {
+test('a server of f0105f5 shows what its nodes know, and says so, until the operator ends that', () => {
   chmodSync(paths.identityKey, 0o640)
   expect([start(), start()]).toEqual([identity.fingerprint, identity.fingerprint])
   expect(modes()).toEqual([0o600, 0o640])

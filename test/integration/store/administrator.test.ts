@@ -24,7 +24,7 @@ afterAll(async () => {
 
 const open = () => openAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
 
-test('a Redis that version 0.1.0 started is administered over its own address, with the log-in of then', async () => {
+test('a Redis that build f0105f5 started is administered over its own address, with the log-in of then', async () => {
   await store.admin.call('ACL', 'SETUSER', ...formerRights(store.secrets))
   writeFileSync(paths.redisConfig, 'port 6379\n')
   const redis = await open()

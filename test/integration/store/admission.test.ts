@@ -22,7 +22,7 @@ beforeEach(async () => {
   for (const key of await store.admin.keys(`${store.secrets.prefix}*`)) await store.admin.del(key)
 })
 
-/** An agent as the store sees it: one of version 0.1.0 has no secret. */
+/** An agent as the store sees it: one of build f0105f5 has no secret. */
 interface Agent {
   readonly id: string
   readonly secret?: string
@@ -95,7 +95,7 @@ describe('a host name belongs to who presented the first secret', () => {
     await silent('leaf01')
     expect(await hello('leaf01', other)).toBe('NOTADMITTED')
     expect(await hello('leaf01', { ...other, id: owner.id })).toBe('NOTADMITTED')
-    // One of version 0.1.0, which knows this answer; with the same id it may be one that was downgraded.
+    // One of build f0105f5, which knows this answer; with the same id it may be one that was downgraded.
     expect(await hello('leaf01', oldAgent())).toBe('NAMEINUSE')
     expect(await hello('leaf01', { id: owner.id })).toBe('NAMEINUSE')
     expect(await hello('leaf01', owner)).toBe('OK 0')
@@ -221,7 +221,7 @@ describe('a host name belongs to who presented the first secret', () => {
   })
 })
 
-describe('agents of version 0.1.0', () => {
+describe('agents of build f0105f5', () => {
   test('go on without a secret, until theirs presents one', async () => {
     const old = oldAgent()
     expect(await hello('leaf01', old)).toBe('OK 0')
@@ -326,7 +326,7 @@ describe('one host has one name', () => {
       expect(await hello(none, newAgent())).toBe('REFUSED')
   })
 
-  test('what version 0.1.0 has stored under another spelling is renamed with all it has, in the mark too', async () => {
+  test('what build f0105f5 has stored under another spelling is renamed with all it has, in the mark too', async () => {
     const { admin } = store
     const stored = async (host: string, mark: number, seen: number, ifname: string) => {
       await admin.sadd(keys.hosts, host)

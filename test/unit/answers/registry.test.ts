@@ -68,12 +68,12 @@ it.each([
   // What it never had, and what is no index.
   [{ table: 'link', show: 7 }, 'link'],
   [{ table: 'constructor', show: 0 }, 'constructor'],
-])('a node of version 0.1.0 that asks %j is answered: %s', async (former, question) => {
+])('a node of build f0105f5 that asks %j is answered: %s', async (former, question) => {
   const rest = { hostname: 'leaf*', args: { state: 'up', json: true } }
   expect(await takenFor({ ...former, ...rest })).toEqual({ question, ...rest })
 })
 
-it('a node of version 0.1.0 has its names completed', async () => {
+it('a node of build f0105f5 has its names completed', async () => {
   const args = { prefix: 'sw', of: 'port', argument: 'physical-port' }
   expect(await takenFor({ table: 'names', show: 0, args })).toEqual({
     question: 'names',
@@ -81,7 +81,7 @@ it('a node of version 0.1.0 has its names completed', async () => {
   })
 })
 
-it('a server of version 0.1.0 is asked as it knows the question, and so is one of today', async () => {
+it('a server of build f0105f5 is asked as it knows the question, and so is one of today', async () => {
   const known = []
   for (const question of questions.keys()) {
     const request = { question, args: {} }

@@ -79,7 +79,7 @@ describe('what runs with the settings of another version', () => {
   })
 })
 
-describe('a member of version 0.1.0, which hands over by logging in', () => {
+describe('a member of build f0105f5, which hands over by logging in', () => {
   const former = { protocol: PROTOCOL.initial } as const
   const lets = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
   test.each<readonly [string, View, Action]>([

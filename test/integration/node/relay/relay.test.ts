@@ -114,7 +114,7 @@ describe('a server whose netqd has a key of its own', () => {
   it.each([
     ['nothing', () => ''],
     ['the server', () => one.fingerprint],
-    ['that key, as a node of 0.1.0 does', () => doorOf('one', one).fingerprint],
+    ['that key, as a node of f0105f5 does', () => doorOf('one', one).fingerprint],
   ])('is known by its identity to a node that knew %s', async (_, pinned) => {
     writeFileSync(file, pinned() && `${servers[0]} ${pinned()}\n`)
     await netqd(servers[0], says('yes'), doorOf('one', one))
@@ -150,7 +150,7 @@ describe('a node asks', () => {
     expect(readFileSync(file, 'utf8')).toBe(`${servers[0]} ${one.fingerprint}\n`)
   })
 
-  it('so that a server of version 0.1.0 understands it', async () => {
+  it('so that a server of build f0105f5 understands it', async () => {
     const bodies: string[] = []
     const { key, certificate: cert } = one
     const former = createServer({ key, cert }, async (call, response) => {
