@@ -4,11 +4,10 @@ import { Declined, refusals } from '../../model/refusal.ts'
 import type { ShowServersRequest } from '../../model/requests.ts'
 import { keysUnder } from '../../store/keys.ts'
 import { roleIn } from '../../store/role.ts'
+import { detailJson, serverDetail } from '../control/server-detail.ts'
 import {
-  detailJson,
   type ServerLine,
   type StoredRoles,
-  serverDetail,
   serverLines,
   serversJson,
   serversText,

@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { withoutSecrets } from '../../../src/notifier/view.ts'
 import { historyJson } from '../../../src/server/control/history.ts'
-import { detailJson, serverLines } from '../../../src/server/control/servers-view.ts'
+import { detailJson } from '../../../src/server/control/server-detail.ts'
+import { serverLines } from '../../../src/server/control/servers-view.ts'
 import { agent, FakeReader, NOW, show } from '../../support/answers/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 

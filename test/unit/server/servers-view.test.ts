@@ -8,12 +8,8 @@ import { statuses as vocabulary } from '../../../src/model/status.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { pendingChanges, pendingText } from '../../../src/server/commands/pending.ts'
 import type { View } from '../../../src/server/control/decision.ts'
-import {
-  serverDetail,
-  serverLines,
-  serversJson,
-  serversText,
-} from '../../../src/server/control/servers-view.ts'
+import { serverDetail } from '../../../src/server/control/server-detail.ts'
+import { serverLines, serversJson, serversText } from '../../../src/server/control/servers-view.ts'
 import { checkOf } from '../../../src/server/health/check.ts'
 import { verdictOn } from '../../../src/server/health/verdict.ts'
 import { loadIdentity } from '../../../src/server/members/identity.ts'
