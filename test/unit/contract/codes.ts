@@ -1,0 +1,102 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import type { z } from 'zod'
+import { drops, gaps, remarks } from '../../../src/answers/trace/causes.ts'
+import { done } from '../../../src/model/done.ts'
+import { findings } from '../../../src/model/finding.ts'
+import { limitations } from '../../../src/model/limitation.ts'
+import { notes } from '../../../src/model/note.ts'
+import { obstacles } from '../../../src/model/obstacle.ts'
+import { problemOf } from '../../../src/model/problem.ts'
+import { reasons } from '../../../src/model/reason.ts'
+import { refusals, statusOf } from '../../../src/model/refusal.ts'
+import { exitOf } from '../../../src/model/refusal-http.ts'
+import { statuses } from '../../../src/model/status.ts'
+import { steps } from '../../../src/model/step.ts'
+import { unreachable } from '../../../src/model/unreachable.ts'
+import { waits } from '../../../src/model/wait.ts'
+
+/** The keys are the names in contract.txt. */
+const CATALOGS = {
+  done,
+  error: refusals,
+  finding: findings,
+  limitation: limitations,
+  note: notes,
+  obstacle: obstacles,
+  reason: reasons,
+  status: statuses,
+  step: steps,
+  'trace-drop': drops,
+  'trace-gap': gaps,
+  'trace-remark': remarks,
+  unreachable,
+  wait: waits,
+}
+
+/** Lists every code with the types of its `facts`, and the HTTP and exit statuses of the error codes. */
+export function listCodeFacts(): string[] {
+  const source = readSource()
+  expect(source.match(/= vocabulary\(/g), 'Add the new catalog of codes to CATALOGS').toHaveLength(
+    Object.keys(CATALOGS).length,
+  )
+  // The HTTP listeners have codes outside the catalogs, always written as `404, 'no-page', <message>`.
+  const listenerCodes = [...source.matchAll(/\b([45]\d\d),\s+'([a-z-]+)',/g)]
+  return [
+    ...Object.entries(CATALOGS).flatMap(([name, { schema }]) => describeCatalog(name, schema)),
+    ...refusals.codes.flatMap((code) => {
+      const exit = exitOf(problemOf(statusOf(code), code, ''))
+      return [
+        `http-status ${code}: ${statusOf(code)}`,
+        ...(exit === undefined ? [] : [`exit ${code}: ${exit}`]),
+      ]
+    }),
+    ...listenerCodes.map(([, status, code]) => `http-status ${code}: ${status}`),
+  ]
+}
+
+function readSource(): string {
+  const directory = join(import.meta.dirname, '../../../src')
+  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
+  return files
+    .flatMap((file) => (file.endsWith('.ts') ? readFileSync(join(directory, file), 'utf8') : []))
+    .join('\n')
+}
+
+function describeCatalog(name: string, schema: z.ZodType): string[] {
+  return (schema as z.ZodDiscriminatedUnion<z.ZodObject[]>).options.flatMap(({ shape }) => {
+    const subject = `code ${name} ${shape.code.value}`
+    const facts = Object.entries((shape.facts as z.ZodObject).shape)
+    return [subject, ...facts.flatMap(([key, fact]) => describeSchema(`${subject} .${key}`, fact))]
+  })
+}
+
+function describeSchema(path: string, schema: z.core.$ZodType): string[] {
+  const { def } = (schema as z.core.$ZodTypes)._zod
+  switch (def.type) {
+    case 'optional':
+    case 'readonly':
+      return describeSchema(path, def.innerType)
+    case 'nullable':
+      return [`${path}: null`, ...describeSchema(path, def.innerType)]
+    case 'pipe':
+      return describeSchema(path, def.in)
+    case 'array':
+      return describeSchema(`${path}[]`, def.element)
+    case 'object':
+      return Object.entries(def.shape).flatMap(([key, item]) => describeSchema(`${path}.${key}`, item))
+    case 'enum':
+      return Object.values(def.entries).map((value) => `${path}: ${JSON.stringify(value)}`)
+    case 'literal':
+      return def.values.map((value) => `${path}: ${JSON.stringify(value)}`)
+    case 'union': {
+      const [catalog] = Object.entries(CATALOGS).find(([, other]) => other.schema === schema) ?? []
+      return catalog
+        ? [`${path}: code ${catalog}`]
+        : def.options.flatMap((option) => describeSchema(path, option))
+    }
+    default:
+      return [`${path}: ${def.type}`]
+  }
+}

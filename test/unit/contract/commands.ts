@@ -1,0 +1,56 @@
+import { grammarOf } from '../../../src/cli/command.ts'
+import { commandsFor } from '../../../src/cli/commands.ts'
+import { readOptions } from '../../../src/cli/options.ts'
+import type { Node } from '../../../src/grammar/grammar.ts'
+import { CHECK_STATES } from '../../../src/model/check.ts'
+import { EXIT } from '../../../src/model/exit.ts'
+import { tables } from '../../../src/tables/index.ts'
+
+const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']
+
+/** Lists the commands with their options, the flags and the exit statuses. */
+export function listCommandFacts(): string[] {
+  return [
+    ...commandsFor(tables).flatMap((command) => describeCommand(grammarOf(command).root)),
+    ...FLAGS.filter((flag) => readOptions(flag.split(' ')).rest.length === 0).map((flag) => `flag ${flag}`),
+    ...Object.entries(EXIT).map(([meaning, status]) => `exit ${meaning}: ${status}`),
+    ...CHECK_STATES.map((state, index) => `state config ts check: ${index} ${state}`),
+  ]
+}
+
+/** One fact for each shortest form of a command, and one for each option. */
+function describeCommand(root: Node): string[] {
+  const nodes = root.kind === 'all' ? root.nodes : [root]
+  const keywords = nodes.flatMap((node) => (node.kind === 'word' ? [node.word] : [])).join(' ')
+  return [
+    ...expandRequired(root).map((form) => `command ${form}`),
+    ...expandOptions(root).map((option) => `option ${keywords}: ${option}`),
+  ]
+}
+
+/** Lists every way to type a node without its optional parts. */
+export function expandRequired(node: Node): string[] {
+  switch (node.kind) {
+    case 'word':
+      return [node.word]
+    case 'value':
+      return [`<${node.name}>${node.many ? '...' : ''}`]
+    case 'one':
+      return node.nodes.flatMap(expandRequired)
+    case 'any':
+      return ['']
+    case 'all':
+      return node.nodes
+        .map(expandRequired)
+        .reduce(
+          (starts, ends) => starts.flatMap((start) => ends.map((end) => `${start} ${end}`.trim())),
+          [''],
+        )
+  }
+}
+
+function expandOptions(node: Node): string[] {
+  if (node.kind === 'word' || node.kind === 'value') return []
+  const options = node.kind === 'any' ? node.nodes.flatMap(expandRequired) : []
+  return [...options, ...node.nodes.flatMap(expandOptions)]
+}

@@ -1,0 +1,152 @@
+import { checks } from '../../../src/answers/checks/index.ts'
+import { views } from '../../../src/answers/query/views.ts'
+import { openApi } from '../../../src/answers/rest/openapi.ts'
+import { EPOCH_SECONDS } from '../../../src/model/console.ts'
+import type { ShowRequest } from '../../../src/model/requests.ts'
+import { tables } from '../../../src/tables/index.ts'
+import { agent, FakeReader, HOUR, NOW, stored } from '../../support/answers/fake-reader.ts'
+import { PastMade } from '../../support/answers/past-kept.ts'
+import { describeColumns, describeJson, SAMPLE_DURATION_MS } from './describe.ts'
+
+interface Schema {
+  readonly $ref?: string
+  readonly type?: string | readonly string[]
+  readonly description?: string
+  readonly enum?: readonly string[]
+  readonly items?: Schema
+  readonly properties?: Readonly<Record<string, Schema>>
+}
+
+interface Operation {
+  readonly parameters: readonly { name: string; required: boolean; schema: Schema }[]
+  readonly responses: { 200: { content: Record<string, { schema: Schema }> } }
+}
+
+interface OpenApi {
+  readonly paths: Readonly<Record<string, { get: Operation }>>
+  readonly components: { schemas: Record<string, Schema> }
+}
+
+/** Lists the REST parameters, JSON keys and column headers of the queries, and the SQL tables. */
+export async function listQueryFacts(): Promise<string[]> {
+  const { paths, components } = openApi() as OpenApi
+  return [
+    ...Object.entries(paths).flatMap(([path, { get }]) => describeOperation(path, get)),
+    ...Object.entries(components.schemas).flatMap(([name, schema]) =>
+      describeSchema(`schema ${name} `, schema),
+    ),
+    ...views.flatMap(({ name, fields }) =>
+      Object.entries(fields).map(([field, type]) => `sql ${name}.${field}: ${type}`),
+    ),
+    ...listDeclaredColumns(),
+    ...(await describeSampleQueries()),
+  ]
+}
+
+function describeOperation(path: string, { parameters, responses }: Operation): string[] {
+  const query = path.slice(path.lastIndexOf('/') + 1)
+  return [
+    `route rest GET ${path}`,
+    ...parameters.flatMap(({ name, required, schema }) =>
+      describeSchema(`parameter ${query} ${name}${required ? '' : '?'}`, schema),
+    ),
+    ...Object.values(responses[200].content).flatMap(({ schema }) =>
+      describeSchema(`schema ${query} `, schema),
+    ),
+  ]
+}
+
+function describeSchema(path: string, schema: Schema): string[] {
+  const types = [schema.$ref?.split('/').at(-1) ?? schema.type].flat()
+  const unit = schema.description?.includes(EPOCH_SECONDS) ? ', epoch seconds' : ''
+  // A field of a table has every type in OpenAPI. Its `sql` fact has the exact one.
+  if (types.length > 3) return [`${path}: field`]
+  return [
+    `${path.trimEnd()}: ${types.join(' or ')}${unit}`,
+    ...(schema.enum ?? []).map((value) => `${path}: "${value}"`),
+    ...(schema.items ? describeSchema(`${path}[]`, schema.items) : []),
+    ...Object.entries(schema.properties ?? {}).flatMap(([key, item]) =>
+      describeSchema(`${path}.${key}`, item),
+    ),
+  ]
+}
+
+function listDeclaredColumns(): string[] {
+  const shows = tables.flatMap((table) => table.shows)
+  return [
+    ...shows.flatMap(({ name, columns, changes = [], views = {} }) => [
+      ...columns.map(({ head }) => `column ${name}: ${head}`),
+      ...changes.map(({ head }) => `column ${name} changes: ${head}`),
+      ...Object.entries(views).flatMap(([word, view]) =>
+        view.columns.map(({ head }) => `column ${name} ${word}: ${head}`),
+      ),
+    ]),
+    ...checks.flatMap(({ line, columns, summary, tests }) => [
+      ...columns.map(([head]) => `column ${line.name}: ${head}`),
+      ...summary.map(([label]) => `summary ${line.name}: ${label}`),
+      // `include` and `exclude` select tests by number.
+      ...tests.map(({ name }, index) => `test ${line.name} ${index}: ${name}`),
+    ]),
+  ]
+}
+
+const MAC = '02:00:00:00:00:01'
+
+/** Queries that declare no columns. Their output for sample data has the headers, and the units in JSON. */
+const SAMPLE_QUERIES: readonly ShowRequest[] = [
+  ...['agents', 'changes', 'events', 'notifications', 'past', 'retention', 'query-tables', 'check-all'].map(
+    (question) => ({ question, args: {} }),
+  ),
+  { question: 'validation', args: {} },
+  { question: 'validation-history', args: {} },
+  { question: 'interfaces', args: { changes: true } },
+  { question: 'query-fields', args: { table: 'link' } },
+  { question: 'mac-history', args: { mac: MAC } },
+  { question: 'address-history', args: { ip: '10.0.0.1' } },
+  { question: 'resolve', args: { addresses: '10.0.0.1' } },
+  { question: 'diff', args: { 'text-time': '2h', 'text-endtime': 'now' } },
+]
+
+async function describeSampleQueries(): Promise<string[]> {
+  const link = { interface: 'swp1', type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu: 1500 }
+  const address = { interface: 'swp1', vrf: 'default', address: '10.0.0.1/24', family: 'ipv4' }
+  const mac = { mac: MAC, vlan: 10, egressPort: 'swp1', origin: false }
+  const validation = { name: 'peering', check: 'bgp', every: SAMPLE_DURATION_MS }
+  const result = {
+    ...validation,
+    verdict: 'failed',
+    at: NOW,
+    since: NOW,
+    judged: 2,
+    failed: 1,
+    unknown: 0,
+  } as const
+  const event = { id: '1', time: NOW, hostname: 'leaf01', type: 'Link', severity: 'INFO', recovers: true }
+  const notification = { time: NOW, integration: 'chat', filter: 'default', outcome: 'sent', tries: 1 }
+  const store = Object.assign(
+    new FakeReader([agent('leaf01', { skew: SAMPLE_DURATION_MS }, { protocol: 3, unreadable: {} })], {
+      link: [stored('leaf01', link)],
+      address: [stored('leaf01', address)],
+    }),
+    {
+      scheduled: [{ ...validation, result }],
+      notifications: async () => [{ ...notification, event: { ...event, message: 'up', subject: 'swp1' } }],
+    },
+  )
+  const history = new PastMade(NOW - 3 * HOUR)
+  try {
+    history.add(NOW - 2.5 * HOUR, 'leaf01', { link })
+    history.add(NOW - HOUR / 2, 'leaf01', { link: { ...link, state: 'down' }, address, mac })
+    history.see(NOW - HOUR / 4, 'cluster', 'cluster', 'validation peering', result)
+    const facts: string[] = []
+    for (const { question, args } of SAMPLE_QUERIES) {
+      const name = args.changes ? `${question} changes` : question
+      const text = await history.ask({ question, args }, store)
+      const json = await history.ask({ question, args: { ...args, json: true } }, store)
+      facts.push(...describeColumns(name, text.body), ...describeJson(`json ${name}`, JSON.parse(json.body)))
+    }
+    return facts
+  } finally {
+    history.close()
+  }
+}

@@ -1,0 +1,104 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { once } from 'node:events'
+import { createServer, type RequestListener } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { restListener } from '../../../src/answers/rest/listener.ts'
+import { consoleListener } from '../../../src/console/listener.ts'
+import { showListener } from '../../../src/http/show-listener.ts'
+import { Unread } from '../../../src/http/unread.ts'
+import { PEER_PORT } from '../../../src/model/cluster-wire.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/console.ts'
+import { DAMAGED, FIGURES } from '../../../src/model/past-figures.ts'
+import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/requests.ts'
+import { makeLog } from '../../../src/platform/log.ts'
+import { pathsUnder } from '../../../src/platform/paths.ts'
+import { healthServer } from '../../../src/server/health/server.ts'
+import { peerServer } from '../../../src/server/members/peer-server.ts'
+import { Door } from '../../../src/stats/door.ts'
+import { INFLUX_PORT } from '../../../src/stats/names.ts'
+import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/names.ts'
+import { createSampleApi } from './sample-server.ts'
+
+const PORTS = {
+  redis: REDIS_PORT,
+  sentinel: SENTINEL_PORT,
+  peer: PEER_PORT,
+  netqd: SHOW_PORT,
+  health: HEALTH_PORT,
+  influxdb: INFLUX_PORT,
+  console: CONSOLE_PORT,
+  'console-redirect': CONSOLE_PLAIN_PORT,
+}
+
+const CONSOLE_ROUTES = [
+  ...['session', 'completion', 'cluster', 'changes'].map((name) => `GET /console/${name}`),
+  ...['POST /console/session', 'DELETE /console/session', 'POST /console/command', 'GET /api/v1/agents'],
+]
+
+/** Lists the ports and the routes of the listeners. The REST queries are in queries.ts. */
+export async function listRouteFacts(): Promise<string[]> {
+  const paths = pathsUnder('/nonexistent')
+  // The handlers' dependencies are absent: a route that exists fails, but not with 404 or 405.
+  const deps = {
+    paths,
+    log: { ...makeLog('contract', 'error'), error: () => {} },
+    unread: new Unread(),
+    pages: { of: () => undefined },
+    accounts: { personOf: async () => ({ user: 'alice' }) },
+  } as never
+  const influxProxy = new Door(deps) as unknown as { answer: RequestListener }
+  return [
+    ...Object.entries(PORTS).map(([name, port]) => `port ${name}: ${port}`),
+    ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
+    ...(await listFastifyRoutes('peer', () => peerServer(deps, deps, deps))),
+    ...(await listFastifyRoutes('health', () => healthServer(deps))),
+    ...[FIGURES, DAMAGED].map((path) => `route history POST ${path}`),
+    ...(await probeRoutes('netqd', showListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
+    ...(await probeRoutes('rest', restListener(deps), ['GET /api/v1/openapi.json'])),
+    ...(await probeRoutes('influxdb', influxProxy.answer.bind(influxProxy), ['GET /ping', 'GET /query'])),
+    ...(await probeRoutes('console', consoleListener(deps), CONSOLE_ROUTES)),
+  ]
+}
+
+async function listFastifyRoutes(
+  name: string,
+  create: () => Pick<FastifyInstance, 'close'>,
+): Promise<string[]> {
+  const facts: string[] = []
+  const watchRoutes = (message: unknown) =>
+    (message as { fastify: FastifyInstance }).fastify.addHook('onRoute', ({ method, url }) => {
+      facts.push(...[method].flat().map((verb) => `route ${name} ${verb} ${url}`))
+    })
+  subscribe('fastify.initialization', watchRoutes)
+  try {
+    await create().close()
+  } finally {
+    unsubscribe('fastify.initialization', watchRoutes)
+  }
+  return facts
+}
+
+/** Returns the routes that a listener without a route table serves. */
+async function probeRoutes(
+  name: string,
+  listener: RequestListener,
+  routes: readonly string[],
+): Promise<string[]> {
+  const server = createServer(listener).listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const facts: string[] = []
+  try {
+    for (const route of routes) {
+      const [method = '', path] = route.split(' ')
+      const { status } = await fetch(origin + path, { method, headers: { cookie: '__Host-netq=session' } })
+      // Before it looks at an unknown path, a listener may ask for credentials.
+      if (![401, 404, 405].includes(status)) facts.push(`route ${name} ${route}`)
+    }
+    return facts
+  } finally {
+    server.close()
+    server.closeAllConnections()
+  }
+}

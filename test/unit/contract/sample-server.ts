@@ -1,0 +1,216 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { FastifyInstance } from 'fastify'
+import { CAUSES } from '../../../src/model/cause.ts'
+import type { Seen, ServerReport } from '../../../src/model/cluster.ts'
+import { reasons } from '../../../src/model/reason.ts'
+import type { AgentStatus } from '../../../src/model/requests.ts'
+import { unreachable } from '../../../src/model/unreachable.ts'
+import { notifierApi } from '../../../src/notifier/api.ts'
+import type { NotifierStatus } from '../../../src/notifier/status.ts'
+import { makeLog } from '../../../src/platform/log.ts'
+import type { Paths } from '../../../src/platform/paths.ts'
+import { backupName } from '../../../src/server/backup/files.ts'
+import { configurationApi } from '../../../src/server/commands/api.ts'
+import { clearTextApi } from '../../../src/server/commands/clear-text.ts'
+import { enrolmentApi } from '../../../src/server/commands/enrolment.ts'
+import { judgedByApi } from '../../../src/server/commands/judged-by.ts'
+import { limitsApi } from '../../../src/server/commands/limits.ts'
+import { momentsApi } from '../../../src/server/commands/moments.ts'
+import { suppressionsApi } from '../../../src/server/commands/suppressions.ts'
+import { tokensApi } from '../../../src/server/commands/tokens.ts'
+import { validationsApi } from '../../../src/server/commands/validations.ts'
+import { RefusedAddresses } from '../../../src/server/control/refused.ts'
+import { checkOf } from '../../../src/server/health/check.ts'
+import { logInApi } from '../../../src/server/machine/log-in.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { master, situation } from '../../support/health/situations.ts'
+import {
+  A,
+  asMaster,
+  B,
+  C,
+  D,
+  following,
+  member,
+  ORDER,
+  sentinel,
+} from '../../support/server/model/reports.ts'
+import { SAMPLE_DURATION_MS } from './describe.ts'
+
+/*
+ * The routes of cts-auth over sample data in which every optional field is set. A running cluster never has
+ * all of them at once, so it cannot show every JSON key.
+ */
+
+const DURATION_SECONDS = SAMPLE_DURATION_MS / 1000
+const MISTAKES = ['netq.yml, line 3: unknown key']
+
+/** Returns the API that cts-auth serves on its Unix socket. */
+export function createSampleApi(paths: Paths): FastifyInstance {
+  const now = Date.now()
+  const peers = new Map<string, Seen>([
+    [
+      B,
+      {
+        report: member(B, {
+          redis: following(A, { silentSeconds: DURATION_SECONDS, lost: 'silent', syncing: 5 }),
+        }),
+      },
+    ],
+    [C, { unreachable: unreachable.of('not-asked'), newer: { clusterId: 'c', generation: 2, order: ORDER } }],
+  ])
+  const store = createSampleStore(now)
+  const parts = {
+    paths,
+    self: A,
+    log: makeLog('contract', 'error'),
+    controller: {
+      secrets: { prefix: '' },
+      report: async () => createMasterReport(now),
+      askPeers: async () => peers,
+      rowTimes: { dated: (lines: unknown) => lines },
+    },
+    local: { redis: async () => store, store: async () => createNotifierStore(now) },
+    services: { running: async () => ({ pid: 7 }) },
+    keeper: { mistakes: MISTAKES },
+    agents: async () => undefined,
+    view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
+    check: () => checkOf(situation(master)),
+  } as never
+  const api = configurationApi(parts)
+  const modules = [notifierApi, tokensApi, momentsApi, suppressionsApi, validationsApi, enrolmentApi]
+  for (const addRoutes of [...modules, limitsApi, clearTextApi]) addRoutes(api, parts)
+  judgedByApi(api, parts, { mistakes: MISTAKES } as never)
+  logInApi(api, paths, parts)
+  new RefusedAddresses().hearOn(api)
+  return api
+}
+
+/** Writes the files that the `config` commands read: configuration, status files and a backup. */
+export function writeSampleFiles(paths: Paths): void {
+  const now = Date.now()
+  const agent: Required<AgentStatus> = {
+    ...{ pid: process.pid, state: 'connected', master: A, secure: true, sentence: 'connected' },
+    ...{ updated: now, since: now, heard: now, servers: ORDER, configured: ORDER, inCluster: true },
+    ...{ tried: { [B]: { why: 'a replica', at: now } }, asks: true, fingerprint: 'ab', stats: true },
+    ...{ waitingBatches: 1, spooledBatches: 1, spooledBytes: 1, spoolProblem: 'disk full' },
+  }
+  const lane = {
+    lastSent: now,
+    trouble: { problem: 'down', since: now },
+    refused: { problem: '400', time: now },
+  }
+  const notifier: NotifierStatus = { pid: 7, updated: now, sends: true, lanes: { syslog: lane } }
+  const files = {
+    [paths.netqConfig]: `netq-agent: {servers: [${ORDER}], hostname: leaf01, heartbeat_seconds: 30}\n`,
+    [paths.agentStatus]: JSON.stringify(agent),
+    // The CLI believes the agent's status only while the process of the PID file is alive.
+    [join(paths.pids, 'netq-agent')]: readFileSync('/proc/self/stat', 'utf8'),
+    [paths.notifierStatus]: JSON.stringify(notifier),
+    [join(paths.backup, backupName('master', now))]: 'backup',
+  }
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, content)
+  }
+}
+
+function createMasterReport(now: number): ServerReport {
+  const redis = asMaster({
+    ...{ closed: false, letsFormerIn: false, tls: true, onlyTls: false, memoryFull: true, markerTime: now },
+    ...{ clearText: 'refused', certificates: 'AB' },
+    replicas: [
+      { ip: B, lag: 0, offset: 1 },
+      { ip: C, lag: DURATION_SECONDS, offset: 1 },
+    ],
+    load: { memoryUsed: 1, memoryMax: 2, aofBytes: 1, diskFree: 1, diskTotal: 2, connections: 1 },
+    filled: { taken: 3, most: 4, log: 1, stats: 1 },
+    staged: { id: 'r', ready: true, fenced: true, at: now },
+    restored: { id: 'r', time: now, name: 'backup.gz' },
+  })
+  return member(A, {
+    ...{ redis, clock: now, doorFingerprint: 'AB', greets: [D], outdated: ['redis'], refuses: 'redis' },
+    ...{ redisProblem: 'slow', sentinelProblem: 'slow', notifierSilentSeconds: DURATION_SECONDS },
+    sentinel: sentinel(A, { noQuorumMs: SAMPLE_DURATION_MS, ownPriority: 1, slow: false, onlyTls: false }),
+    proposal: { id: 'p', order: ORDER, base: 1, at: now, restore: 'backup.gz', cancelled: B },
+    refusal: { id: 'q', reason: reasons.of('idle') },
+    aside: { id: 'r', done: false, problem: 'disk full' },
+    stepsDown: { to: B },
+    left: { clusterId: 'c', generation: 1, order: [A] },
+    policed: { held: [D], off: 'no nftables' },
+    backups: { every: SAMPLE_DURATION_MS, since: now, last: now, onMaster: true },
+    loggedOut: [{ id: 's', until: now }],
+  })
+}
+
+/** The Redis commands that the `config ts show` routes use, over data in the stored format. */
+function createSampleStore(now: number): object {
+  const keys = keysUnder('')
+  const named = (name: string, fields: object = {}) => ({
+    [name]: JSON.stringify({ name, created: now, by: 'alice on ts01', ...fields }),
+  })
+  const tableCheck = { name: 'mtu', message: 'm', table: 'link', hosts: '*', atLeast: 1 }
+  const digest = 'a'.repeat(40)
+  const hashes: Record<string, Record<string, string>> = {
+    [keys.roles]: { [A]: `master ${now}` },
+    [keys.tokens]: named('dashboard'),
+    [keys.enrolmentTokens]: named('rack7'),
+    [keys.moments]: named('before', { time: now }),
+    [keys.suppressions]: {
+      ...named('all', { check: 'bgp' }),
+      ...named('one', { check: 'bgp', tests: '0', hostname: 'leaf01', about: 'swp1', until: now }),
+    },
+    [keys.validations]: named('peering', { check: 'bgp', every: SAMPLE_DURATION_MS, args: {} }),
+    [keys.checks]: {
+      blueprint: JSON.stringify([['leaf01', 'swp51', 'spine01', 'swp1']]),
+      [`own ${A}`]: JSON.stringify([
+        { ...tableCheck, where: { type: ['swp'] }, must: { mtu: ['9216'] } },
+        { name: 'sql', message: 'm', query: 'select hostname from link' },
+      ]),
+    },
+    [keys.asking]: { leaf02: `${now} ${now} - ${digest} ${D}`, leaf03: `${now} ${now} - - -` },
+    [keys.owners]: { leaf04: digest },
+  }
+  const change = (why: string, last: string) => [`${now}-0`, ['from', B, 'to', A, 'why', why, 'last', last]]
+  const lastWrite = String(now - SAMPLE_DURATION_MS)
+  return {
+    hgetall: async (key: string) => hashes[key] ?? {},
+    hvals: async (key: string) => Object.values(hashes[key] ?? {}),
+    hget: async (key: string, field: string) => hashes[key]?.[field] ?? null,
+    smembers: async () => ['leaf01'],
+    pipeline: () => ({ hgetall: () => {}, exec: async () => [[null, { size: '1' }]] }),
+    xrevrange: async () => [
+      change(CAUSES.failover, lastWrite),
+      change(CAUSES.election, lastWrite),
+      change(CAUSES.failover, ''),
+    ],
+    xrange: async () => [],
+    call: async () => `id=1 addr=${D}:40000 laddr=${A}:6379 flags=N user=default`,
+  }
+}
+
+function createNotifierStore(now: number): object {
+  const rule = { hostname: 'leaf01' }
+  const sections = {
+    'netq-notifier': { syslog_server: `udp://${D}:514` },
+    'notifier-integrations': [
+      { name: 'slack', type: 'slack', webhook: 'https://hooks.example.net/a', tag: '@netops' },
+      { name: 'pager', type: 'pagerduty', api_access_key: '1234567890', api_integration_key: '9876543210' },
+      { name: 'hook', type: 'webhook', url: 'https://hooks.example.net/b', secret: '0123456789abcdef' },
+      { name: 'mail', type: 'email', server: D, from: 'netq@example.net', to: ['noc@example.net'] },
+    ],
+    'notifier-filters': [
+      { name: 'some', rule, output: ['slack'] },
+      { name: 'rest', output: ['ALL'] },
+    ],
+    'notifier-silences': [
+      { name: 'work', rule, until: new Date(now + 86_400_000).toISOString().replace(/\.\d+/, '') },
+    ],
+  }
+  return {
+    settings: async () => ({ text: JSON.stringify(sections) }),
+    behindMs: async () => SAMPLE_DURATION_MS,
+    isMaster: async () => false,
+  }
+}
