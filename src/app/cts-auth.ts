@@ -33,6 +33,7 @@ import { passedSockets } from '../platform/notify.ts'
 import type { Paths } from '../platform/paths.ts'
 import { makeServices, type Services } from '../platform/services.ts'
 import { listenForEveryone, listenForGroup } from '../platform/sockets.ts'
+import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { BackupWatch } from '../server/backup/watch.ts'
 import { configurationApi } from '../server/commands/api.ts'
 import { chooseHere, clearTextApi } from '../server/commands/clear-text.ts'
@@ -109,6 +110,7 @@ export class CtsAuth extends Daemon<CtsAuthParts> {
 
 async function start(parts: CtsAuthParts): Promise<void> {
   const { paths, given, log, manager, releasers } = parts
+  requireSupportedFiles(paths, 'cts-auth')
   const identity = loadIdentity(paths, log.warning)
   const doorFingerprint = ensureDoorCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)

@@ -9,6 +9,7 @@ import { UserCommands } from '../node/user-commands.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon.ts'
 import { type Level, sentenceOf } from '../platform/log.ts'
 import { forgetCode } from '../platform/resident.ts'
+import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { boundVrf } from '../platform/vrf.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
@@ -27,6 +28,7 @@ const STARTED_MS = 10_000
 export class AgentDaemon extends Daemon<AgentDaemonParts> {
   async start(): Promise<void> {
     const { paths, log, manager, releasers, logLevel } = this.parts
+    requireSupportedFiles(paths, 'netq-agent')
     const { agent: config, userCommands } = await readNetqConfig(paths)
     logLevel(config.logLevel)
     const vrf = boundVrf(config.vrf)

@@ -3,6 +3,7 @@ import { unreadableOf } from '../answers/unreadable.ts'
 import { Notifier } from '../notifier/notifier.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon.ts'
 import type { Level } from '../platform/log.ts'
+import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { VERSION } from '../version.ts'
 
 interface NotifierDaemonParts extends DaemonParts {
@@ -14,6 +15,7 @@ interface NotifierDaemonParts extends DaemonParts {
 export class NotifierDaemon extends Daemon<NotifierDaemonParts> {
   async start(): Promise<void> {
     const { log, manager, releasers, ...parts } = this.parts
+    requireSupportedFiles(parts.paths, 'netq-notifier')
     const looked = () => manager.alive()
     const notifier = new Notifier({ ...parts, log, statusOf, unreadableOf, looked })
     releasers.add('the notifier', () => notifier.stop())

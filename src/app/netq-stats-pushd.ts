@@ -2,6 +2,7 @@ import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon } from '../platform/daemon.ts'
 import { sentenceOf } from '../platform/log.ts'
 import { Loop } from '../platform/loop.ts'
+import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { Database } from '../stats/database.ts'
 import { Door } from '../stats/door.ts'
 import { Filler } from '../stats/fill.ts'
@@ -18,6 +19,7 @@ import { VERSION } from '../version.ts'
 export class StatsPushd extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, manager, releasers } = this.parts
+    requireSupportedFiles(paths, 'netq-stats-pushd')
     const { retentionDays } = (await readNetqConfig(paths)).stats
     const database = new Database(influxOf(paths))
     const passwords = () =>

@@ -2,6 +2,8 @@ import { LOOK_WHEN_WELL_MS } from '../model/heartbeat.ts'
 import type { AgentStatus } from '../model/requests.ts'
 import { readIfThere } from '../platform/files.ts'
 import type { Paths } from '../platform/paths.ts'
+import { NewerFormatError } from '../platform/storage-format.ts'
+import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
 import { count } from '../text/count.ts'
 import { ago } from '../text/duration.ts'
 import { inSeconds } from '../text/in-seconds.ts'
@@ -12,6 +14,8 @@ export interface AgentView {
   readonly pid?: number
   /** What the running agent said of itself; undefined if it has said nothing yet. */
   readonly status?: AgentStatus
+  /** The format version of a status file that a later release wrote. */
+  readonly newerFormat?: number
 }
 
 /** An agent says something whenever it asks the other servers; two missed are too old to be believed. */
@@ -20,14 +24,14 @@ const believedMs = 2 * LOOK_WHEN_WELL_MS
 /** @param pid of the running agent; what an earlier one left behind does not count */
 export function readAgent(paths: Paths, pid: number | undefined): AgentView {
   if (pid === undefined) return {}
-  const text = readIfThere(paths.agentStatus)
-  let status: AgentStatus | undefined
   try {
-    status = text === undefined ? undefined : (JSON.parse(text) as AgentStatus)
-  } catch {
     // A damaged file says nothing; the agent rewrites it.
+    const status = parseJsonObject(readVersionedFile('agent-status', paths.agentStatus, readIfThere))
+    return status?.pid === pid ? { pid, status: status as unknown as AgentStatus } : { pid }
+  } catch (error) {
+    if (error instanceof NewerFormatError) return { pid, newerFormat: error.found }
+    throw error
   }
-  return status?.pid === pid ? { pid, status } : { pid }
 }
 
 /** How the agent gets on with one server, and when it last tried, ms since the epoch. */
@@ -37,8 +41,12 @@ export interface ServerStatus {
 }
 
 /** One server as a line of `netq config show server`. */
-export function serverStatus({ pid, status }: AgentView, server: string): ServerStatus {
+export function serverStatus({ pid, status, newerFormat }: AgentView, server: string): ServerStatus {
   if (pid === undefined) return { status: 'agent not running' }
+  if (newerFormat !== undefined)
+    return {
+      status: `not known: the agent's status has the newer format version ${newerFormat}; restart the agent`,
+    }
   if (!status) return { status: 'not known: the agent has not said anything yet' }
   if (!status.servers.includes(server)) return { status: 'not used now' }
   const heard = status.heard === undefined ? {} : { lastTried: status.heard }

@@ -5,12 +5,12 @@ import {
   keepCopy,
   putAside,
   putFolderAside,
-  readIfFile,
   readIfThere,
   replaceFile,
 } from '../platform/files.ts'
 import { servicesAccount } from '../platform/groups.ts'
 import type { Paths } from '../platform/paths.ts'
+import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
 
 /**
  * Everything secret that a cluster has, from one key: log-ins of the Redis and Sentinel users, and the key
@@ -53,7 +53,8 @@ export function ensureSecrets(paths: Paths, tell: Tell = () => {}): Secrets {
   const secrets = readSecrets(paths)
   if (!secrets) return newSecrets(paths, tell)
   // Build f0105f5 had none for the services; and it may have ended between the two files.
-  if (readIfFile(paths.serviceSecrets) !== textFor(secrets)) writeServiceSecrets(paths, secrets, tell)
+  const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
+  if (!stored || textFor(stored) !== textFor(secrets)) writeServiceSecrets(paths, secrets, tell)
   return secrets
 }
 
@@ -66,7 +67,7 @@ export function newSecrets(paths: Paths, tell?: Tell): Secrets {
 
 /** The secrets of this server; undefined before its first start. Throws a sentence if the file is damaged. */
 export function readSecrets(paths: Paths): Secrets | undefined {
-  const text = readIfThere(paths.secrets)
+  const text = readVersionedFile('secrets', paths.secrets, readIfThere)
   if (text === undefined) return undefined
   const key = keyIn(text)
   if (!key)
@@ -76,7 +77,17 @@ export function readSecrets(paths: Paths): Secrets | undefined {
   return secretsFrom(key)
 }
 
-const keyIn = (text = '') => /^\{"key":"([0-9a-f]{64})"\}\s*$/.exec(text)?.[1]
+const KEY = /^[0-9a-f]{64}$/
+const PASSWORD = /^[0-9a-f]{40}$/
+const PREFIX = /^nq:[0-9a-f]{24}:$/
+
+/** One field of a JSON file, if it has this form. Other fields are ignored: a later release may add some. */
+function parseField(text: string | undefined, name: string, form: RegExp): string | undefined {
+  const value = parseJsonObject(text)?.[name]
+  return typeof value === 'string' && form.test(value) ? value : undefined
+}
+
+const keyIn = (text: string | undefined) => parseField(text, 'key', KEY)
 
 /**
  * Mends a damaged file of secrets from its copy, if there is one: without the key nobody finds what a single
@@ -85,7 +96,7 @@ const keyIn = (text = '') => /^\{"key":"([0-9a-f]{64})"\}\s*$/.exec(text)?.[1]
 export function mendSecrets(paths: Paths, tell: Tell): void {
   const { secrets, secretsCopy } = paths
   if (!lstatSync(secrets, { throwIfNoEntry: false })) return
-  const [own, copy] = [readIfFile(secrets), readIfFile(secretsCopy)]
+  const [own, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
   if (keyIn(own)) {
     if (own !== copy) keepCopy(secretsCopy, own!)
   } else if (keyIn(copy)) {
@@ -106,22 +117,25 @@ export function writeSecrets(paths: Paths, key: string, tell?: Tell): void {
   writeServiceSecrets(paths, secretsFrom(key), tell)
 }
 
-const SERVICE_SECRETS =
-  /^\{"prefix":"(nq:[0-9a-f]{24}:)","reader":"([0-9a-f]{40})","notifier":"([0-9a-f]{40})"\}\s*$/
+function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefined {
+  const prefix = parseField(text, 'prefix', PREFIX)
+  const [reader, notifier] = [parseField(text, 'reader', PASSWORD), parseField(text, 'notifier', PASSWORD)]
+  return prefix && reader && notifier ? { prefix, reader, notifier } : undefined
+}
 
 /**
  * What the services of this server need; undefined before the first start of cts-auth. Throws a sentence if
  * it is damaged.
  */
 export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
-  const text = readIfThere(paths.serviceSecrets)
+  const text = readVersionedFile('service-secrets', paths.serviceSecrets, readIfThere)
   if (text === undefined) return undefined
-  const [, prefix, reader, notifier] = SERVICE_SECRETS.exec(text) ?? []
-  if (!prefix || !reader || !notifier)
+  const secrets = parseServiceSecrets(text)
+  if (!secrets)
     throw new Error(
       `${paths.serviceSecrets} is damaged; to have it written again: systemctl restart cts-auth`,
     )
-  return { prefix, reader, notifier }
+  return secrets
 }
 
 /** The same of a server that has to have them: throws a sentence where cts-auth has not made them yet. */
@@ -137,7 +151,8 @@ function writeServiceSecrets(paths: Paths, secrets: Secrets, tell: Tell = () => 
   replaceFile(paths.serviceSecrets, textFor(secrets), 0o640, gid === undefined ? undefined : { uid: 0, gid })
 }
 
-const textFor = ({ prefix, reader, notifier }: Secrets) => `${JSON.stringify({ prefix, reader, notifier })}\n`
+const textFor = ({ prefix, reader, notifier }: ServiceSecrets) =>
+  `${JSON.stringify({ prefix, reader, notifier })}\n`
 
 /**
  * The password of the administrator of this server's Redis and Sentinel; undefined if there is none (any
@@ -145,7 +160,7 @@ const textFor = ({ prefix, reader, notifier }: Secrets) => `${JSON.stringify({ p
  * knows, and never leaves it.
  */
 export function readAdminPassword(paths: Paths): string | undefined {
-  return /^\{"password":"([0-9a-f]{40})"\}\s*$/.exec(readIfFile(paths.admin) ?? '')?.[1]
+  return parseField(readVersionedFile('admin-password', paths.admin), 'password', PASSWORD)
 }
 
 export function newAdminPassword(paths: Paths, tell: Tell = () => {}): string {

@@ -3,6 +3,7 @@ import type { LogEntry, RawEntry } from '../model/batch.ts'
 import { logEntryOf } from '../model/batch.ts'
 import { isBefore, timeOfEntry } from '../model/entry-id.ts'
 import type { Log } from '../platform/log.ts'
+import { requireSupportedStore } from '../store/keys.ts'
 import type { Opened, OwnRedis } from '../store/own-redis.ts'
 import { Portion } from '../store/portion.ts'
 import { LocalReader } from '../store/reader.ts'
@@ -61,7 +62,8 @@ export class Follower {
     const opened = await this.own.get()
     const { redis, keys } = opened
     // Read first: every entry up to this moment is then among those that are read after it.
-    const [time, restored] = await redis.hmget(keys.cluster, 'marker-time', 'restored')
+    const [time, restored, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
+    requireSupportedStore(format)
     const marks = this.file.marks()
     const now = Number(time ?? 0)
     // A new server has no mark yet, and so no time at which anything is known.

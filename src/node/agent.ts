@@ -6,6 +6,7 @@ import type { AgentInfo, Unreadable } from '../model/rows.ts'
 import { readIfThere, replaceFile } from '../platform/files.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
+import { parseJsonObject } from '../platform/versioned-files.ts'
 import type { Standing } from '../store/standing.ts'
 import { shownAs } from '../tables/index.ts'
 import type { Row, Table } from '../tables/table.ts'
@@ -78,8 +79,11 @@ const SPOOL_CAP_BYTES = 256 * 1024 * 1024
  */
 const SAMPLES_SHARE = 0.5
 
-/** What an agent remembers besides its spool: who it is, and where the cluster said that its servers are. */
-const memory = z.strictObject({
+/**
+ * What an agent remembers besides its spool: who it is, and where the cluster said that its servers are. Keys
+ * that a later release added are preserved.
+ */
+const memory = z.looseObject({
   id: z.string(),
   /** The configured servers in answer to which this was learned: a changed configuration makes it void. */
   configured: z.array(z.string()),
@@ -297,7 +301,7 @@ export class Agent {
   private remember(): void {
     const { paths, servers, log } = this.options
     const text = readIfThere(paths.agentState)
-    const parsed = text === undefined ? undefined : memory.safeParse(jsonOrNothing(text))
+    const parsed = text === undefined ? undefined : memory.safeParse(parseJsonObject(text))
     if (parsed?.success) this.known = parsed.data
     else if (parsed) log.warning(`${paths.agentState} is damaged; it is written again`)
     if (this.known.configured.join() !== servers.join()) {
@@ -378,13 +382,5 @@ export class Agent {
     } catch (error) {
       this.options.log.debug(sentenceOf(error))
     }
-  }
-}
-
-function jsonOrNothing(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { FORMAT_VERSIONS } from '../platform/storage-format.ts'
 
 /**
  * One record of a segment file: `length u32 | crc32 u32 | kind u8 | a f64 | b f64 | c f64 | text utf8`,
@@ -72,7 +73,8 @@ export interface Header {
 }
 
 export const HEADER_BYTES = 52
-const MAGIC = Buffer.from('NETQSPL1')
+/** The last character is the format version. */
+const MAGIC = Buffer.from(`NETQSPL${FORMAT_VERSIONS.spool}`)
 
 export function encodeHeader(header: Header): Buffer {
   const bytes = Buffer.alloc(HEADER_BYTES)
@@ -81,6 +83,15 @@ export function encodeHeader(header: Header): Buffer {
   for (const [i, value] of numbers.entries()) bytes.writeDoubleLE(value, 8 + 8 * i)
   bytes.writeUInt32LE(crc32(bytes.subarray(0, HEADER_BYTES - 4)), HEADER_BYTES - 4)
   return bytes
+}
+
+/** The format version that a segment file declares; undefined if its header is corrupt. */
+export function decodeFormatVersion(bytes: Buffer): number | undefined {
+  const [, digit] = /^NETQSPL(\d)/.exec(bytes.toString('latin1', 0, MAGIC.length)) ?? []
+  if (digit === undefined) return undefined
+  // The checksum covers the digit. If it matches the current digit instead, the disk has changed that byte.
+  const asCurrent = Buffer.concat([MAGIC, bytes.subarray(MAGIC.length, HEADER_BYTES)])
+  return Number(digit) !== FORMAT_VERSIONS.spool && decodeHeader(asCurrent) ? undefined : Number(digit)
 }
 
 /** The header of a segment file, or undefined if these bytes do not begin with one. */

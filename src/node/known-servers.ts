@@ -1,5 +1,6 @@
 import { readIfThere, replaceFile } from '../platform/files.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
+import { readVersionedFile } from '../platform/versioned-files.ts'
 
 /**
  * The certificates by which this node knows the servers: the one that a server showed first, or that the
@@ -90,7 +91,8 @@ export class KnownServers {
 
   private read(): Map<string, string> {
     const known = new Map<string, string>()
-    for (const [index, line] of (readIfThere(this.file) ?? '').split('\n').entries()) {
+    const text = readVersionedFile('known-servers', this.file, readIfThere) ?? ''
+    for (const [index, line] of text.split('\n').entries()) {
       if (line.trim() === '') continue
       const [, address, fingerprint] = /^(\S+) ([0-9A-F]{2}(?::[0-9A-F]{2}){31})$/.exec(line.trim()) ?? []
       if (!address || !fingerprint)

@@ -10,8 +10,16 @@ import {
   writeSync,
 } from 'node:fs'
 import type { Batch } from '../model/batch.ts'
+import { requireSupportedVersion } from '../platform/storage-format.ts'
 import type { Header, SpoolRecord } from './frame.ts'
-import { decodeHeader, decodeRecord, encodeHeader, encodeRecord, HEADER_BYTES } from './frame.ts'
+import {
+  decodeFormatVersion,
+  decodeHeader,
+  decodeRecord,
+  encodeHeader,
+  encodeRecord,
+  HEADER_BYTES,
+} from './frame.ts'
 import type { Lost } from './losses.ts'
 
 /**
@@ -50,6 +58,18 @@ export class Segment {
       throw error
     }
     return new Segment(path, header, [], HEADER_BYTES, file)
+  }
+
+  /** Throws NewerFormatError if a later release wrote the file. */
+  static requireSupportedFormat(path: string): void {
+    const header = Buffer.alloc(HEADER_BYTES)
+    const file = openSync(path, 'r')
+    try {
+      readSync(file, header)
+    } finally {
+      closeSync(file)
+    }
+    requireSupportedVersion('spool', path, decodeFormatVersion(header) ?? 1)
   }
 
   /**

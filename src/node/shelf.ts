@@ -21,13 +21,15 @@ export class Shelf {
     this.nextFile = nextFile
   }
 
-  /** What the folder holds, with every bad tail cut. Throws what the file system throws. */
+  /** What the folder holds, with every bad tail cut. Throws NewerFormatError or a file system error. */
   static load(folder: string, log: Log): { shelf: Shelf; losses: Losses } {
     const segments: Segment[] = []
     const losses = new Losses()
     const names = readdirSync(folder)
       .filter((name) => NAME.test(name))
       .sort()
+    // Loading truncates and removes files, so all of them are checked first.
+    for (const name of names) Segment.requireSupportedFormat(join(folder, name))
     for (const name of names) {
       const path = join(folder, name)
       const loaded = Segment.load(path)

@@ -1,5 +1,5 @@
-import { readIfThere } from '../platform/files.ts'
 import type { Paths } from '../platform/paths.ts'
+import { readVersionedFile } from '../platform/versioned-files.ts'
 import type { LaneStatus } from './lane.ts'
 
 /**
@@ -30,10 +30,10 @@ export function silenceOf(paths: Paths, now = Date.now()): number | undefined {
   return now - updated > SILENT_MS ? Math.round((now - updated) / 1000) : undefined
 }
 
-/** Undefined if it says nothing, or not what it should. */
+/** Undefined if the file is missing, corrupt or of a newer format. */
 export function readStatus(paths: Paths): NotifierStatus | undefined {
   try {
-    return JSON.parse(readIfThere(paths.notifierStatus) ?? 'null') ?? undefined
+    return JSON.parse(readVersionedFile('notifier-status', paths.notifierStatus) ?? 'null') ?? undefined
   } catch {
     return undefined
   }

@@ -1,8 +1,27 @@
 /**
  * The newest format version that this release reads, by kind of stored data. Versions start at 1.
+ * docs/storage-formats.md describes each one and how to add a version.
  */
 export const FORMAT_VERSIONS = {
+  store: 1,
   history: 2,
+  statistics: 1,
+  spool: 1,
+  'cluster-state': 1,
+  identity: 1,
+  secrets: 1,
+  'service-secrets': 1,
+  'admin-password': 1,
+  'influx-password': 1,
+  'notifier-agreed': 1,
+  'notifier-alarm': 1,
+  'notifier-unrecorded': 1,
+  'notifier-status': 1,
+  'agent-state': 1,
+  'agent-credential': 1,
+  'agent-commands': 1,
+  'agent-status': 1,
+  'known-servers': 1,
 } as const
 
 export type StorageFormat = keyof typeof FORMAT_VERSIONS

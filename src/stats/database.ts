@@ -1,3 +1,4 @@
+import { NewerFormatError, requireSupportedVersion } from '../platform/storage-format.ts'
 import { Influx, Refused, type Series } from './influx.ts'
 import type { InfluxPlace } from './login.ts'
 import { COUNTERS, DATABASE, INFLUX_ADMIN, INFLUX_READER, POLICY, SAMPLES, STATE_POLICY } from './names.ts'
@@ -55,6 +56,10 @@ export class Database {
    * samples.
    */
   async ensure(days: number): Promise<void> {
+    // Changing the retention deletes samples, so the format is checked first. The database may not exist yet.
+    await this.progress().catch((error: unknown) => {
+      if (error instanceof NewerFormatError) throw error
+    })
     // InfluxDB deletes by the shard. Its own choice of their length, which it does not make again when it is
     // altered.
     const shard = days < 2 ? '1h' : days <= 180 ? '1d' : '7d'
@@ -86,10 +91,13 @@ export class Database {
     return refusal
   }
 
-  /** Undefined if nothing was ever written. Rejects if there is no database. */
+  /** Undefined if nothing was ever written. Rejects if there is no database, or it has a newer format. */
   async progress(): Promise<Progress | undefined> {
-    const [[series] = []] = await this.influx.query(`SELECT id, replid FROM ${state('progress')}`)
-    const [, id, replid] = series?.values[0] ?? []
+    const [[series] = []] = await this.influx.query(
+      `SELECT id, replid, formatVersion FROM ${state('progress')}`,
+    )
+    const [, id, replid, version] = series?.values[0] ?? []
+    requireSupportedVersion('statistics', `the InfluxDB database ${DATABASE}`, Number(version ?? 1))
     return typeof id === 'string' && typeof replid === 'string' ? { id, replid } : undefined
   }
 
@@ -102,6 +110,8 @@ export class Database {
 
   /** The times before which samples may be missing, ms since the epoch. */
   async gaps(): Promise<number[]> {
+    // Rejects for a newer format, whose gaps must not be filled.
+    await this.progress()
     const [[series] = []] = await this.influx.query(`SELECT "open" FROM ${state('gap')} WHERE "open" = true`)
     return (series?.values ?? []).map(([time]) => Number(time))
   }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { readIfFile, replaceFile } from '../platform/files.ts'
+import { replaceFile } from '../platform/files.ts'
 import type { Paths } from '../platform/paths.ts'
+import { readVersionedFile } from '../platform/versioned-files.ts'
 
 /** Where an InfluxDB is asked, and with which password as its administrator. */
 export interface InfluxPlace {
@@ -15,7 +16,7 @@ export const influxOf = (paths: Paths): InfluxPlace => ({
 
 /** A password that was made by chance; undefined as long as there is none. */
 export function passwordIn(file: string): string | undefined {
-  return /^([0-9a-f]{40})\n$/.exec(readIfFile(file) ?? '')?.[1]
+  return /^([0-9a-f]{40})\n$/.exec(readVersionedFile('influx-password', file) ?? '')?.[1]
 }
 
 /** The same; it is made now if there is none. Whoever may read the file may use it. */

@@ -1,5 +1,12 @@
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../platform/storage-format.ts'
+
 /** How the keys are laid out; lua/cluster.lua writes it into the store. */
-export const FORMAT = '1'
+export const FORMAT = String(FORMAT_VERSIONS.store)
+
+/** Throws NewerFormatError for the field `format` of a store that a later release has written. */
+export function requireSupportedStore(format: string | null | undefined): void {
+  requireSupportedVersion('store', 'the store', Number(format ?? 1))
+}
 
 /**
  * The names of the keys that readers use; lua/prelude.lua, the beginning of the only writer, has the whole

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { PROTOCOL_VERSION } from '../model/protocol.ts'
 import { tables } from '../tables/index.ts'
+import { FORMAT } from './keys.ts'
 import admission from './lua/admission.lua'
 import agents from './lua/agents.lua'
 import batch from './lua/batch.lua'
@@ -30,6 +31,7 @@ export function librarySource(prefix: string): string {
   return PARTS.join('\n')
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
+    .replace('@FORMAT@', FORMAT)
     .replace('@TOLD@', told.join(', '))
     .replace('@TABLES@', named.join(', '))
 }

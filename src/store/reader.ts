@@ -17,6 +17,7 @@ import type { Scheduled } from '../model/validation.ts'
 import type { StoredRow } from '../tables/table.ts'
 import { byNature } from '../text/natural.ts'
 import { HeldRows } from './held-rows.ts'
+import { requireSupportedStore } from './keys.ts'
 import type { Opened, OwnRedis } from './own-redis.ts'
 import { scanned } from './scan.ts'
 import { objectOf } from './stored-row.ts'
@@ -101,11 +102,12 @@ export class LocalReader implements StoreReader {
 
   async health(): Promise<StoreHealth> {
     const { redis, keys } = await this.opened()
-    const [[time, since, marks], [role], [refused, late]] = await Promise.all([
-      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n'),
+    const [[time, since, marks, format], [role], [refused, late]] = await Promise.all([
+      redis.hmget(keys.cluster, 'marker-time', 'writable-since', 'marker-n', 'format'),
       redis.call('ROLE') as Promise<[string]>,
       redis.hmget(keys.totals, 'refused', 'late'),
     ])
+    requireSupportedStore(format)
     return {
       markerTime: Number(time ?? 0),
       writableSince: Number(since ?? 0),

@@ -1,15 +1,19 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished } from 'vitest'
 import { HistoryFile } from '../../src/history/file.ts'
 import { stateAt } from '../../src/history/past.ts'
+import { Agent } from '../../src/node/agent.ts'
 import type { Log } from '../../src/platform/log.ts'
 import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import type { StorageFormat } from '../../src/platform/storage-format.ts'
 import { BEGIN_MS, CHANGES, END_MS, GAP, replayLinks } from './history-scenario.ts'
 
-const FIXTURES = join(import.meta.dirname, '../fixtures/formats')
+export const FIXTURES = join(import.meta.dirname, '../fixtures/formats')
 
 /** The paths of an empty machine that is removed when the test ends. */
 export function createRoot(): Paths {
@@ -24,13 +28,56 @@ export function createLog(): Log & { readonly lines: string[] } {
   return { lines, debug: () => {}, info: record, warning: record, error: record }
 }
 
-function writeWithParents(path: string, content: string | Uint8Array): void {
+export function writeWithParents(path: string, content: string | Uint8Array): void {
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, content)
 }
 
+/** The bytes of every file below a directory, in base64, by path. */
+export function readTree(directory: string): Record<string, string> {
+  const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((one) => one.isFile())
+  const paths = files.map(({ parentPath, name }) => join(parentPath, name))
+  return Object.fromEntries(paths.map((path) => [path, readFileSync(path, 'base64')]))
+}
+
+/** A machine with the files that 4e69027 wrote for these formats. */
+export function createRootWith(...formats: StorageFormat[]): Paths {
+  const paths = createRoot()
+  for (const format of formats) cpSync(join(FIXTURES, format, '1/4e69027'), paths.root, { recursive: true })
+  return paths
+}
+
+export const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'))
+
+/** Starts and stops an agent, which reads agent.json and writes it again. Its servers hang up on it. */
+export async function restartAgent(
+  paths: Paths,
+  servers: readonly string[],
+  log = createLog(),
+): Promise<void> {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  const readings = () => ({ start: () => {}, readAll: () => {}, stop: async () => {} })
+  const agent = new Agent({
+    paths,
+    servers,
+    port,
+    log,
+    readings,
+    host: 'leaf01',
+    machine: 'machine-1',
+    heartbeatMs: 1000,
+  })
+  agent.start()
+  await agent.stop()
+}
+
 export function installHistory(path: string, version: number): void {
-  writeWithParents(path, gunzipSync(readFileSync(join(FIXTURES, `history/${version}/history.db.gz`))))
+  const directory = join(FIXTURES, 'history', String(version))
+  const [commit = ''] = readdirSync(directory)
+  writeWithParents(path, gunzipSync(readFileSync(join(directory, commit, 'history.db.gz'))))
 }
 
 /** Asserts that the database holds everything that the history fixtures were generated from. */

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { readIfThere } from '../../platform/files.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
 
 const said = z.object({ configured: z.array(z.string()), servers: z.array(z.string()).min(1) })
 
@@ -11,7 +11,7 @@ const said = z.object({ configured: z.array(z.string()), servers: z.array(z.stri
  */
 export function serversNow(agentStatus: string, configured: readonly string[]): readonly string[] {
   try {
-    const found = said.parse(JSON.parse(readIfThere(agentStatus) ?? 'null'))
+    const found = said.parse(JSON.parse(readVersionedFile('agent-status', agentStatus) ?? 'null'))
     return found.configured.join() === configured.join() ? found.servers : configured
   } catch {
     return configured

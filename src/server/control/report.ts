@@ -4,7 +4,7 @@ import type { RedisReport, SentinelReport } from '../../model/cluster.ts'
 import { readIfFile } from '../../platform/files.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Services } from '../../platform/services.ts'
-import { keysUnder } from '../../store/keys.ts'
+import { keysUnder, requireSupportedStore } from '../../store/keys.ts'
 import { FORMER_ADMIN, MASTER_NAME } from '../../store/names.ts'
 import { pairs } from '../engine/call.ts'
 import type { LocalConnections } from '../engine/local.ts'
@@ -69,6 +69,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
   pipeline.hmget(
     keys.cluster,
+    'format',
     'marker-epoch',
     'marker-n',
     'marker-time',
@@ -101,6 +102,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const fenced = follows === NOWHERE.ip && number('master_port') === NOWHERE.port
   const settings = pairs((config as string[] | undefined) ?? [])
   const [
+    format,
     epoch,
     marker,
     markerTime,
@@ -112,6 +114,8 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
     clearText,
     ...restoring
   ] = (cluster as (string | null)[] | undefined) ?? []
+  // Without a report the control loop leaves this Redis alone, and shows the error as its status.
+  requireSupportedStore(format)
   const total = number('master_sync_total_bytes')
   const disk = await statfs(settings.get('dir') ?? '/')
   return {

@@ -1,41 +1,25 @@
 import { lstatSync } from 'node:fs'
-import { z } from 'zod'
 import type { ClusterList, Desired, Proposal } from '../../model/cluster.ts'
 import { Declined, refusals } from '../../model/refusal.ts'
-import { order } from '../../model/wire.ts'
-import { keepCopy, putAside, readIfFile, replaceFile } from '../../platform/files.ts'
+import { keepCopy, putAside, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
+import {
+  formatStateFile,
+  hasCorruptKey,
+  parseStateFile,
+  type State,
+  type StateFile,
+  updateStateFile,
+} from './state-file.ts'
 
-const schema = z.strictObject({
-  desired: z
-    .strictObject({ order, clusterId: z.string(), generation: z.number(), formed: z.boolean() })
-    .optional(),
-  /** What an operator asked for on this server and is not carried out yet. */
-  proposal: z
-    .strictObject({
-      id: z.string(),
-      order,
-      base: z.number(),
-      at: z.number(),
-      restore: z.string().optional(),
-      cancelled: z.ipv4().optional(),
-    })
-    .optional(),
-  /** The cluster that ended on this server: its former members are told. */
-  left: z.strictObject({ clusterId: z.string(), generation: z.number(), order }).optional(),
-  /** Certificates' fingerprints of the servers that this one was told of, by address, as first seen. */
-  pins: z.record(z.string(), z.string()),
-  /** The last epoch in which this server gave its vote, and to whom. */
-  vote: z.strictObject({ epoch: z.number(), to: z.string() }),
-})
-
-type State = z.infer<typeof schema>
+const INITIAL: State = { pins: {}, vote: { epoch: 0, to: '' } }
 
 /** What this server must still know after a power loss. Every change is on the disk before it is acted on. */
 export class ClusterState {
   private readonly path: string
   private readonly copy: string
-  private state: State = { pins: {}, vote: { epoch: 0, to: '' } }
+  private file: StateFile = { state: INITIAL, json: INITIAL }
 
   constructor(paths: Paths) {
     this.path = paths.clusterState
@@ -44,25 +28,25 @@ export class ClusterState {
 
   /**
    * A damaged file is mended from its copy, which is never older. Throws one sentence if there is none:
-   * acting on a guess could make a second cluster.
+   * acting on a guess could make a second cluster. Throws NewerFormatError if a later release wrote either.
    * @param tell is told what was mended
    */
   load(tell: (sentence: string) => void = () => {}): void {
+    const text = readVersionedFile('cluster-state', this.path)
+    const copyText = readVersionedFile('cluster-state', this.copy)
     if (!lstatSync(this.path, { throwIfNoEntry: false })) return
-    const text = readIfFile(this.path)
-    const own = stateIn(text)
-    if (own) {
-      this.state = own
-      if (text !== readIfFile(this.copy)) keepCopy(this.copy, fileTextOf(own))
+    const [own, copied] = [parseStateFile(text), parseStateFile(copyText)]
+    if (own && !(copied && hasCorruptKey(own, copied))) {
+      this.file = own
+      if (text !== copyText) keepCopy(this.copy, formatStateFile(own))
       return
     }
-    const copied = stateIn(readIfFile(this.copy))
     if (!copied)
       throw new Error(
         `${this.path} is damaged. It was left as it is: restore it, or remove it and run netq config ts add server with the cluster's servers here`,
       )
     const aside = putAside(this.path)
-    this.change(copied)
+    this.write(copied)
     tell(
       `${this.path} was damaged, and is as before again, from ${this.copy}; what was there is kept as ${aside}`,
     )
@@ -149,21 +133,19 @@ export class ClusterState {
     return true
   }
 
+  private get state(): State {
+    return this.file.state
+  }
+
   private change(state: State): void {
-    const text = fileTextOf(state)
+    this.write(updateStateFile(this.file, state))
+  }
+
+  private write(file: StateFile): void {
+    const text = formatStateFile(file)
     // First, so that it is never older: a vote that it does not know of could be given twice.
     keepCopy(this.copy, text)
     replaceFile(this.path, text, 0o600)
-    this.state = state
-  }
-}
-
-const fileTextOf = (state: State) => `${JSON.stringify(state, null, 2)}\n`
-
-function stateIn(text: string | undefined): State | undefined {
-  try {
-    return schema.parse(JSON.parse(text ?? ''))
-  } catch {
-    return undefined
+    this.file = file
   }
 }

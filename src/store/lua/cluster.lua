@@ -2,7 +2,7 @@
 
 -- How the keys are laid out (server/backup/contents.ts reckons with it): what has another number is not
 -- understood here.
-local FORMAT = '1'
+local FORMAT = '@FORMAT@'
 -- So many entries of a stream go at once: Redis' own limit, 10,000, is less than a few hosts can write in a
 -- second, and to free a million holds it up for so long that a Sentinel acts.
 local MAX_FORGOTTEN = 200000

@@ -1,0 +1,156 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { expect, onTestFinished, test } from 'vitest'
+import { CtsAuth } from '../../../src/app/cts-auth.ts'
+import { AgentDaemon } from '../../../src/app/netq-agent.ts'
+import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
+import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
+import { readAgent, serverStatus } from '../../../src/cli/agent-status.ts'
+import {
+  mendSecrets,
+  readAdminPassword,
+  readSecrets,
+  readServiceSecrets,
+} from '../../../src/config/secrets.ts'
+import { HistoryFile } from '../../../src/history/file.ts'
+import { Follower } from '../../../src/history/follower.ts'
+import { KnownServers } from '../../../src/node/known-servers.ts'
+import { serversNow } from '../../../src/node/relay/servers.ts'
+import { Spool } from '../../../src/node/spool.ts'
+import { readStatus } from '../../../src/notifier/status.ts'
+import type { Paths } from '../../../src/platform/paths.ts'
+import { Releasers } from '../../../src/platform/releasers.ts'
+import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
+import { observe } from '../../../src/server/control/report.ts'
+import { ClusterState } from '../../../src/server/members/state.ts'
+import { ensurePassword } from '../../../src/stats/login.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import { freshAddresses } from '../../support/addresses.ts'
+import {
+  createLog,
+  createRoot,
+  createRootWith,
+  FIXTURES,
+  readJson,
+  readTree,
+  writeWithParents,
+} from '../../support/format-fixtures.ts'
+import { startStore } from '../../support/redis.ts'
+
+const refusalFor = (path: string) =>
+  `${path} has format version 2, and this release of netq reads up to version 1. Nothing was changed`
+
+function writeNewer(path: string): void {
+  writeWithParents(
+    path,
+    path.endsWith('.json') ? '{"formatVersion":2,"layout":[]}\n' : '# formatVersion: 2\nlayout\n',
+  )
+}
+
+const DAEMONS = {
+  'cts-auth': CtsAuth,
+  'netq-agent': AgentDaemon,
+  'netq-notifier': NotifierDaemon,
+  'netq-stats-pushd': StatsPushd,
+}
+
+const daemonFiles = Object.entries(FILES_BY_DAEMON).flatMap(([daemon, files]) =>
+  Object.keys(files).map(
+    (file) => [daemon as keyof typeof DAEMONS, file as Exclude<keyof Paths, 'logs'>] as const,
+  ),
+)
+
+test.each(daemonFiles)('%s does not start with a newer %s, and writes nothing', async (name, file) => {
+  const paths = createRoot()
+  const [address] = freshAddresses()
+  writeNewer(paths[file])
+  const before = readTree(paths.root)
+  const ignore = () => {}
+  const manager = { ready: async () => {}, alive: ignore, stopping: ignore }
+  const daemon = new DAEMONS[name]({
+    paths,
+    address,
+    given: address,
+    manager,
+    log: createLog(),
+    releasers: new Releasers(),
+    logLevel: ignore,
+    end: ignore,
+  })
+  onTestFinished(() => daemon.stop())
+  await expect(daemon.start()).rejects.toThrow(refusalFor(paths[file]))
+  expect(readTree(paths.root)).toEqual(before)
+})
+
+test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
+  ['clusterState', (paths) => new ClusterState(paths).load()],
+  ['clusterStateCopy', (paths) => new ClusterState(paths).load()],
+  ['secrets', readSecrets],
+  ['secretsCopy', (paths) => mendSecrets(paths, () => {})],
+  ['serviceSecrets', readServiceSecrets],
+  ['admin', readAdminPassword],
+  ['influxPassword', (paths) => ensurePassword(paths.influxPassword)],
+  ['knownServers', (paths) => new KnownServers(paths.knownServers, createLog()).check('192.0.2.1', 'AB')],
+])('the reader of %s refuses a newer version instead of repairing it', (file, read) => {
+  const paths = createRootWith('cluster-state', 'secrets')
+  cpSync(paths.clusterState, paths.clusterStateCopy)
+  writeNewer(paths[file])
+  const before = readTree(paths.root)
+  expect(() => read(paths)).toThrow(refusalFor(paths[file]))
+  expect(readTree(paths.root)).toEqual(before)
+})
+
+test('a newer status file is not interpreted', () => {
+  const paths = createRootWith('agent-status', 'notifier-status')
+  for (const path of [paths.agentStatus, paths.notifierStatus])
+    writeFileSync(path, JSON.stringify({ ...readJson(path), formatVersion: 2 }))
+  const view = readAgent(paths, readJson(paths.agentStatus).pid)
+  expect(serverStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
+  expect(serversNow(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
+  expect(readStatus(paths)).toBeUndefined()
+})
+
+/** A spool whose first segment has a torn tail, followed by one whose version digit is 2. */
+function createSpool({ validChecksum }: { validChecksum: boolean }) {
+  const paths = createRoot()
+  const bytes = readFileSync(join(FIXTURES, '../captured/0.1.0/agent/spool/0000000002.seg'))
+  writeWithParents(join(paths.spool, '0000000002.seg'), Buffer.concat([bytes, Buffer.from('torn')]))
+  bytes.write('2', 7)
+  if (validChecksum) bytes.writeUInt32LE(crc32(bytes.subarray(0, 48)), 48)
+  const segment = join(paths.spool, '0000000003.seg')
+  writeFileSync(segment, bytes)
+  return { paths, segment, open: () => Spool.open(paths.spool, { capBytes: 2 ** 20 }, createLog()) }
+}
+
+test('a spool with a newer segment is refused before any segment is truncated or removed', () => {
+  const { paths, segment, open } = createSpool({ validChecksum: true })
+  const before = readTree(paths.root)
+  expect(open).toThrow(refusalFor(segment))
+  expect(readTree(paths.root)).toEqual(before)
+})
+
+test('a corrupt version digit does not keep the agent from opening its spool', () => {
+  const { segment, open } = createSpool({ validChecksum: false })
+  open().close()
+  expect(existsSync(segment)).toBe(false)
+})
+
+test('a newer store is not reported to the control loop, queried, or copied into the history', async () => {
+  const store = await startStore()
+  onTestFinished(store.stop)
+  const { admin, secrets } = store
+  const keys = keysUnder(secrets.prefix)
+  const services = { running: async (name: string) => (name === 'redis' ? { pid: 1 } : undefined) }
+  const report = () => observe(services as never, { redis: async () => admin } as never, secrets.prefix)
+  await admin.hset(keys.cluster, 'format', '1')
+  expect(await report()).toMatchObject({ redis: { role: 'master' } })
+  await admin.hset(keys.cluster, 'format', '2')
+  const refusal = refusalFor('the store')
+  expect(await report()).toEqual({ redisProblem: expect.stringContaining(refusal) })
+  await expect((await store.reader()).health()).rejects.toThrow(refusal)
+  const file = new HistoryFile(':memory:')
+  onTestFinished(() => file.close())
+  const follower = new Follower({ get: async () => ({ redis: admin, keys }) }, file, createLog())
+  await expect(follower.step()).rejects.toThrow(refusal)
+})

@@ -1,0 +1,261 @@
+import { X509Certificate } from 'node:crypto'
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { allEntriesOf } from '../../../lab/log.ts'
+import { statusOf } from '../../../src/answers/freshness.ts'
+import { unreadableOf } from '../../../src/answers/unreadable.ts'
+import { readAgent } from '../../../src/cli/agent-status.ts'
+import {
+  readAdminPassword,
+  readSecrets,
+  readServiceSecrets,
+  secretsFrom,
+  writeSecrets,
+} from '../../../src/config/secrets.ts'
+import { migrateHistory } from '../../../src/history/migration.ts'
+import { storedIn } from '../../../src/model/batch.ts'
+import { KnownServers } from '../../../src/node/known-servers.ts'
+import { serversNow } from '../../../src/node/relay/servers.ts'
+import { AgentSecret } from '../../../src/node/secret.ts'
+import { Spool } from '../../../src/node/spool.ts'
+import { UserCommands } from '../../../src/node/user-commands.ts'
+import { Notifier } from '../../../src/notifier/notifier.ts'
+import { stepOf } from '../../../src/notifier/settings.ts'
+import { readStatus } from '../../../src/notifier/status.ts'
+import { Unrecorded } from '../../../src/notifier/unrecorded.ts'
+import type { Paths } from '../../../src/platform/paths.ts'
+import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/storage-format.ts'
+import { contentsOfBackup } from '../../../src/server/backup/contents.ts'
+import { Scratch } from '../../../src/server/backup/scratch.ts'
+import { ensureDoorCertificate } from '../../../src/server/members/door-certificate.ts'
+import { loadIdentity } from '../../../src/server/members/identity.ts'
+import { ClusterState } from '../../../src/server/members/state.ts'
+import { ensurePassword } from '../../../src/stats/login.ts'
+import { keysUnder } from '../../../src/store/keys.ts'
+import {
+  createLog,
+  createRoot,
+  expectScenarioHistory,
+  FIXTURES,
+  installHistory,
+  readJson,
+  restartAgent,
+} from '../../support/format-fixtures.ts'
+
+/*
+ * Files that earlier commits wrote are read by the current code; the README in test/fixtures/formats says how
+ * they were made. Where a check compares the rewritten file with the fixture byte for byte, it also shows
+ * that the strict readers of 0.1.0 can read what this release writes.
+ */
+
+const TIME_MS = Date.UTC(2026, 11, 1)
+const SERVERS = ['192.0.2.1', '192.0.2.2', '192.0.2.3']
+const FINGERPRINT = Array(32).fill('AB').join(':')
+const KEY = '01'.repeat(32)
+
+/** A backup and an agent directory of f0105f5, which the restore tests share. */
+const CAPTURED = join(FIXTURES, '../captured/0.1.0')
+const captured = readJson(join(CAPTURED, 'made.json')) as {
+  marks: Record<string, number>
+  states: Record<string, Record<string, string>>
+  spooled: { seq: number; payload: string }[]
+}
+
+interface Fixture {
+  readonly format: StorageFormat
+  readonly version: number
+  readonly commit: string
+  install(paths: Paths): void
+}
+
+const installCapturedAgent = (paths: Paths) =>
+  cpSync(join(CAPTURED, 'agent'), dirname(paths.spool), { recursive: true })
+const installCapturedBackup = (paths: Paths) =>
+  cpSync(
+    join(CAPTURED, readdirSync(CAPTURED).find((name) => name.endsWith('.gz'))!),
+    join(paths.root, 'backup.gz'),
+  )
+
+const fixtures: Fixture[] = [
+  { format: 'store', version: 1, commit: 'f0105f5', install: installCapturedBackup },
+  { format: 'spool', version: 1, commit: 'f0105f5', install: installCapturedAgent },
+  { format: 'agent-state', version: 1, commit: 'f0105f5', install: installCapturedAgent },
+  ...readdirSync(FIXTURES, { recursive: true, encoding: 'utf8' }).flatMap((path): Fixture[] => {
+    const [, format, version, commit] = /^([\w-]+)\/(\d+)\/([0-9a-f]{7})$/.exec(path) ?? []
+    if (!commit) return []
+    const install = (paths: Paths) =>
+      format === 'history'
+        ? installHistory(paths.history, Number(version))
+        : cpSync(join(FIXTURES, path), paths.root, { recursive: true })
+    return [{ format: format as StorageFormat, version: Number(version), commit, install }]
+  }),
+]
+
+const readText = (path: string) => readFileSync(path, 'utf8')
+
+/** The statistics need InfluxDB: test/system/stats/format.test.ts reads their fixture. */
+const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Promise<void> | void> = {
+  async store(paths) {
+    const backup = join(paths.root, 'backup.gz')
+    const scratch = Scratch.make(paths)
+    onTestFinished(() => scratch.close())
+    await scratch.unpack(backup)
+    const redis = await scratch.load(backup)
+    const { prefix, marks } = await contentsOfBackup(redis, backup)
+    expect(Object.fromEntries(marks)).toEqual(captured.marks)
+    const keys = keysUnder(prefix)
+    const entries = await allEntriesOf(redis, keys.log)
+    for (const [host, rows] of Object.entries(captured.states)) {
+      const stored = Object.entries(await redis.hgetall(keys.state('link', host)))
+      expect(Object.fromEntries(stored.map(([key, text]) => [key, storedIn(text).row]))).toEqual(rows)
+      expect(entries.filter((entry) => entry.host === host)).toHaveLength(captured.marks[host]!)
+    }
+  },
+  async history(paths) {
+    await migrateHistory(paths.history, createLog(), { ready: async () => {}, alive: () => {} })
+    expectScenarioHistory(paths.history)
+  },
+  spool(paths) {
+    const spool = Spool.open(paths.spool, { capBytes: 2 ** 20 }, createLog())
+    onTestFinished(() => spool.close())
+    spool.reconcile(captured.marks.load1!)
+    expect(spool.after(captured.marks.load1!, 1000, 2 ** 20)).toMatchObject(captured.spooled)
+  },
+  'cluster-state'(paths) {
+    const state = new ClusterState(paths)
+    const before = readJson(paths.clusterState)
+    state.load()
+    expect(state.desired).toEqual({ order: SERVERS, clusterId: 'c0ffee000001', generation: 3, formed: true })
+    expect(state.proposal).toEqual({ id: 'p1', order: SERVERS.toReversed(), base: 3, at: TIME_MS })
+    expect(state.left).toEqual({ clusterId: 'c0ffee000000', generation: 2, order: ['192.0.2.1'] })
+    expect(state.pin('192.0.2.2')).toBe(FINGERPRINT)
+    expect(state.voteFor(7, '192.0.2.3')).toBe(false)
+    expect(state.voteFor(8, '192.0.2.3')).toBe(true)
+    expect(readJson(paths.clusterState)).toEqual({ ...before, vote: { epoch: 8, to: '192.0.2.3' } })
+  },
+  identity(paths) {
+    const [own, door] = [paths.identityCertificate, paths.door].map(
+      (path) => new X509Certificate(readText(path)).fingerprint256,
+    )
+    const identity = loadIdentity(paths)
+    expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: own })
+    expect(ensureDoorCertificate(paths, identity)).toBe(door)
+  },
+  secrets(paths) {
+    const before = readText(paths.secrets)
+    expect(readSecrets(paths)).toMatchObject({ key: KEY, prefix: 'nq:127722b43b270d739c4a32ea:' })
+    writeSecrets(paths, KEY)
+    expect(readText(paths.secrets)).toBe(before)
+  },
+  'service-secrets'(paths) {
+    const before = readText(paths.serviceSecrets)
+    const { prefix, reader, notifier } = secretsFrom(KEY)
+    expect(readServiceSecrets(paths)).toEqual({ prefix, reader, notifier })
+    writeSecrets(paths, KEY)
+    expect(readText(paths.serviceSecrets)).toBe(before)
+  },
+  'admin-password'(paths) {
+    expect(readAdminPassword(paths)).toBe('31fe5b68be220e06d0e5f5e507a7750cc8b6214f')
+  },
+  'influx-password'(paths) {
+    expect(ensurePassword(paths.influxPassword)).toBe('086b26d44d95ded04f54e8b6861ab8387957d729')
+  },
+  'notifier-agreed'(paths) {
+    expect(stepOf('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')
+  },
+  async 'notifier-alarm'(paths) {
+    const ignore = () => {}
+    const notifier = new Notifier({
+      paths,
+      log: createLog(),
+      statusOf,
+      unreadableOf,
+      logLevel: ignore,
+      looked: ignore,
+    })
+    notifier.start()
+    await notifier.stop()
+    expect(notifier).toHaveProperty('alarm.told', {
+      since: TIME_MS,
+      reason: 'no server is the master, or it does not answer',
+    })
+  },
+  async 'notifier-unrecorded'(paths) {
+    const unrecorded = new Unrecorded(paths.notifierUnrecorded, createLog())
+    const recorded: unknown[] = []
+    unrecorded.load()
+    await unrecorded.settle(async (records) => recorded.push(...records))
+    expect(recorded).toMatchObject([
+      { time: TIME_MS, integration: 'slack', tries: 2, event: { id: `writes-${TIME_MS}-end` } },
+    ])
+  },
+  'notifier-status'(paths) {
+    expect(readStatus(paths)).toMatchObject({ sends: true, lanes: { slack: { lastSent: TIME_MS } } })
+  },
+  async 'agent-state'(paths) {
+    const before = readJson(paths.agentState)
+    expect(before.learned).toHaveLength(3)
+    await restartAgent(paths, before.configured)
+    expect(readJson(paths.agentState)).toEqual({ ...before, machine: 'machine-1' })
+  },
+  'agent-credential'(paths) {
+    expect(new AgentSecret(paths, createLog()).credentials().secret).toBe(
+      'JJNL991xA7wBSVkri9x4AdszhYL0ZxiaiHpaf9qGQ2Q',
+    )
+  },
+  async 'agent-commands'(paths) {
+    const before = readText(paths.agentCommands)
+    const commands = [{ service: 'ntp', key: 'sync', always: true, periodSeconds: 60, command: 'true' }]
+    const runner = new UserCommands({
+      commands,
+      file: paths.agentCommands,
+      server: '192.0.2.1',
+      log: createLog(),
+    })
+    rmSync(paths.agentCommands)
+    runner.start()
+    await runner.stop()
+    expect(readText(paths.agentCommands)).toBe(before)
+  },
+  'agent-status'(paths) {
+    expect(readAgent(paths, readJson(paths.agentStatus).pid).status).toMatchObject({
+      state: 'searching',
+      inCluster: true,
+    })
+    expect(serversNow(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1', '127.0.0.2', '127.0.0.3'])
+  },
+  'known-servers'(paths) {
+    const before = readText(paths.knownServers)
+    const known = new KnownServers(paths.knownServers, createLog())
+    const other = FINGERPRINT.replaceAll('AB', 'CD')
+    expect(() => known.check('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
+    known.check('192.0.2.2', other)
+    expect(readText(paths.knownServers)).toBe(`${before}192.0.2.2 ${other}\n`)
+  },
+}
+
+const declared = Object.entries(FORMAT_VERSIONS).flatMap(([format, newest]) =>
+  Array.from({ length: newest }, (_, index) => `${format} ${index + 1}`),
+)
+
+test('every declared format version has a fixture, and every fixture a declared version', () => {
+  expect(new Set(fixtures.map(({ format, version }) => `${format} ${version}`))).toEqual(new Set(declared))
+})
+
+test('docs/storage-formats.md lists every format with its version', () => {
+  const page = readText(join(import.meta.dirname, '../../../docs/storage-formats.md'))
+  const rows = [...page.matchAll(/^\| `([\w-]+)` \| (\d+) \|/gm)]
+  expect(Object.fromEntries(rows.map(([, format, version]) => [format, Number(version)]))).toEqual(
+    FORMAT_VERSIONS,
+  )
+})
+
+test.each(fixtures.filter(({ format }) => format !== 'statistics'))(
+  '$format version $version, written by $commit, is read in full',
+  async ({ format, install }) => {
+    const paths = createRoot()
+    install(paths)
+    await checks[format as keyof typeof checks](paths)
+  },
+)
