@@ -114,7 +114,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
     clearText,
     ...restoring
   ] = (cluster as (string | null)[] | undefined) ?? []
-  // Without a report the control loop leaves this Redis alone, and shows the error as its status.
+  // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStore(format)
   const total = number('master_sync_total_bytes')
   const disk = await statfs(settings.get('dir') ?? '/')
