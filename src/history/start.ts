@@ -1,6 +1,7 @@
 import { logEntryOf, type RawEntry, storedIn } from '../model/batch.ts'
 import { timeOfEntry } from '../model/entry-id.ts'
 import { OBSERVED } from '../model/happenings.ts'
+import { RedisInfo } from '../store/info.ts'
 import type { Opened } from '../store/own-redis.ts'
 import { scanned } from '../store/scan.ts'
 import type { HistoryFile, HotEntry, PackedPiece } from './file.ts'
@@ -43,7 +44,7 @@ export async function baseOf({ redis, keys }: Opened, file: HistoryFile): Promis
   const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
   const marked = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
   const begin = Math.max(marked, last ? timeOfEntry(last[0]) : 0)
-  const replid = /^master_replid:(\w+)/m.exec(await redis.info('replication'))?.[1] ?? ''
+  const replid = new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
   return {
     pieces: pieces.map((piece) => ({ ...piece, ms: begin })),
     begin,

@@ -11,6 +11,7 @@ import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { openTheirs, publishFile } from '../platform/files.ts'
+import { AOF_DIRECTORY } from './aof-format.ts'
 
 /**
  * Holes in Redis' append only file. When its disk is full, Redis (7.0.15, measured) takes back what it could
@@ -51,7 +52,7 @@ export async function closeHoles(dataFolder: string): Promise<number> {
 
 /** The increments that have holes, with how many zeros that are, in bytes. */
 export async function* holesIn(dataFolder: string): AsyncGenerator<{ path: string; zeros: number }> {
-  const folder = join(dataFolder, 'appendonlydir')
+  const folder = join(dataFolder, AOF_DIRECTORY)
   const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.incr.aof')) : []
   for (const path of names.map((name) => join(folder, name))) {
     const file = increment(path)

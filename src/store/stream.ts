@@ -1,4 +1,5 @@
 import type { RawEntry } from '../model/batch.ts'
+import { RedisInfo } from './info.ts'
 import type { Opened } from './own-redis.ts'
 
 /** A part of one of the store's streams, as this server's copy has it. */
@@ -37,7 +38,7 @@ export async function readStream(
   })
   const back = Array.isArray(stream) ? oldestLeft(stream) : undefined
   return {
-    replid: /^master_replid:(\w+)/m.exec(String(info))?.[1] ?? '',
+    replid: new RedisInfo(info).text('master_replid') ?? '',
     entries: entries as RawEntry[],
     ...(back === undefined ? {} : { reachesBackTo: back }),
   }

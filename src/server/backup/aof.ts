@@ -5,12 +5,13 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { openTheirs, publishFile } from '../../platform/files.ts'
+import { AOF_DIRECTORY, AOF_MANIFEST, parseManifest } from '../../store/aof-format.ts'
 import { withoutHoles } from '../../store/holes.ts'
+import { RedisInfo } from '../../store/info.ts'
 
 /** How often the files are reopened because Redis has just put others in their place. */
 const TRIES = 20
 const CHUNK_BYTES = 1 << 20
-const MANIFEST = 'appendonly.aof.manifest'
 /** Redis puts off writing while its disk is slow, by 2 s at most; milliseconds. */
 const WRITTEN_MS = 5000
 
@@ -39,30 +40,37 @@ export class AofCopy {
    */
   static async written(redis: Redis, dataFolder: string): Promise<AofCopy> {
     for (const end = performance.now() + WRITTEN_MS; ; ) {
-      const info = await redis.info('persistence')
-      if (/^aof_last_write_status:err/m.test(info))
+      const info = new RedisInfo(await redis.info('persistence'))
+      if (info.text('aof_last_write_status') === 'err')
         throw new Error('Redis cannot write to its disk, so there is nothing to copy: see cts-redis.log')
-      if (/^aof_buffer_length:0\r?$/m.test(info)) return AofCopy.open(dataFolder)
-      if (performance.now() > end)
-        throw new Error(`Redis has not written to its disk for ${WRITTEN_MS / 1000} s: see cts-redis.log`)
+      let problem = `Redis has not written to its disk for ${WRITTEN_MS / 1000} s`
+      if (info.requireNumber('aof_buffer_length') === 0) {
+        const expectedBytes = info.requireNumber('aof_current_size')
+        const copy = await AofCopy.open(dataFolder)
+        // Fewer bytes mean a missing or truncated file, unless Redis has just rewritten the AOF.
+        if (copy.bytes >= expectedBytes) return copy
+        await copy.close()
+        problem = `the append-only file has ${copy.bytes} bytes on disk, but Redis wrote ${expectedBytes}`
+      }
+      if (performance.now() > end) throw new Error(`${problem}: see cts-redis.log`)
       await new Promise((resolve) => setTimeout(resolve, 10))
     }
   }
 
   /** @param dataFolder Redis' `dir`. Rejects with a sentence if there is nothing to copy. */
   private static async open(dataFolder: string): Promise<AofCopy> {
-    const folder = join(dataFolder, 'appendonlydir')
+    const folder = join(dataFolder, AOF_DIRECTORY)
     for (let tries = 0; tries < TRIES; tries++) {
-      const before = await textIn(folder, MANIFEST).catch(() => '')
+      const before = await textIn(folder, AOF_MANIFEST).catch(() => '')
       const handles: FileHandle[] = []
       try {
-        for (const name of filesInManifest(before)) handles.push(await openIn(folder, name))
+        for (const name of parseManifest(before)) handles.push(await openIn(folder, name))
         const files = await Promise.all(
           handles.map(async (handle) => ({ handle, bytes: (await handle.stat()).size })),
         )
         // What is open stays readable; a manifest that is the same after says that these were the files of
         // one moment.
-        if (handles.length > 0 && (await textIn(folder, MANIFEST)) === before) return new AofCopy(files)
+        if (handles.length > 0 && (await textIn(folder, AOF_MANIFEST)) === before) return new AofCopy(files)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
           await closeAll(handles)
@@ -77,6 +85,11 @@ export class AofCopy {
   /** How much there is to copy, in bytes. */
   get bytes(): number {
     return this.files.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  /** The offset in the copy at which the increments start. */
+  get baseBytes(): number {
+    return this.files[0]?.bytes ?? 0
   }
 
   /** Writes it compressed, and whole or not at all; `path` is readable for its owner and the group only. */
@@ -133,15 +146,6 @@ async function textIn(folder: string, name: string): Promise<string> {
   } finally {
     await handle.close()
   }
-}
-
-/**
- * Lines such as `file appendonly.aof.2.incr.aof seq 2 type i`: base (b) and increments (i) in order; history
- * (h) is going.
- */
-function filesInManifest(manifest: string): string[] {
-  const files = [...manifest.matchAll(/^file ([^\s/]+) seq \d+ type ([bi])$/gm)]
-  return files.sort((a, b) => Number(b[2] === 'b') - Number(a[2] === 'b')).map(([, name]) => name!)
 }
 
 async function closeAll(handles: readonly FileHandle[]): Promise<void> {

@@ -1,4 +1,4 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import {
   chownSync,
   closeSync,
@@ -8,7 +8,6 @@ import {
   readdirSync,
   readFileSync,
 } from 'node:fs'
-import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
@@ -18,7 +17,9 @@ import { type FileOwner, openTheirs } from '../../platform/files.ts'
 import { asServices, removeTheirs, servicesAccount } from '../../platform/groups.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { processState } from '../../platform/process.ts'
+import { type AofEncoding, checkAofFile, readEncoding } from '../../store/aof-format.ts'
 import { connect } from '../../store/connection.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { roomIn } from './room.ts'
 
 /** How often the room on the disk is looked at while a backup is unpacked, in bytes. */
@@ -33,7 +34,7 @@ const ANSWER_MS = 30_000
  * with the process that made it, however that ends. Nothing of it is ever taken over into the store as it is.
  */
 export class Scratch {
-  private readonly folder: string
+  readonly folder: string
   private readonly paths: Paths
   private readonly account: FileOwner | undefined
   /** What is put before a program that reads the backup, so that it is not root who does. */
@@ -41,6 +42,7 @@ export class Scratch {
   private child: ChildProcess | undefined
   private redis: Redis | undefined
   private ended = false
+  private encoding: AofEncoding | undefined
 
   private constructor(folder: string, paths: Paths) {
     this.folder = folder
@@ -95,16 +97,10 @@ export class Scratch {
     } catch (error) {
       throw new Error(unpackProblem(path, error as NodeJS.ErrnoException))
     }
-    await this.expectRedisData(path)
-    return bytes
-  }
-
-  private async expectRedisData(path: string): Promise<void> {
-    const handle = await open(this.file)
-    const { buffer } = await handle.read(Buffer.alloc(5), 0, 5, 0)
-    await handle.close()
-    if (!/^(REDIS|\*\d)/.test(buffer.toString('latin1')))
+    this.encoding = readEncoding(this.file)
+    if (this.encoding === undefined)
       throw new Error(`${path} is not a backup: what is packed in it are not the data of a Redis`)
+    return bytes
   }
 
   /** Loads what was unpacked. Rejects with a sentence if Redis cannot read all of it. */
@@ -123,7 +119,7 @@ export class Scratch {
       'auto-aof-rewrite-percentage': '0',
     }
     const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
-    this.handOver()
+    this.handOver([this.file])
     // It dies with this process, also where that is killed.
     const [command = '', ...rest] = [...this.as, 'setpriv', '--pdeathsig', 'KILL', 'redis-server', ...argv]
     this.child = spawn(command, rest, { stdio: 'ignore' })
@@ -133,7 +129,7 @@ export class Scratch {
       if (this.ended) throw new Error(`${path} cannot be loaded: ${this.whyNot()}`)
       try {
         this.redis ??= await connect({ path: socket, commandMs: ANSWER_MS })
-        if (/^loading:0/m.test(await this.redis.info('persistence'))) return this.redis
+        if (new RedisInfo(await this.redis.info('persistence')).text('loading') === '0') return this.redis
       } catch {
         this.redis?.disconnect()
         this.redis = undefined
@@ -145,16 +141,25 @@ export class Scratch {
   /**
    * Reads what was unpacked without loading it, which takes no memory. Rejects with a sentence if it is
    * damaged.
+   * @param baseBytes the offset at which the increments start
    */
-  read(path: string): Promise<void> {
-    this.handOver()
-    const [command = '', ...rest] = [...this.as, 'redis-check-aof', this.file]
-    return new Promise((resolve, reject) => {
-      execFile(command, rest, (error) => {
-        if (error) reject(new Error(`${path} is damaged: redis-check-aof cannot read all of it`))
-        else resolve()
-      })
-    })
+  async read(path: string, baseBytes: number): Promise<void> {
+    const files = [this.file]
+    if (this.encoding === 'valkey-rdb') {
+      // The checker stops at the end of Valkey's RDB, so the increments need a file of their own.
+      const increments = join(this.folder, 'increments.aof')
+      await pipeline(
+        createReadStream(this.file, { start: baseBytes }),
+        createWriteStream(increments, { flags: 'wx', mode: 0o600 }),
+      )
+      files.push(increments)
+    }
+    this.handOver(files)
+    for (const file of files) {
+      const result = await checkAofFile(file, this.as)
+      if (result === 'corrupt') throw new Error(`${path} is damaged: redis-check-aof cannot read all of it`)
+      if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
+    }
   }
 
   async close(): Promise<void> {
@@ -171,10 +176,10 @@ export class Scratch {
    * What was unpacked is the services' user's from here on: it is about to be read by a program that it may
    * deceive.
    */
-  private handOver(): void {
+  private handOver(files: readonly string[]): void {
     const { account } = this
     if (!account) return
-    for (const path of [this.file, this.folder]) chownSync(path, account.uid, account.gid)
+    for (const path of [...files, this.folder]) chownSync(path, account.uid, account.gid)
   }
 
   private get log(): string {
@@ -202,7 +207,10 @@ export class Scratch {
   /** What Redis wrote last, in an operator's words where they are known. */
   private whyNot(): string {
     const text = this.logged()
-    if (/Can't handle RDB format version/.test(text)) return 'it was made by a newer version of Redis'
+    if (/Can't handle RDB format version/.test(text))
+      return 'it was made by a newer version of Redis than this server runs. Install that version to restore it'
+    if (this.encoding === 'valkey-rdb' && !/Valkey/.test(text))
+      return 'it was made by Valkey 9 or later, whose format Redis cannot read. Install Valkey to restore it'
     if (/Unexpected end of file|Short read|truncated/i.test(text)) return 'it ends in the middle'
     if (/Bad file format/.test(text)) return 'it is damaged'
     const [last = 'Redis did not start'] = text.trim().split('\n').slice(-1)

@@ -10,17 +10,12 @@ import type { Paths } from '../../platform/paths.ts'
 import { openAsReader } from '../../store/own-redis.ts'
 import { amount } from '../../text/amount.ts'
 import { count } from '../../text/count.ts'
-import { AofCopy } from './aof.ts'
-import { contentsOf, contentsOfBackup, differenceOf } from './contents.ts'
 import { type BackupFile, backupName, backupsOf, type Role } from './files.ts'
 import { makeRoom, outdated } from './keep.ts'
-import { memoryAvailable } from './room.ts'
-import { Scratch } from './scratch.ts'
+import { writeVerifiedCopy } from './verified-copy.ts'
 
 /** A large store takes a while to tell the marks of its agents. Milliseconds. */
 const ANSWER_MS = 10_000
-/** What a copy takes in memory against the store that it is of. */
-const COPY_SHARE = 1.2
 /** A timer is not exact: a backup that is due within this time is due, in milliseconds. */
 const SLACK_MS = 30_000
 
@@ -68,31 +63,22 @@ export async function takeBackup(parts: BackupParts): Promise<BackupFile | strin
 async function make(parts: BackupParts, store: Redis, role: Role): Promise<BackupFile> {
   const { paths, settings, secrets, log } = parts
   const began = Date.now()
-  const before = await contentsOf(store, secrets.prefix)
-  const aof = await AofCopy.written(store, paths.redisData)
-  const name = freeName(role, backupsOf(paths), Date.now())
+  const name = freeName(role, backupsOf(paths), began)
   const fresh = join(paths.backup, `${name}.unchecked.new`)
-  const scratch = Scratch.make(paths)
-  try {
-    const needs = [paths.scratch, paths.backup].map((folder) => ({ folder, bytes: aof.bytes }))
-    const removed = await makeRoom(needs, backupsOf(paths))
-    if (removed.length > 0) log.warning(`removed ${count(removed.length, 'old backup')} to make room`)
-    await aof.writeTo(fresh)
-    const how = await check(scratch, fresh, store, before)
-    publish(paths, fresh, name, log)
-    const bytes = statSync(join(paths.backup, name)).size
-    for (const { path } of outdated(backupsOf(paths), settings, Date.now())) rmSync(path, { force: true })
-    log.info(
-      `made ${name}: ${amount(bytes, 'B')} of ${amount(aof.bytes, 'B')}, ${count(before.marks.size, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${how}`,
-    )
-    return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
-  } catch (error) {
-    rmSync(fresh, { force: true })
-    throw error
-  } finally {
-    await aof.close()
-    await scratch.close()
-  }
+  const { uncompressedBytes, agents, method } = await writeVerifiedCopy({
+    ...{ paths, store, prefix: secrets.prefix, target: fresh },
+    async reserveSpace(needs) {
+      const removed = await makeRoom(needs, backupsOf(paths))
+      if (removed.length > 0) log.warning(`removed ${count(removed.length, 'old backup')} to make room`)
+    },
+  })
+  publish(paths, fresh, name, log)
+  const bytes = statSync(join(paths.backup, name)).size
+  for (const { path } of outdated(backupsOf(paths), settings, Date.now())) rmSync(path, { force: true })
+  log.info(
+    `made ${name}: ${amount(bytes, 'B')} of ${amount(uncompressedBytes, 'B')}, ${count(agents, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${method}`,
+  )
+  return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
 }
 
 /**
@@ -102,29 +88,6 @@ async function make(parts: BackupParts, store: Redis, role: Role): Promise<Backu
 function freeName(role: Role, earlier: readonly BackupFile[], now: number): string {
   const name = backupName(role, now)
   return earlier.some((file) => file.name === name) ? freeName(role, earlier, now + 1000) : name
-}
-
-/**
- * Unpacks and loads it; where there is no memory for a second store, it is read through only.
- * @returns what was done
- */
-async function check(
-  scratch: Scratch,
-  path: string,
-  store: Redis,
-  before: Awaited<ReturnType<typeof contentsOf>>,
-): Promise<string> {
-  await scratch.unpack(path)
-  const [, used = '0'] = /^used_memory:(\d+)/m.exec(await store.info('memory')) ?? []
-  if (memoryAvailable() < COPY_SHARE * Number(used)) {
-    await scratch.read(path)
-    return 'read through, as there is no memory to load it'
-  }
-  const copy = await contentsOfBackup(await scratch.load(path), path)
-  const difference = differenceOf(copy, before, await contentsOf(store, before.prefix))
-  if (difference !== undefined)
-    throw new Error(`the copy is not like the store: ${difference}. It was thrown away`)
-  return 'loaded and compared'
 }
 
 /**

@@ -11,6 +11,7 @@ import { NEEDS_YES, type RestoreRequest } from '../../model/requests.ts'
 import type { Stage } from '../../model/stage.ts'
 import { type Say, type Step, steps } from '../../model/step.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { amount } from '../../text/amount.ts'
 import { type Contents, contentsOfBackup } from '../backup/contents.ts'
 import { pathOf } from '../backup/files.ts'
@@ -162,7 +163,7 @@ async function stageOf(
 
 /** What is in memory of a Redis, in bytes. */
 async function memoryUsedBy(redis: Redis): Promise<number> {
-  return Number(/^used_memory:(\d+)/m.exec(await redis.info('memory'))?.[1] ?? 0)
+  return new RedisInfo(await redis.info('memory')).requireNumber('used_memory')
 }
 
 /** Both states are in memory for a moment, so that there is never none. */

@@ -2,6 +2,7 @@ import type { Redis } from 'ioredis'
 import { type Connections, PROGRAMS, type Program } from '../../model/connections.ts'
 import type { Log } from '../../platform/log.ts'
 import { NotConnected } from '../../store/connection.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { count } from '../../text/count.ts'
 import { type Client, type Excess, excessOf, strangersIn } from '../engine/clients.ts'
 import type { LocalConnections } from '../engine/local.ts'
@@ -174,15 +175,14 @@ async function figuresOf(program: Program, connection: Redis): Promise<Omit<Conn
     if (error) throw error
     return value
   })
-  const field = (name: string) =>
-    Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(replies.join('\n'))?.[1] ?? 0)
+  const info = new RedisInfo(replies.join('\n'))
   const [, most] = (program === 'redis' ? replies.at(-1) : []) as string[]
   return {
-    connections: field('connected_clients'),
-    connectionsMax: field('maxclients'),
-    ...(most === undefined ? {} : { bytes: field('mem_clients_normal'), bytesMax: Number(most) }),
-    refused: field('rejected_connections'),
-    evicted: field('evicted_clients'),
+    connections: info.number('connected_clients'),
+    connectionsMax: info.number('maxclients'),
+    ...(most === undefined ? {} : { bytes: info.number('mem_clients_normal'), bytesMax: Number(most) }),
+    refused: info.number('rejected_connections'),
+    evicted: info.number('evicted_clients'),
   }
 }
 

@@ -4,6 +4,7 @@ import type { RedisReport, SentinelReport } from '../../model/cluster.ts'
 import { readIfFile } from '../../platform/files.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Services } from '../../platform/services.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { keysUnder, requireSupportedStore } from '../../store/keys.ts'
 import { FORMER_ADMIN, MASTER_NAME } from '../../store/names.ts'
 import { pairs } from '../engine/call.ts'
@@ -52,16 +53,6 @@ async function heardFrom<T>(
   }
 }
 
-/** `INFO` as a map of its fields. */
-function parseInfo(text: string): Map<string, string> {
-  return new Map(
-    text
-      .split('\r\n')
-      .filter((line) => line.includes(':'))
-      .map((line) => [line.slice(0, line.indexOf(':')), line.slice(line.indexOf(':') + 1)]),
-  )
-}
-
 async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const keys = keysUnder(prefix)
   const pipeline = redis.pipeline()
@@ -95,11 +86,10 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
       return error ? undefined : value
     },
   )
-  const fields = parseInfo(String(info))
-  const number = (name: string) => Number(fields.get(name) ?? 0)
-  const master = fields.get('role') === 'master'
-  const follows = fields.get('master_host')
-  const fenced = follows === NOWHERE.ip && number('master_port') === NOWHERE.port
+  const fields = new RedisInfo(info)
+  const master = fields.text('role') === 'master'
+  const follows = fields.text('master_host')
+  const fenced = follows === NOWHERE.ip && fields.number('master_port') === NOWHERE.port
   const settings = pairs((config as string[] | undefined) ?? [])
   const [
     format,
@@ -116,34 +106,34 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   ] = (cluster as (string | null)[] | undefined) ?? []
   // Without a report the control loop leaves this Redis alone, and logs the error.
   requireSupportedStore(format)
-  const total = number('master_sync_total_bytes')
+  const total = fields.number('master_sync_total_bytes')
   const disk = await statfs(settings.get('dir') ?? '/')
   return {
     role: master ? 'master' : 'replica',
-    ...(isFull(number) ? { memoryFull: true } : {}),
-    diskOk: fields.get('aof_last_write_status') !== 'err' && fields.get('rdb_last_bgsave_status') !== 'err',
+    ...(isFull(fields) ? { memoryFull: true } : {}),
+    diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
     ...(master || fenced || follows === undefined ? {} : { follows }),
     load: {
-      memoryUsed: number('used_memory'),
-      memoryMax: number('maxmemory'),
-      aofBytes: number('aof_current_size'),
+      memoryUsed: fields.number('used_memory'),
+      memoryMax: fields.number('maxmemory'),
+      aofBytes: fields.number('aof_current_size'),
       diskFree: disk.bavail * disk.bsize,
       diskTotal: disk.blocks * disk.bsize,
-      connections: number('connected_clients'),
+      connections: fields.number('connected_clients'),
     },
-    linkUp: fields.get('master_link_status') === 'up',
-    ...(fields.get('master_link_status') === 'up'
-      ? { silentSeconds: number('master_last_io_seconds_ago') }
+    linkUp: fields.text('master_link_status') === 'up',
+    ...(fields.text('master_link_status') === 'up'
+      ? { silentSeconds: fields.number('master_last_io_seconds_ago') }
       : {}),
-    everLinked: !master && number('master_link_down_since_seconds') !== -1,
-    loading: fields.get('loading') === '1',
+    everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
+    loading: fields.text('loading') === '1',
     ...(isOff(network as unknown[] | undefined) ? { closed: true } : {}),
     ...(former ? { letsFormerIn: true } : {}),
-    ...(fields.get('master_sync_in_progress') === '1'
-      ? { syncing: total > 0 ? Math.floor((100 * number('master_sync_read_bytes')) / total) : 0 }
+    ...(fields.text('master_sync_in_progress') === '1'
+      ? { syncing: total > 0 ? Math.floor((100 * fields.number('master_sync_read_bytes')) / total) : 0 }
       : {}),
-    offset: number(master ? 'master_repl_offset' : 'slave_repl_offset'),
-    replicas: onlineReplicas(fields),
+    offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
+    replicas: fields.listOnlineReplicas(),
     minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),
     priority: Number(settings.get('replica-priority') ?? 100),
     epoch: Number(epoch ?? 0),
@@ -162,9 +152,9 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
 }
 
 /** As Redis reckons before every command (getMaxmemoryState): what it holds for replicas does not count. */
-function isFull(info: (name: string) => number): boolean {
-  const most = info('maxmemory')
-  return most > 0 && info('used_memory') - info('mem_not_counted_for_evict') > most
+function isFull(info: RedisInfo): boolean {
+  const most = info.number('maxmemory')
+  return most > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > most
 }
 
 /** Of the answer of ACL GETUSER: `flags`, a list of them, `passwords` ... */
@@ -182,18 +172,6 @@ function restoreReport([id, at, ready, fence, restored]: readonly (string | null
     ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
     ...(restored ? { restored: { id: of, time: Number(time), name } } : {}),
   }
-}
-
-/** `slave0:ip=10.0.0.6,port=6379,state=online,offset=14,lag=0` */
-function onlineReplicas(fields: ReadonlyMap<string, string>): RedisReport['replicas'] {
-  const replicas = []
-  for (const [name, value] of fields) {
-    if (!/^slave\d+$/.test(name)) continue
-    const of = new Map(value.split(',').map((pair) => pair.split('=') as [string, string]))
-    if (of.get('state') !== 'online') continue
-    replicas.push({ ip: of.get('ip') ?? '', lag: Number(of.get('lag')), offset: Number(of.get('offset')) })
-  }
-  return replicas
 }
 
 async function sentinelReport(
@@ -232,7 +210,7 @@ async function sentinelReport(
     ...(Number(pairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')) > INFO_PERIOD_MS
       ? { slow: true }
       : {}),
-    tilt: parseInfo(String(info?.[1])).get('sentinel_tilt') === '1',
+    tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
     failover: flags.includes('failover_in_progress'),
     masterDown: flags.includes('s_down') || flags.includes('o_down'),
     // It cannot be asked.

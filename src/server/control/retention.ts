@@ -1,3 +1,5 @@
+import { RedisInfo } from '../../store/info.ts'
+
 /** What the store keeps at most, in milliseconds. */
 const KEEP_MS = 24 * 3600 * 1000
 /**
@@ -57,14 +59,16 @@ export interface Held extends Room {
  * read yet. The room for all that is on top (redis-conf.ts).
  */
 export function roomOf(info: string, config: readonly string[]): Room {
-  const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(info)?.[1] ?? 0)
+  const memory = new RedisInfo(info)
   const setting = (name: string) => Number(config[config.indexOf(name) + 1] ?? 0)
   const buffers =
-    field('mem_clients_normal') + field('mem_total_replication_buffers') + field('mem_aof_buffer')
-  const most = field('maxmemory') - setting('maxmemory-clients') - setting('repl-backlog-size')
+    memory.number('mem_clients_normal') +
+    memory.number('mem_total_replication_buffers') +
+    memory.number('mem_aof_buffer')
+  const most = memory.number('maxmemory') - setting('maxmemory-clients') - setting('repl-backlog-size')
   return {
-    taken: Math.max(0, field('used_memory') - buffers),
-    most: field('maxmemory') === 0 ? Number.MAX_SAFE_INTEGER : Math.max(0, most),
+    taken: Math.max(0, memory.number('used_memory') - buffers),
+    most: memory.number('maxmemory') === 0 ? Number.MAX_SAFE_INTEGER : Math.max(0, most),
   }
 }
 

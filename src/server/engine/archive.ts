@@ -12,6 +12,7 @@ import { dirname, join } from 'node:path'
 import { syncFolder } from '../../platform/files.ts'
 import { removeTheirs } from '../../platform/groups.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { AOF_DIRECTORY } from '../../store/aof-format.ts'
 
 const { O_DIRECTORY, O_NOFOLLOW } = constants
 
@@ -39,7 +40,7 @@ export function moveToArchive(paths: Paths, as: Kept = 'redis'): string {
 export function linkToArchive(paths: Paths): string {
   const place = newPlace(paths)
   // Held open: a link that takes the folder's place meanwhile leads nowhere.
-  const folder = openSync(join(paths.redisData, 'appendonlydir'), O_DIRECTORY | O_NOFOLLOW)
+  const folder = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
   try {
     const from = `/proc/self/fd/${folder}`
     mkdirSync(place, { mode: 0o750 })

@@ -1,6 +1,7 @@
 import type { Redis } from 'ioredis'
 import { Declined, refusals } from '../../model/refusal.ts'
 import { connect, type Target } from '../../store/connection.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { REDIS_PORT } from '../../store/names.ts'
 
 /**
@@ -47,7 +48,7 @@ export async function handOver(
   try {
     await master.call('CLIENT', 'PAUSE', PAUSE_MS, 'WRITE')
     try {
-      await promote(Number(field(await master.info('replication'), 'master_repl_offset')))
+      await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
       // An answer that is lost, or late, is none that says no.
       if (!(await isMaster(to, judge))) throw error
@@ -74,9 +75,9 @@ export async function takeOver(
   wanted: () => boolean = () => true,
 ): Promise<void> {
   for (const end = performance.now() + CATCH_UP_MS; ; ) {
-    const info = await successor.info('replication')
-    if (field(info, 'master_host') !== master) throw notTakenOver(`${ip} does not follow ${master}`)
-    const own = Number(field(info, 'slave_repl_offset'))
+    const info = new RedisInfo(await successor.info('replication'))
+    if (info.text('master_host') !== master) throw notTakenOver(`${ip} does not follow ${master}`)
+    const own = info.requireNumber('slave_repl_offset')
     if (!wanted() || own > offset) throw notTakenOver(`${master} has gone on meanwhile; nothing was changed`)
     if (own === offset) break
     if (performance.now() > end)
@@ -100,8 +101,4 @@ async function isMaster(host: string, judge: Target['judge']): Promise<boolean> 
   } catch {
     return false
   }
-}
-
-function field(info: string, name: string): string | undefined {
-  return new RegExp(`^${name}:(.*?)\r?$`, 'm').exec(info)?.[1]
 }

@@ -2,10 +2,18 @@ import { execFile } from 'node:child_process'
 import { chownSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { readIfFile } from '../../platform/files.ts'
 import { asServices, servicesAccount } from '../../platform/groups.ts'
 import type { Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { programs } from '../../platform/services.ts'
+import {
+  AOF_DIRECTORY,
+  AOF_MANIFEST,
+  checkAofFile,
+  isValkeyRdb,
+  parseManifest,
+} from '../../store/aof-format.ts'
 import { holesIn } from '../../store/holes.ts'
 import { count } from '../../text/count.ts'
 
@@ -14,12 +22,22 @@ import { count } from '../../text/count.ts'
  * ends while it loads, its own log alone would, which is for people.
  */
 export async function isDamaged(paths: Paths): Promise<boolean> {
-  const manifest = join(paths.redisData, 'appendonlydir/appendonly.aof.manifest')
-  const [command = '', ...rest] = [...asServices(paths), 'redis-check-aof', manifest]
-  return new Promise((resolve) => {
-    // An exit status of its own: one that could not be run, or was killed, has found nothing.
-    execFile(command, rest, { maxBuffer: 2 ** 24 }, (error) => resolve(error?.code === 1))
-  })
+  const directory = join(paths.redisData, AOF_DIRECTORY)
+  for (const file of listFilesToCheck(directory))
+    if ((await checkAofFile(file, asServices(paths))) === 'corrupt') return true
+  return false
+}
+
+/** Returns the manifest, which stands for all files; on Valkey, whose checker rejects it, each file. */
+function listFilesToCheck(directory: string): string[] {
+  const manifest = join(directory, AOF_MANIFEST)
+  try {
+    const files = parseManifest(readIfFile(manifest) ?? '').map((name) => join(directory, name))
+    return files.some(isValkeyRdb) ? files : [manifest]
+  } catch {
+    // The checker reports an unreadable manifest.
+    return [manifest]
+  }
 }
 
 /**

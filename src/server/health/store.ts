@@ -1,6 +1,7 @@
 import { ASKS_NOW_MS } from '../../model/enrolment.ts'
 import { HOST_LIMITATIONS, REACHED_MS } from '../../model/limitation.ts'
 import type { AgentRecord, StoreHealth } from '../../model/rows.ts'
+import { RedisInfo } from '../../store/info.ts'
 import { type Opened, type OwnRedis, redisForReader, type Service } from '../../store/own-redis.ts'
 import { LocalReader } from '../../store/reader.ts'
 import { roleIn } from '../../store/role.ts'
@@ -105,7 +106,7 @@ async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures>
     redis.xlen(keys.log),
     redis.hvals(keys.roles),
   ])
-  const field = (name: string) => Number(new RegExp(`^${name}:(\\d+)`, 'm').exec(memory)?.[1] ?? 0)
+  const info = new RedisInfo(memory)
   const health = await reader.health()
   const [known, asking] = await Promise.all([reader.agents(), reader.asking()])
   const now = Date.now()
@@ -120,8 +121,8 @@ async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures>
   // Anybody on the network can say this of an agent: a number that is none must not spoil the sum.
   const spooled = known.map(({ info }) => info.spooledBatches).map((n) => (n >= 0 && n < 1e12 ? n : 0))
   return {
-    memoryUsedBytes: field('used_memory'),
-    memoryMaxBytes: field('maxmemory'),
+    memoryUsedBytes: info.number('used_memory'),
+    memoryMaxBytes: info.number('maxmemory'),
     logEntries,
     agents,
     reporting,

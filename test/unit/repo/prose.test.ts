@@ -26,10 +26,6 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
   'src/notifier/channels/answer.ts': { why: 'answers of receivers', literals: ['*'] },
-  'src/server/backup/aof.ts': {
-    why: "Redis' manifest",
-    literals: ['/^file ([^\\s/]+) seq \\d+ type ([bi])$/gm'],
-  },
   'src/server/backup/files.ts': {
     why: 'names of files',
     literals: ['/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz$/'],
@@ -39,6 +35,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: [
       "/Can't handle RDB format version/",
       '/Unexpected end of file|Short read|truncated/i',
+      '/Valkey/',
       '/Bad file format/',
       'incorrect header check',
     ],

@@ -1,0 +1,78 @@
+import { rmSync } from 'node:fs'
+import { dirname } from 'node:path'
+import type { Redis } from 'ioredis'
+import type { Paths } from '../../platform/paths.ts'
+import { RedisInfo } from '../../store/info.ts'
+import { AofCopy } from './aof.ts'
+import { type Contents, contentsOf, contentsOfBackup, differenceOf } from './contents.ts'
+import { memoryAvailable } from './room.ts'
+import { Scratch } from './scratch.ts'
+
+/** Memory that loading a copy needs, relative to the store's own. */
+const COPY_MEMORY_FACTOR = 1.2
+
+interface CopyRequest {
+  readonly paths: Paths
+  readonly store: Redis
+  /** The cluster's key prefix. */
+  readonly prefix: string
+  /** Where the copy is written. The caller gives it its final name. */
+  readonly target: string
+  /** Called before anything is written; rejects if the disks cannot hold the copy. */
+  reserveSpace(needs: readonly { folder: string; bytes: number }[]): Promise<void>
+}
+
+interface VerifiedCopy {
+  readonly uncompressedBytes: number
+  readonly agents: number
+  /** How the copy was verified, for the log. */
+  readonly method: string
+}
+
+/**
+ * Copies the running store to a compressed file and verifies that file. Both scheduled backups and the safety
+ * copy before a restore are made here. On any failure the file is removed.
+ */
+export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedCopy> {
+  const { paths, store, prefix, target } = request
+  const before = await contentsOf(store, prefix)
+  const scratch = Scratch.make(paths)
+  let aof: AofCopy | undefined
+  try {
+    aof = await AofCopy.written(store, paths.redisData)
+    const { bytes } = aof
+    await request.reserveSpace([scratch.folder, dirname(target)].map((folder) => ({ folder, bytes })))
+    await aof.writeTo(target)
+    const method = await verify(request, scratch, before, aof.baseBytes)
+    return { uncompressedBytes: bytes, agents: before.marks.size, method }
+  } catch (error) {
+    rmSync(target, { force: true })
+    throw error
+  } finally {
+    await aof?.close()
+    await scratch.close()
+  }
+}
+
+/**
+ * Loads the copy and compares it with the store. Without the memory for a second store, the engine's checker
+ * reads it instead; AofCopy has already compared its size with the size that Redis reports.
+ */
+async function verify(
+  { store, target }: CopyRequest,
+  scratch: Scratch,
+  before: Contents,
+  baseBytes: number,
+): Promise<string> {
+  await scratch.unpack(target)
+  const usedBytes = new RedisInfo(await store.info('memory')).requireNumber('used_memory')
+  if (memoryAvailable() < COPY_MEMORY_FACTOR * usedBytes) {
+    await scratch.read(target, baseBytes)
+    return 'read through, as there is no memory to load it'
+  }
+  const copy = await contentsOfBackup(await scratch.load(target), target)
+  const difference = differenceOf(copy, before, await contentsOf(store, before.prefix))
+  if (difference !== undefined)
+    throw new Error(`the copy differs from the store and was deleted: ${difference}`)
+  return 'loaded and compared'
+}

@@ -1,0 +1,57 @@
+/**
+ * The fields of INFO that netq reads. Redis 7, Redis 8 and Valkey do not report the same set, so a test
+ * checks this list against each of them.
+ */
+export const INFO_FIELDS = [
+  ...['role', 'master_replid', 'master_repl_offset', 'slave_repl_offset', 'master_host', 'master_port'],
+  ...['master_link_status', 'master_last_io_seconds_ago', 'master_link_down_since_seconds'],
+  ...['master_sync_in_progress', 'master_sync_total_bytes', 'master_sync_read_bytes'],
+  ...['loading', 'aof_current_size', 'aof_buffer_length', 'aof_last_write_status', 'rdb_last_bgsave_status'],
+  ...['used_memory', 'maxmemory', 'mem_not_counted_for_evict', 'mem_clients_normal', 'mem_aof_buffer'],
+  ...['mem_total_replication_buffers', 'connected_clients', 'maxclients', 'rejected_connections'],
+  ...['evicted_clients', 'sentinel_tilt'],
+] as const
+
+type InfoField = (typeof INFO_FIELDS)[number]
+
+/** A parsed reply to INFO, from Redis or Sentinel. */
+export class RedisInfo {
+  private readonly fields = new Map<string, string>()
+
+  constructor(reply: unknown) {
+    for (const line of String(reply).split(/\r?\n/)) {
+      const colon = line.indexOf(':')
+      if (colon > 0) this.fields.set(line.slice(0, colon), line.slice(colon + 1))
+    }
+  }
+
+  text(name: InfoField): string | undefined {
+    return this.fields.get(name)
+  }
+
+  /** Returns 0 for an absent field: several appear only in one role or state. */
+  number(name: InfoField): number {
+    return Number(this.fields.get(name) ?? 0)
+  }
+
+  /** Throws for an absent field. For decisions where a silent 0 could lose data. */
+  requireNumber(name: InfoField): number {
+    const text = this.fields.get(name) ?? ''
+    if (!/^-?\d+$/.test(text)) throw new Error(`Redis does not report ${name} in INFO`)
+    return Number(text)
+  }
+
+  /** Parses the lines `slave0:ip=10.0.0.6,port=6379,state=online,offset=14,lag=0` of a master. */
+  listOnlineReplicas(): { ip: string; lag: number; offset: number }[] {
+    return [...this.fields].flatMap(([name, value]) => {
+      if (!/^slave\d+$/.test(name)) return []
+      const replica = new Map(value.split(',').map((pair) => pair.split('=') as [string, string]))
+      if (replica.get('state') !== 'online') return []
+      return {
+        ip: replica.get('ip') ?? '',
+        lag: Number(replica.get('lag')),
+        offset: Number(replica.get('offset')),
+      }
+    })
+  }
+}
