@@ -1,11 +1,12 @@
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Aside } from '../../model/cluster.ts'
+import { publishFile } from '../../platform/files.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { AofCopy } from '../backup/aof.ts'
 import { backupName } from '../backup/files.ts'
 import { makeRoom } from '../backup/keep.ts'
+import { writeVerifiedCopy } from '../backup/verified-copy.ts'
 import { newPlace } from '../engine/archive.ts'
 import type { LocalConnections } from '../engine/local.ts'
 import type { Action } from './decision.ts'
@@ -15,10 +16,12 @@ export class RestoreActor {
   private readonly paths: Paths
   private readonly local: LocalConnections
   private readonly log: Log
+  private readonly keyPrefix: () => string
   /** What became of the last copy that was put aside; undefined: there was none. */
   aside: Aside | undefined
 
-  constructor(parts: { paths: Paths; local: LocalConnections; log: Log }) {
+  constructor(parts: { paths: Paths; local: LocalConnections; log: Log }, keyPrefix: () => string) {
+    this.keyPrefix = keyPrefix
     this.paths = parts.paths
     this.local = parts.local
     this.log = parts.log
@@ -55,20 +58,29 @@ export class RestoreActor {
     )
   }
 
-  /** A copy of what this server holds, as a backup that can be restored itself. @returns where it is */
+  /**
+   * Writes the safety copy: a verified backup of the current data. The swap waits for it, so a copy that
+   * fails verification refuses the restore. @returns its path
+   */
   private async copy(): Promise<string> {
-    const redis = await this.local.redis()
-    const role = ((await redis.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
-    const aof = await AofCopy.written(redis, this.paths.redisData)
+    const { paths } = this
+    const store = await this.local.patientRedis()
+    const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+    const directory = newPlace(paths)
+    mkdirSync(directory, { mode: 0o750 })
+    const path = join(directory, backupName(role, Date.now()))
+    const target = `${path}.unchecked.new`
     try {
-      const place = newPlace(this.paths)
-      mkdirSync(place, { mode: 0o750 })
-      await makeRoom([{ folder: place, bytes: aof.bytes }], [])
-      const path = join(place, backupName(role, Date.now()))
-      await aof.writeTo(path)
+      await writeVerifiedCopy({
+        ...{ paths, store, prefix: this.keyPrefix(), target },
+        reserveSpace: async (needs) => void (await makeRoom(needs, [])),
+      })
+      publishFile(target, path)
       return path
-    } finally {
-      await aof.close()
+    } catch (error) {
+      // An empty directory would count against the number of safety copies that are retained.
+      rmSync(directory, { recursive: true, force: true })
+      throw error
     }
   }
 

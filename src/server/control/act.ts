@@ -81,7 +81,7 @@ export class Actor {
     this.becameMasterBy = this.state.desired?.formed ? CAUSES.failover : CAUSES.address
     this.outdated = new Set(parts.outdated)
     this.authorities = new Authorities(parts.paths, parts.state, parts.log.warning)
-    this.restore = new RestoreActor(parts)
+    this.restore = new RestoreActor(parts, () => this.secrets.prefix)
     this.membership = new Membership(parts)
     const shared = { ...parts, secrets: () => this.secrets, outdated: this.outdated }
     this.redisStarts = new RedisStarts(shared)

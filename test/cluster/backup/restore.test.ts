@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs'
-import { basename } from 'node:path'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { asAdmin } from '../../../lab/admin.ts'
 import type { LabServer } from '../../../lab/server.ts'
@@ -95,6 +95,32 @@ describe('a restore under load', () => {
       status: 1,
       err: expect.stringContaining('no backup was made: this server is a replica'),
     })
+  })
+})
+
+describe('a restore whose safety copy fails verification', () => {
+  test('is refused, and the current data stay', async () => {
+    const [, ts02, ts03] = cluster.servers
+    const name = await backupOn(ts02)
+    // Redis has the right data in memory and a wrong record of them on its disk.
+    const directory = join(ts03.paths.redisData, 'appendonlydir')
+    const base = join(
+      directory,
+      readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
+    )
+    writeFileSync(base, readFileSync(base).fill('?', 40))
+    const held = await agents.marksIn(ts02)
+    const { out, status } = await restore('ts02', name, 'yes')
+    expect(out).toMatch(
+      new RegExp(`${ts03.address} could not put aside .* cannot be loaded.*Nothing was changed`),
+    )
+    expect(status).toBe(1)
+    expect(await restoredOn('ts01')).toBeUndefined()
+    expect(storesPutAside(ts03.paths)).toEqual([])
+    await more(30)
+    agents.quiet()
+    await agents.caughtUp()
+    expect(await agents.faultsIn(cluster.named('ts01'), held)).toEqual([])
   })
 })
 
