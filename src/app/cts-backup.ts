@@ -1,12 +1,21 @@
 import { spawnSync } from 'node:child_process'
 import { appendFileSync, mkdirSync } from 'node:fs'
-import { readNetqConfig } from '../config/netq-yml.ts'
+import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
+import { backUpHistory } from '../history/backup/create.ts'
 import { EXIT } from '../model/exit.ts'
 import { isJournal, type Log, makeLog, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
+import { backupsOf } from '../server/backup/files.ts'
 import { wasAskedFor } from '../server/backup/now.ts'
+import { roomIn } from '../server/backup/room.ts'
 import { takeBackup } from '../server/backup/take.ts'
+
+/**
+ * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the
+ * uncompressed store twice.
+ */
+const STORE_RESERVE_FACTOR = 6
 
 /**
  * `cts-backup` makes a backup now; `cts-backup --due`, which the timer runs every 5 minutes, if the last is
@@ -31,10 +40,28 @@ async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this is no telemetry server: cts-auth has not run here yet')
-  const made = await takeBackup({ paths, secrets, settings, log, ifDue })
-  if (typeof made !== 'string' || ifDue) return EXIT.done
+  let status: number = EXIT.done
+  const afterBackup = (): Promise<void> =>
+    runHistoryBackup(paths, settings, log).catch((error: unknown) => {
+      log.error(`the history was not backed up: ${sentenceOf(error)}`)
+      status = EXIT.no
+    })
+  const made = await takeBackup({ paths, secrets, settings, log, ifDue, afterBackup })
+  if (typeof made !== 'string' || ifDue) return status
   log.info(`no backup was made: ${made}`)
   return EXIT.no
+}
+
+async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log: Log): Promise<void> {
+  await backUpHistory({
+    source: paths.history,
+    root: paths.historyBackups,
+    log,
+    // The history of a former database is retained for as long as a store backup from its time may be.
+    expireBeforeMs: Math.min(Date.now() - maxAgeMs, backupsOf(paths).at(-1)?.time ?? 0),
+    readSpareBytes: async () =>
+      (await roomIn(paths.historyBackups)) - STORE_RESERVE_FACTOR * (backupsOf(paths)[0]?.bytes ?? 0),
+  })
 }
 
 /** Under systemd rsyslog keeps what is written to standard error; what a person starts keeps it itself. */

@@ -2,6 +2,7 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { serviceSecrets } from '../config/secrets.ts'
 import { Backfill } from '../history/backfill.ts'
+import { HistoryImporter } from '../history/backup/import.ts'
 import { isDamage, openAnother, openHistory } from '../history/damaged.ts'
 import { pastDoor } from '../history/door.ts'
 import { Follower } from '../history/follower.ts'
@@ -20,6 +21,8 @@ import { VERSION } from '../version.ts'
 const OLD_MS = 60_000
 /** The same for the room that all of it takes: a host can send some 10 MB a second. */
 const ROOM_MS = 10_000
+/** How often the history directory is checked for a backup to import. */
+const IMPORT_POLL_MS = 1000
 
 /** The netq-history of one server: it keeps what the log of this server's own store says. */
 export class HistoryDaemon extends Daemon {
@@ -80,10 +83,22 @@ export class HistoryDaemon extends Daemon {
       door.closeAllConnections()
     })
     const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
+    const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
+      migrateHistory(path, log, manager),
+    )
+    releasers.add('the history import', () => importer.close())
+    // One loop for both sources: the database records the progress of a single transfer.
+    let backfillDueMs = 0
     const filling = new Loop(
-      'the past of other servers',
+      'history backfill',
       log,
-      mending(() => backfill.step(file, oldestKept(file, Date.now()))),
+      mending(async () => {
+        const importWaitMs = await importer.step(file)
+        if (importWaitMs !== undefined) return importWaitMs
+        if (performance.now() >= backfillDueMs)
+          backfillDueMs = (await backfill.step(file, oldestKept(file, Date.now()))) + performance.now()
+        return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
+      }),
     )
     releasers.add('the look at the other servers', () => filling.stop())
     await manager.ready()

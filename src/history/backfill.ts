@@ -11,7 +11,7 @@ import { forgetBefore } from './room.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
 /** How long to wait while nothing is missing, or nobody has it; milliseconds. */
-const IDLE_MS = 10_000
+export const BACKFILL_IDLE_MS = 10_000
 /** The least between two portions, in milliseconds; one that took longer is followed by a rest as long. */
 const REST_MS = 20
 /** A server that failed so often is not asked for a while, in milliseconds: another may have the same. */
@@ -65,7 +65,7 @@ export class Backfill {
    */
   async step(file: HistoryFile, oldest: number): Promise<number> {
     const fetching = fetchingIn(file) ?? (await this.choose(file, oldest))
-    if (!fetching) return IDLE_MS
+    if (!fetching) return BACKFILL_IDLE_MS
     const { server, from, until, after } = fetching
     const { only } = fetching.gap
     const begun = performance.now()
@@ -189,7 +189,11 @@ function missing(file: HistoryFile, oldest: number): Lack[] {
  * The longest part of a gap that another server knows, if it is worth its rows: each while brings all of
  * them, as they were at its beginning.
  */
-export function offered(gap: Gap, { begin, settled, gaps }: Span, oldest: number): Range | undefined {
+export function offered(
+  gap: Gap,
+  { begin, settled, gaps, restoredUntil }: Span,
+  oldest: number,
+): Range | undefined {
   const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
   const unknown = gaps.filter((one) => one.until > from && one.from < until)
   const ends = [...unknown.map((one) => one.from), until]
@@ -202,9 +206,10 @@ export function offered(gap: Gap, { begin, settled, gaps }: Span, oldest: number
   const [longest] = ranges.sort((a, b) => b.until - b.from - (a.until - a.from))
   const length = longest!.until - longest!.from
   const isWhole = longest!.from === gap.from && longest!.until === gap.until
+  const isRestored = restoredUntil !== undefined && longest!.until <= restoredUntil
   // What is not settled yet comes soon, and with it the rest.
   const least = settled < gap.until ? HOUR_MS : MINUTE_MS
-  return length > 0 && (isWhole || length >= least) ? longest : undefined
+  return length > 0 && (isWhole || isRestored || length >= least) ? longest : undefined
 }
 
 /** All of it is here now. What is left of the gap stays one. */

@@ -47,7 +47,15 @@ function figuresOf(file: HistoryFile, path: string): PastFigures {
     unknownMs += Math.max(0, until - Math.max(from, counted))
     counted = Math.max(counted, until)
   }
-  return { begin, until: marks.until, unknownMs, bytes: usedBytes(file), most: roomFor(file, path) }
+  return {
+    id: file.id(),
+    restoredUntil: file.restoredUntil(),
+    begin,
+    until: marks.until,
+    unknownMs,
+    bytes: usedBytes(file),
+    most: roomFor(file, path),
+  }
 }
 
 function answerTo(file: HistoryFile, text: string): PastAnswer {

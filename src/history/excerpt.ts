@@ -25,6 +25,8 @@ export interface Span {
   readonly begin: number
   /** What is younger can still be taken back by a change of master, and is not given out. */
   readonly settled: number
+  /** History up to this time came from a backup. It is final, however recent or short it is. */
+  readonly restoredUntil?: number
   readonly gaps: readonly { readonly from: number; readonly until: number }[]
   readonly shortened: readonly { readonly host: string; readonly since: number }[]
   /** Tables of which it keeps less. */
@@ -37,11 +39,16 @@ export function spanOf(file: HistoryFile): Span {
   if (begin === undefined || !marks)
     return { begin: 0, settled: 0, gaps: [], shortened: [], tables: [], damages: [] }
   const damages = damagesIn(file, { from: 0, until: marks.until }).sort((a, b) => a.until - b.until)
+  const restoredUntil = file.restoredUntil()
   return {
     begin: Math.max(begin, gaps.at(-GAPS - 1)?.until ?? 0, damages.at(-MOST_DAMAGES - 1)?.until ?? 0),
     // By how far the log was followed, not by the clock: a lost master that is back after an hour still has
     // what it gave out last.
-    settled: marks.until - SETTLED_MS,
+    settled: Math.max(
+      marks.until - SETTLED_MS,
+      Math.min(marks.until, restoredUntil ?? Number.NEGATIVE_INFINITY),
+    ),
+    ...(restoredUntil === undefined ? {} : { restoredUntil }),
     gaps: gaps.slice(-GAPS).map(({ from, until }) => ({ from, until })),
     shortened: file.shortened(),
     tables: file.tablesSince(),

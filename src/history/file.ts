@@ -1,6 +1,7 @@
 import type { LogEntry } from '../model/batch.ts'
 import type { Gap } from '../model/rows.ts'
 import { AgentsKept } from './agents-kept.ts'
+import { installJournal } from './backup/journal.ts'
 import { type Piece, unpacked } from './piece.ts'
 
 /**
@@ -46,6 +47,13 @@ export class HistoryFile extends AgentsKept {
   /** Throws if it cannot be opened, or is no such file. */
   constructor(path: string, readOnly = false) {
     super(path, { readOnly, schema: SCHEMA })
+    if (readOnly) return
+    try {
+      installJournal(this)
+    } catch (error) {
+      this.close()
+      throw error
+    }
   }
 
   /** What it takes of the disk. */

@@ -1,9 +1,8 @@
-import { createHash } from 'node:crypto'
 import type { LogEntry, RawEntry } from '../model/batch.ts'
 import { logEntryOf } from '../model/batch.ts'
 import { isBefore, timeOfEntry } from '../model/entry-id.ts'
 import type { Log } from '../platform/log.ts'
-import { requireSupportedStore } from '../store/keys.ts'
+import { digestStore, requireSupportedStore } from '../store/keys.ts'
 import type { Opened, OwnRedis } from '../store/own-redis.ts'
 import { Portion } from '../store/portion.ts'
 import { LocalReader } from '../store/reader.ts'
@@ -69,7 +68,7 @@ export class Follower {
     // A new server has no mark yet, and so no time at which anything is known.
     if (now === 0) return IDLE_MS
     if (!marks) return this.begin(opened, restored ?? '')
-    const store = digestOfStore(opened)
+    const store = digestStore(opened.keys)
     if (marks.store !== undefined && marks.store !== store)
       throw new OtherStore('it is of the cluster in which this server was before')
     if (marks.restored !== (restored ?? ''))
@@ -171,7 +170,7 @@ export class Follower {
       )
       this.file.setMarks({
         ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin },
-        store: digestOfStore(opened),
+        store: digestStore(opened.keys),
       })
     })
     if (before) this.log.warning(`what happened in ${ago(begin - before.until)} is not known here: ${why}`)
@@ -200,9 +199,6 @@ export class Follower {
     })
   }
 }
-
-/** A server that joins a cluster has another store from then on. What is in the keys is secret. */
-const digestOfStore = ({ keys }: Opened) => createHash('sha256').update(keys.log).digest('hex').slice(0, 16)
 
 /** What follows the newest entry that is here; or that the log has forgotten it, or never had it. */
 function following(

@@ -92,6 +92,20 @@ export class Ledger extends Database {
     this.setMark('sealed', String(ms))
   }
 
+  /** Identifies this database in backups. Undefined until a release with history backups has opened it. */
+  id(): string | undefined {
+    return this.mark('id')
+  }
+
+  /** The end of the newest history that was imported from a backup. */
+  restoredUntil(): number | undefined {
+    return this.numberOf('restored-until')
+  }
+
+  setRestoredUntil(ms: number): void {
+    this.setMark('restored-until', String(Math.max(ms, this.restoredUntil() ?? 0)))
+  }
+
   /** What is being fetched from another server, as `Backfill` left it; undefined: nothing. */
   fetching(): string | undefined {
     return this.mark('fetching')

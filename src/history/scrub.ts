@@ -6,7 +6,9 @@ import { DamagedPiece, isWhole } from './piece.ts'
 
 /** Bytes that are looked at in a second: 3.8 GB in an hour. */
 const BYTES = 2 ** 20
-const [SECOND_MS, DAY_MS] = [1000, 86_400_000]
+const SECOND_MS = 1000
+/** The wait after a complete pass. */
+export const SCRUB_INTERVAL_MS = 86_400_000
 
 /**
  * Reads all of the past once a day, so that what the disk has damaged is found while the other servers still
@@ -26,7 +28,7 @@ export class Scrub {
     const pieces = file.piecesAfter(this.last, BYTES)
     for (const { id, bytes } of pieces) if (!isWhole(bytes)) cutOut(file, id, this.log)
     this.last = pieces.at(-1)?.id ?? 0
-    return pieces.length > 0 ? SECOND_MS : DAY_MS
+    return pieces.length > 0 ? SECOND_MS : SCRUB_INTERVAL_MS
   }
 }
 

@@ -12,6 +12,7 @@ export const backupsSchema = z.object({
   every: z.number(),
   since: time,
   last: z.exactOptional(time),
+  history: z.exactOptional(z.object({ last: z.exactOptional(time) })),
   onMaster: z.exactOptional(z.boolean()),
 })
 

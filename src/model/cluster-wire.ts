@@ -133,6 +133,7 @@ export const answers = {
     z.object({
       begin: moment,
       settled: z.int(),
+      restoredUntil: z.exactOptional(moment),
       gaps: z
         .array(z.object({ from: moment, until: moment }))
         .max(1000)

@@ -185,6 +185,8 @@ export interface BackupsTold {
   readonly since: number
   /** When the newest was made; absent: there is none. */
   readonly last?: number
+  /** The newest history backup. Absent if the server has no history, or its release backs none up. */
+  readonly history?: { readonly last?: number }
   /** Only the master makes them. */
   readonly onMaster?: boolean
 }

@@ -9,6 +9,10 @@ export const damagedPiece = z.object({ id: z.int() })
 
 /** What netq-history says of the past that it keeps. Times in ms since the epoch. */
 export const pastFigures = z.object({
+  /** The id of the history database, as in the names of its backups. */
+  id: z.string().optional(),
+  /** The end of the newest history that was imported from a backup. */
+  restoredUntil: z.number().optional(),
   begin: z.number(),
   /** Up to this moment it has all that this server's copy has. */
   until: z.number(),

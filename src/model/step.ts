@@ -2,6 +2,7 @@ import { amount as decimalAmount } from '../text/amount.ts'
 import { count } from '../text/count.ts'
 import { ago } from '../text/duration.ts'
 import { clause, ended } from '../text/sentence.ts'
+import { isoSecond } from '../text/time.ts'
 import { obstacles } from './obstacle.ts'
 import { reasons } from './reason.ts'
 import { refusals } from './refusal.ts'
@@ -380,6 +381,14 @@ export const steps = vocabulary({
     (f) => `${f.path} is made: ${decimalAmount(f.bytes, 'B')}.`,
   ),
   'no-backup': kind({ log: text }, (f) => `No backup was made, and the earlier ones stay. Why: ${f.log}`),
+  'history-backed-up': kind(
+    { path: text, bytes: amount },
+    (f) => `The history is backed up in ${f.path}: ${decimalAmount(f.bytes, 'B')}.`,
+  ),
+  'history-not-backed-up': kind(
+    { log: text },
+    (f) => `The history backup failed. For the reason, see ${f.log}`,
+  ),
 
   // restore.
   reading: kind({ path: text }, (f) => `Reading ${f.path} ...`),
@@ -397,7 +406,30 @@ export const steps = vocabulary({
     'Agents wait for that, send what they still hold, and then their whole state; what they hold no more is noted as a gap.',
   ),
   'rest-stays': plain(
-    'The servers, their roles and their history, and the settings of the notifier stay as they are.',
+    'The servers, their roles, the list of failovers, and the settings of the notifier stay as they are.',
+  ),
+  'history-found': kind(
+    { path: text, from: amount, until: amount },
+    (f) =>
+      `History from ${isoSecond(f.from * 1000)} to ${isoSecond(f.until * 1000)} is in ${f.path}. It fills the time ranges that this cluster has no history for.`,
+  ),
+  'history-not-found': kind(
+    { path: text },
+    (f) => `No history backup for it was found beside the file or in ${f.path}, so no history is restored.`,
+  ),
+  'history-imported': kind(
+    { server: name },
+    (f) => `  ${f.server} has imported the history; any other servers copy it from there`,
+  ),
+  'history-importing': kind(
+    { server: name },
+    (f) =>
+      `  netq-history on ${f.server} imports the history in the background. To follow it: netq show past`,
+  ),
+  'history-not-imported': kind(
+    { server: name },
+    (f) =>
+      `The history was not imported on ${f.server}. The log of netq-history has the reason; fix it and restore again.`,
   ),
   brought: kind(
     { keys: amount, server: name },

@@ -46,6 +46,7 @@ export function pathsUnder(root: string) {
      */
     backup: at('var/log/backup'),
     earlierBackups: at('var/backup'),
+    historyBackups: at('var/backup/history'),
     backupLog: at('var/log/cts/cts-backup.log'),
     scratch: at('var/lib/cts/scratch'),
     /** The same for a restore, which root makes. */

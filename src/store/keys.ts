@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../platform/storage-format.ts'
 
 /** How the keys are laid out; lua/cluster.lua writes it into the store. */
@@ -43,3 +44,7 @@ export function keysUnder(prefix: string) {
     staged: `${prefix}r:`,
   }
 }
+
+/** Identifies a store without revealing its secret key prefix. It changes when a server joins a cluster. */
+export const digestStore = ({ log }: { readonly log: string }): string =>
+  createHash('sha256').update(log).digest('hex').slice(0, 16)

@@ -70,16 +70,28 @@ function backupsOf({ role, backups }: Server, { servers }: ClusterView, at: numb
   const { every, since, onMaster } = backups
   if (onMaster && role !== 'master') return []
   // Who has just become the master goes on from what the former one made.
-  const made = (onMaster ? servers : [{ backups }]).flatMap((one) => one.backups?.last ?? [])
-  const last = made.length > 0 ? Math.max(...made) : undefined
-  if (at - (last ?? since) > 2 * every + BACKUP_MS)
+  const makers = (onMaster ? servers : [{ backups }]).flatMap((one) => one.backups ?? [])
+  const checkAge = (what: string, timesMs: readonly number[]): Wrong[] => {
+    const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
+    if (at - (last ?? since) <= 2 * every + BACKUP_MS)
+      return last === undefined ? [{ unknown: `no ${what} was made yet` }] : []
     return [
       {
         failed:
-          last === undefined ? 'no backup was ever made' : `its last backup is of ${ago(at - last)} ago`,
+          last === undefined ? `no ${what} was ever made` : `its last ${what} is of ${ago(at - last)} ago`,
       },
     ]
-  return last === undefined ? [{ unknown: 'no backup was made yet' }] : []
+  }
+  const ofStore = checkAge(
+    'backup',
+    makers.flatMap(({ last }) => last ?? []),
+  )
+  // The history is backed up only after the store, so one finding covers both.
+  if (ofStore.length > 0 || !backups.history) return ofStore
+  return checkAge(
+    'history backup',
+    makers.flatMap(({ history }) => history?.last ?? []),
+  )
 }
 
 /** A test of each server that answers. */

@@ -26,6 +26,8 @@ export interface BackupParts {
   readonly log: Log
   /** Only if the last one is as old as the interval. */
   readonly ifDue: boolean
+  /** Runs after a successful backup, under the same lock. */
+  afterBackup(): Promise<void>
 }
 
 /**
@@ -53,7 +55,9 @@ export async function takeBackup(parts: BackupParts): Promise<BackupFile | strin
     const role: Role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
       return 'this server is a replica, and backups are made on the master only'
-    return await make(parts, store, role)
+    const made = await make(parts, store, role)
+    await parts.afterBackup()
+    return made
   } finally {
     store.disconnect()
     unlock()

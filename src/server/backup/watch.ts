@@ -1,6 +1,8 @@
+import { existsSync } from 'node:fs'
 import { readNetqConfig } from '../../config/netq-yml.ts'
 import type { BackupsTold } from '../../model/cluster.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { findNewestBackup } from '../../store/history-backup.ts'
 import { backupsOf } from './files.ts'
 
 /** How often it looks, in milliseconds. */
@@ -23,9 +25,13 @@ export class BackupWatch {
   async look(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)
     const [newest] = backupsOf(this.paths)
+    const historyMs = findNewestBackup(this.paths.historyBackups)?.manifest.createdMs
     this.told = {
       ...{ every: backup.intervalMs, since: this.since },
       ...(newest ? { last: newest.time } : {}),
+      ...(existsSync(this.paths.history)
+        ? { history: historyMs === undefined ? {} : { last: historyMs } }
+        : {}),
       ...(backup.on === 'master' ? { onMaster: true } : {}),
     }
     return LOOK_MS

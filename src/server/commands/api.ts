@@ -27,6 +27,7 @@ import {
 import { type Say, steps } from '../../model/step.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { findNewestBackup } from '../../store/history-backup.ts'
 import { jsonText } from '../../text/json-text.ts'
 import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
 import { backupsJson, backupsText } from '../backup/view.ts'
@@ -133,7 +134,8 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   })
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
     const restored = (await parts.controller.report()).redis?.restored
-    const shown = { made: backupsOf(parts.paths), aside: storesPutAside(parts.paths), restored }
+    const history = findNewestBackup(parts.paths.historyBackups)
+    const shown = { made: backupsOf(parts.paths), aside: storesPutAside(parts.paths), history, restored }
     return call.body?.json
       ? backupsJson(shown)
       : reply.type('text/plain').send(backupsText(shown, Date.now()))

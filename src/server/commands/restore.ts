@@ -22,6 +22,7 @@ import { clockOfMarks } from '../control/picture.ts'
 import { look, looks, within, writerIn } from './look.ts'
 import { followed } from './outcome.ts'
 import type { ServerParts, Stays } from './parts.ts'
+import { HistoryRestore } from './restore-history.ts'
 import { PeerStage } from './staging.ts'
 import { Telling } from './telling.ts'
 
@@ -59,19 +60,23 @@ export async function restoreBackup(
   const master = await masterNow(parts)
   const scratch = Scratch.make(parts.paths)
   const id = `${parts.self}-${randomUUID()}`
+  const history = new HistoryRestore(parts.paths, id, say)
   try {
     const backup = await readBackup(scratch, path)
     const contents = await contentsOfBackup(backup, path)
     for (const step of planOf(parts, contents, master)) say(step)
+    history.plan(path, contents.prefix)
     if (!request.yes) return NEEDS_YES
+    await history.stage()
     await bring(parts, { backup, contents, master, id, name }, say, stays)
   } catch (error) {
+    history.discard()
     const problem = error instanceof Error ? error.message : String(error)
     throw new Declined(refusals.of('not-restored', { problem }))
   } finally {
     await scratch.close()
   }
-  return followRestore(parts, id, name, say)
+  return followRestore(parts, id, name, history, say)
 }
 
 /** The server that takes writes now. */
@@ -176,7 +181,13 @@ function expectMemory(backup: number, { ip, redis }: ServerReport): void {
   )
 }
 
-async function followRestore(parts: RestoreParts, id: string, name: string, say: Say): Promise<number> {
+async function followRestore(
+  parts: RestoreParts,
+  id: string,
+  name: string,
+  history: HistoryRestore,
+  say: Say,
+): Promise<number> {
   const { controller } = parts
   const telling = new Telling(say)
   const exit = await followed({
@@ -192,7 +203,12 @@ async function followRestore(parts: RestoreParts, id: string, name: string, say:
       return undefined
     },
   })
-  if (exit === EXIT.done) return arrived(parts, id, name, say)
+  if (exit === EXIT.done) {
+    const importExit = await history.awaitImport(parts.self)
+    await arrived(parts, id, name, say)
+    return importExit
+  }
+  if (exit === EXIT.no) history.discard()
   if (exit !== undefined) return exit
   say(steps.of('not-done-yet', { reason: controller.doing }))
   say(steps.of('look-at-backups'))
@@ -200,7 +216,7 @@ async function followRestore(parts: RestoreParts, id: string, name: string, say:
 }
 
 /** Waits until every server that answers has it, and says who has not. */
-async function arrived(parts: RestoreParts, id: string, name: string, say: Say): Promise<number> {
+async function arrived(parts: RestoreParts, id: string, name: string, say: Say): Promise<void> {
   const order = parts.state.desired?.formed ? parts.state.desired.order : [parts.self]
   let missing: readonly string[] = order
   for await (const { reports } of looks(parts, within(ARRIVE_MS))) {
@@ -210,5 +226,4 @@ async function arrived(parts: RestoreParts, id: string, name: string, say: Say):
   const have = order.filter((ip) => !missing.includes(ip))
   if (have.length > 0) say(steps.of('restored', { name, servers: have }))
   if (missing.length > 0) say(steps.of('restored-later', { servers: missing }))
-  return EXIT.done
 }

@@ -44,6 +44,16 @@ it.each<[string, Partial<Server>, string]>([
     'its certificate has ended on 2026-11-22T15:00:00Z',
   ],
   ['an old backup', { backups: { ...backups, last: NOW - DAY } }, 'its last backup is of 1d:0h:0m:0s ago'],
+  [
+    'an old history backup',
+    { backups: { ...backups, last: NOW, history: { last: NOW - DAY } } },
+    'its last history backup is of 1d:0h:0m:0s ago',
+  ],
+  [
+    'no history backup for days',
+    { backups: { ...backups, last: NOW, history: {} } },
+    'no history backup was ever made',
+  ],
   ['no backup for days', { backups }, 'no backup was ever made'],
   ['a wrong clock', { clock: NOW - 90 * SECOND }, "its clock is 1m:30s behind the master's"],
 ])('%s fails the server', async (_, changed, reason) => {

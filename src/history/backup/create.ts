@@ -1,0 +1,227 @@
+import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { namesIn, publishFile, replaceFile, syncFolder } from '../../platform/files.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
+import {
+  formatChainName,
+  type HistoryBackup,
+  type HistoryBackupFile,
+  type HistoryChain,
+  hashFile,
+  listChains,
+  listManifests,
+  readManifest,
+  requireFiles,
+  sumBytes,
+} from '../../store/history-backup.ts'
+import { amount } from '../../text/amount.ts'
+import { HistoryFile } from '../file.ts'
+import { usedBytes } from '../room.ts'
+import { type Coverage, writeBase, writeIncrement } from './files.ts'
+
+/** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */
+const MAX_DELTA_FRACTION = 0.25
+const MIN_DELTA_LIMIT_BYTES = 16 * 2 ** 20
+/** A chain also ends at this age, which bounds its file count and the time that bit rot can go unnoticed. */
+const MAX_CHAIN_AGE_MS = 7 * 86_400_000
+/** Manifests and tails retained per chain, so that a slow copy of the directory still ends up usable. */
+const RETAINED_MANIFESTS = 3
+
+export interface HistoryBackupOptions {
+  /** The path of the history database. */
+  readonly source: string
+  /** The directory that holds the chains. */
+  readonly root: string
+  readonly log: Log
+  /** A backup of another history database is deleted if it was last updated before this time. */
+  readonly expireBeforeMs: number
+  /** Returns how many bytes may still be written below `root`. */
+  readSpareBytes(): Promise<number>
+}
+
+interface Source extends Pick<HistoryChain, 'store' | 'databaseId'> {
+  readonly bytes: number
+  /** An upper bound for the size of an increment after this journal row. */
+  estimateIncrementBytes(seq: number): number
+}
+
+/**
+ * Backs up the history database: incrementally where possible, else in full as a new chain. The manifest is
+ * written last, so an interrupted run leaves the previous backup valid.
+ * @returns undefined if this server has recorded no history yet
+ */
+export async function backUpHistory(options: HistoryBackupOptions): Promise<HistoryBackup | undefined> {
+  const { root, log } = options
+  if (!existsSync(options.source)) return undefined
+  const startedMs = Date.now()
+  const file = new HistoryFile(options.source, true)
+  try {
+    const source = describeSource(file)
+    if (!source) return undefined
+    mkdirSync(root, { recursive: true, mode: 0o750 })
+    for (const chain of listChains(root)) if (listManifests(chain).length === 0) removeChain(chain)
+    const isOwn = (chain: HistoryChain): boolean => chain.databaseId === source.databaseId
+    const ownChains = listChains(root).filter(isOwn)
+    const previous = ownChains[0] && readUsableBackup(ownChains[0], log)
+    const increment =
+      previous && !isChainFull(previous) ? await extendChain(options, source, previous) : undefined
+    const backup = increment ?? (await startChain(options, source, ownChains))
+    removeSupersededFiles(backup)
+    for (const chain of listChains(root)) {
+      const isExpired = statSync(chain.directory).mtimeMs < options.expireBeforeMs
+      if (chain.directory !== backup.directory && (isOwn(chain) || isExpired)) removeChain(chain)
+    }
+    const { files } = backup.manifest
+    const written = files.filter(
+      ({ name }) => !increment || !previous?.manifest.files.some((old) => old.name === name),
+    )
+    log.info(
+      `backed up the history ${increment ? 'incrementally' : 'in full'}: wrote ${amount(sumBytes(written), 'B')} ` +
+        `of ${amount(sumBytes(files), 'B')} in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`,
+    )
+    return backup
+  } finally {
+    file.close()
+  }
+}
+
+function describeSource(file: HistoryFile): Source | undefined {
+  const store = file.marks()?.store
+  if (store === undefined) return undefined
+  const databaseId = file.id()
+  if (databaseId === undefined) throw new Error('netq-history has not been restarted since the upgrade')
+  const estimateIncrementBytes = (seq: number): number => {
+    const [row] = file.all(
+      `select (select total(octet_length(text) + 100) from entry) + (select 1000 * count(*) from journal where seq > ?)
+         + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as bytes`,
+      seq,
+      seq,
+    )
+    return Number(row?.bytes)
+  }
+  return { store, databaseId, bytes: usedBytes(file), estimateIncrementBytes }
+}
+
+/** Returns the chain's newest backup if an increment can build on it. */
+function readUsableBackup(chain: HistoryChain, log: Log): HistoryBackup | undefined {
+  try {
+    const backup = { ...chain, manifest: readManifest(chain, listManifests(chain)[0] ?? '') }
+    requireFiles(backup)
+    return backup.manifest.historyVersion === FORMAT_VERSIONS.history ? backup : undefined
+  } catch (error) {
+    if (error instanceof NewerFormatError) throw error
+    log.warning(`replacing an incomplete history backup: ${sentenceOf(error)}`)
+    return undefined
+  }
+}
+
+function isChainFull({ startedMs, manifest: { files } }: HistoryBackup): boolean {
+  const limitBytes = Math.max(MIN_DELTA_LIMIT_BYTES, MAX_DELTA_FRACTION * (files[0]?.bytes ?? 0))
+  const deltas = files.filter(({ name }) => name.endsWith('.delta'))
+  return sumBytes(deltas) > limitBytes || Date.now() - startedMs > MAX_CHAIN_AGE_MS
+}
+
+/** Returns undefined if the journal does not continue `previous`. */
+async function extendChain(
+  options: HistoryBackupOptions,
+  source: Source,
+  previous: HistoryBackup,
+): Promise<HistoryBackup | undefined> {
+  const { position, files } = previous.manifest
+  await requireSpace(options, source.estimateIncrementBytes(position.seq))
+  const run = formatRun(Number.parseInt(listManifests(previous)[0] ?? '', 10) + 1)
+  const [delta, tail] = [
+    join(previous.directory, `${run}.delta.new`),
+    join(previous.directory, `${run}.tail.new`),
+  ]
+  const removePartialFiles = (): void => {
+    for (const path of [delta, tail]) rmSync(path, { force: true })
+  }
+  removePartialFiles()
+  try {
+    const coverage = writeIncrement(options.source, position, { delta, tail })
+    if (!coverage) return undefined
+    const added = coverage.position.seq === position.seq ? ['tail'] : ['delta', 'tail']
+    const retained = files.filter(({ name }) => !name.endsWith('.tail'))
+    return await commitRun(previous, run, coverage, retained, added)
+  } finally {
+    removePartialFiles()
+  }
+}
+
+async function startChain(
+  options: HistoryBackupOptions,
+  { store, databaseId, bytes }: Source,
+  ownChains: readonly HistoryChain[],
+): Promise<HistoryBackup> {
+  const reclaimableBytes = ownChains
+    .flatMap(({ directory }) => namesIn(directory).map((name) => statSync(join(directory, name)).size))
+    .reduce((sum, size) => sum + size, 0)
+  await requireSpace(options, bytes - reclaimableBytes)
+  if ((await options.readSpareBytes()) < bytes) {
+    // Otherwise a disk with space for one copy would retain an ever older one.
+    options.log.warning('no space for two history backups: deleting the previous one before writing the next')
+    for (const chain of ownChains) removeChain(chain)
+  }
+  // Later than any existing chain even if the clock was set back, because chains sort by this time.
+  const startedMs = Math.max(Date.now(), (ownChains[0]?.startedMs ?? 0) + 1)
+  const identity = { store, databaseId, startedMs }
+  const chain = { ...identity, directory: join(options.root, formatChainName(identity)) }
+  mkdirSync(chain.directory, { mode: 0o750 })
+  try {
+    syncFolder(options.root)
+    const run = formatRun(0)
+    const coverage = writeBase(options.source, join(chain.directory, `${run}.base.new`))
+    return await commitRun(chain, run, coverage, [], ['base'])
+  } catch (error) {
+    removeChain(chain)
+    throw error
+  }
+}
+
+/** Publishes the files `<run>.<kind>.new`, then the manifest that makes them part of the backup. */
+async function commitRun(
+  chain: HistoryChain,
+  run: string,
+  coverage: Coverage,
+  retained: readonly HistoryBackupFile[],
+  addedKinds: readonly string[],
+): Promise<HistoryBackup> {
+  const files = [...retained]
+  for (const kind of addedKinds) {
+    const name = `${run}.${kind}`
+    const path = join(chain.directory, name)
+    chmodSync(`${path}.new`, 0o640)
+    publishFile(`${path}.new`, path)
+    files.push({ name, bytes: statSync(path).size, sha256: await hashFile(path) })
+  }
+  const manifest = {
+    formatVersion: FORMAT_VERSIONS['history-backup'],
+    historyVersion: FORMAT_VERSIONS.history,
+    createdMs: Date.now(),
+    ...coverage,
+    files,
+  }
+  replaceFile(join(chain.directory, `${run}.json`), `${JSON.stringify(manifest)}\n`, 0o640)
+  return { ...chain, manifest }
+}
+
+function removeSupersededFiles(chain: HistoryChain): void {
+  for (const name of listManifests(chain).slice(RETAINED_MANIFESTS))
+    for (const file of [name.replace('.json', '.tail'), name])
+      rmSync(join(chain.directory, file), { force: true })
+}
+
+async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, bytes: number): Promise<void> {
+  const spareBytes = await readSpareBytes()
+  if (spareBytes >= bytes) return
+  throw new Error(
+    `it needs ${amount(bytes, 'B')} on the disk of ${root}, which has ${amount(Math.max(0, spareBytes), 'B')} ` +
+      'to spare. The previous history backup is unchanged; free space there, or mount a larger disk',
+  )
+}
+
+const formatRun = (run: number): string => String(run).padStart(6, '0')
+
+const removeChain = ({ directory }: HistoryChain): void => rmSync(directory, { recursive: true, force: true })

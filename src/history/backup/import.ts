@@ -1,0 +1,149 @@
+import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { namesIn } from '../../platform/files.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import { listStagedFiles } from '../../store/history-backup.ts'
+import { BACKFILL_IDLE_MS, Backfill } from '../backfill.ts'
+import { excerptOf, spanOf } from '../excerpt.ts'
+import { HistoryFile } from '../file.ts'
+import { oldestKept } from '../forget.ts'
+import { SCRUB_INTERVAL_MS, Scrub } from '../scrub.ts'
+import { applyIncrement } from './files.ts'
+
+/** Staged files of a restore that never took place are deleted after this time. */
+const STAGED_EXPIRY_MS = 3_600_000
+/** An import is abandoned after this many failures, because it suspends backfill from peers. */
+const MAX_FAILURES = 5
+const ACCEPTED_NAME = /^restore_(.+)\.db$/
+
+interface Import {
+  readonly backup: HistoryFile
+  readonly backfill: Backfill
+  /** Undefined once the backup has been scrubbed. */
+  scrub: Scrub | undefined
+}
+
+/**
+ * Imports the history backups that cts-auth stages for a restore. The files hold all the state, so an import
+ * continues after a crash:
+ *
+ * 1. Staged: `restore_<job>.<part>`. They wait until the store reports this restore as done.
+ * 2. Accepted: the base is renamed to `restore_<job>.db`, and each increment is applied to it and deleted.
+ * 3. Importing: the assembled database is scrubbed, serves as a backfill source, and is deleted.
+ *
+ * Backfill fills only time ranges that the local history lacks, so an import overwrites no recorded history.
+ */
+export class HistoryImporter {
+  private readonly directory: string
+  private readonly log: Log
+  private readonly migrate: (path: string) => Promise<void>
+  private current: Import | undefined
+  private failures = 0
+
+  /** @param migrate converts a database to the current format version */
+  constructor(directory: string, log: Log, migrate: (path: string) => Promise<void>) {
+    this.directory = directory
+    this.log = log
+    this.migrate = migrate
+  }
+
+  /** @returns the milliseconds until the next step, or undefined if there is nothing to import */
+  async step(file: HistoryFile): Promise<number | undefined> {
+    const job = this.findAcceptedJob() ?? this.acceptStagedJobs(file)
+    if (job === undefined || file.begin() === undefined) return undefined
+    try {
+      return await this.advance(job, file)
+    } catch (cause) {
+      this.close()
+      if (++this.failures >= MAX_FAILURES) {
+        this.remove(job)
+        file.setFetching(undefined)
+        this.log.error(
+          `the history was not restored: ${sentenceOf(cause)}. The backup is unchanged; fix the cause and restore again`,
+        )
+      }
+      // A plain error: the caller takes a corruption error for a fault of the local database and replaces it.
+      throw new Error(`importing the history backup failed: ${sentenceOf(cause)}`, { cause })
+    }
+  }
+
+  close(): void {
+    this.current?.backup.close()
+    this.current = undefined
+  }
+
+  private async advance(job: string, file: HistoryFile): Promise<number> {
+    const path = this.toDatabasePath(job)
+    if (!this.current) {
+      const increment = listStagedFiles(this.directory).find((staged) => staged.job === job)
+      if (increment) {
+        applyIncrement(path, increment.path)
+        rmSync(increment.path)
+        return 0
+      }
+      await this.migrate(path)
+      this.current = this.open(path)
+      // A transfer from a peer, or this one before a restart, starts over.
+      file.setFetching(undefined)
+    }
+    const { backup, backfill, scrub } = this.current
+    if (scrub) {
+      if (scrub.step(backup) === SCRUB_INTERVAL_MS) this.current.scrub = undefined
+      return 0
+    }
+    // The restored retention limits may not have reached the local database yet.
+    const oldestMs = Math.min(oldestKept(file, Date.now()), oldestKept(backup, Date.now()))
+    const waitMs = await backfill.step(file, oldestMs)
+    if (waitMs !== BACKFILL_IDLE_MS) return waitMs
+    file.setRestoredUntil(backup.marks()?.until ?? 0)
+    this.remove(job)
+    this.log.info('the history backup is imported')
+    return 0
+  }
+
+  private open(path: string): Import {
+    const backup = new HistoryFile(path)
+    const untilMs = backup.marks()?.until ?? 0
+    const backfill = new Backfill(
+      {
+        servers: async () => ['the backup'],
+        span: async () => ({ ...spanOf(backup), settled: untilMs, restoredUntil: untilMs }),
+        excerpt: async (_, asked) => excerptOf(backup, asked),
+      },
+      this.log,
+    )
+    return { backup, backfill, scrub: new Scrub(this.log) }
+  }
+
+  /** Jobs are accepted only while none is, so this returns the same job until that one is removed. */
+  private findAcceptedJob(): string | undefined {
+    return namesIn(this.directory)
+      .sort()
+      .flatMap((name) => ACCEPTED_NAME.exec(name)?.[1] ?? [])[0]
+  }
+
+  private acceptStagedJobs(file: HistoryFile): string | undefined {
+    // The history's own time, not the clock: after a long stop it has yet to learn of the restore.
+    const { restored = '', until = 0 } = file.marks() ?? {}
+    const [completedRestoreId] = restored.split(' ')
+    for (const { path, job, restoreId } of listStagedFiles(this.directory)) {
+      if (existsSync(this.toDatabasePath(job))) continue
+      // The first file of a job is its base.
+      if (restoreId === completedRestoreId) renameSync(path, this.toDatabasePath(job))
+      else if (until - statSync(path).mtimeMs > STAGED_EXPIRY_MS) rmSync(path)
+    }
+    return this.findAcceptedJob()
+  }
+
+  private remove(job: string): void {
+    this.close()
+    this.failures = 0
+    for (const staged of listStagedFiles(this.directory)) if (staged.job === job) rmSync(staged.path)
+    for (const suffix of ['-journal', '-wal', '-shm', ''])
+      rmSync(this.toDatabasePath(job) + suffix, { force: true })
+  }
+
+  private toDatabasePath(job: string): string {
+    return join(this.directory, `restore_${job}.db`)
+  }
+}

@@ -1,0 +1,144 @@
+/** The part of a restore that finds the history backup and hands it to netq-history. */
+import { createHash } from 'node:crypto'
+import { createReadStream, mkdirSync, rmSync } from 'node:fs'
+import { open } from 'node:fs/promises'
+import { dirname, join, resolve } from 'node:path'
+import { namesIn, openTheirs, syncFolder } from '../../platform/files.ts'
+import { servicesAccount } from '../../platform/groups.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { NewerFormatError } from '../../platform/storage-format.ts'
+import {
+  formatStagedName,
+  type HistoryBackup,
+  type HistoryBackupFile,
+  type HistoryChain,
+  listChains,
+  listManifests,
+  listStagedFiles,
+  readManifest,
+  requireFiles,
+  sumBytes,
+} from '../../store/history-backup.ts'
+import { digestStore, keysUnder } from '../../store/keys.ts'
+import { amount } from '../../text/amount.ts'
+import { roomIn } from './room.ts'
+
+/** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
+const IMPORT_SPACE_FACTOR = 2
+/** The servers of one cluster start their histories about this far apart; a second copy adds nothing. */
+const SAME_BEGIN_MS = 60_000
+
+/**
+ * Returns where the history for a store backup may be: beside the file; where it lies when /var/log/backup
+ * and /var/backup were copied with their paths; and in this server's own backups.
+ */
+function listHistoryRoots(paths: Paths, backupPath: string): string[] {
+  const copies = ['history', '../../backup/history'].map((path) => resolve(dirname(backupPath), path))
+  return [...new Set([...copies, paths.historyBackups])]
+}
+
+/**
+ * Finds the history of the cluster whose keys have this prefix: the most recent backup, and any that reach
+ * further back, as after a history database was replaced. Throws if there are some and none is usable.
+ */
+export function findHistoryBackups(paths: Paths, backupPath: string, prefix: string): HistoryBackup[] {
+  const store = digestStore(keysUnder(prefix))
+  const chains = listHistoryRoots(paths, backupPath)
+    .flatMap(listChains)
+    .filter((chain) => chain.store === store)
+  const problems: string[] = []
+  const usable = chains.flatMap((chain) => readNewestComplete(chain, problems) ?? [])
+  if (usable.length === 0 && problems.length > 0) throw toUnusableError(problems[0] ?? '')
+  const chosen: HistoryBackup[] = []
+  for (const backup of usable.sort((a, b) => b.manifest.untilMs - a.manifest.untilMs)) {
+    const coveredFromMs = chosen.at(-1)?.manifest.beginMs ?? Number.POSITIVE_INFINITY
+    if (backup.manifest.beginMs < coveredFromMs - SAME_BEGIN_MS) chosen.push(backup)
+  }
+  return chosen
+}
+
+/** A copy taken while cts-backup ran may lack the files of the newest manifest, but not of the one before. */
+function readNewestComplete(chain: HistoryChain, problems: string[]): HistoryBackup | undefined {
+  const names = listManifests(chain)
+  if (names.length === 0) problems.push(`${chain.directory} has no manifest`)
+  for (const name of names) {
+    try {
+      const backup = { ...chain, manifest: readManifest(chain, name) }
+      requireFiles(backup)
+      return backup
+    } catch (error) {
+      if (error instanceof NewerFormatError) throw error
+      problems.push(sentenceOf(error))
+    }
+  }
+  return undefined
+}
+
+/**
+ * Copies the backups into the history directory and verifies their checksums. netq-history imports them once
+ * the restore with this id is done (history/backup/import.ts).
+ */
+export async function stageHistory(
+  paths: Paths,
+  backups: readonly HistoryBackup[],
+  restoreId: string,
+): Promise<void> {
+  if (backups.length === 0) return
+  const directory = dirname(paths.history)
+  mkdirSync(directory, { recursive: true, mode: 0o750 })
+  const neededBytes = IMPORT_SPACE_FACTOR * sumBytes(backups.flatMap(({ manifest }) => manifest.files))
+  const spareBytes = await roomIn(directory)
+  if (spareBytes < neededBytes) {
+    throw new Error(
+      `Restoring the history needs ${amount(neededBytes, 'B')} on the disk of ${directory}, which has ` +
+        `${amount(Math.max(0, spareBytes), 'B')} to spare. Free space there`,
+    )
+  }
+  for (const [index, backup] of backups.entries()) {
+    for (const [part, file] of backup.manifest.files.entries())
+      await copyVerified(
+        paths,
+        backup,
+        file,
+        join(directory, formatStagedName(`${restoreId}_${index}`, part)),
+      )
+  }
+  syncFolder(directory)
+}
+
+/** Deletes what was staged for a restore that did not take place. */
+export function unstageHistory(paths: Paths, restoreId: string): void {
+  for (const staged of listStagedFiles(dirname(paths.history)))
+    if (staged.restoreId === restoreId) rmSync(staged.path, { force: true })
+}
+
+/** Whether netq-history has yet to finish with the files of this restore. */
+export const isImportPending = (paths: Paths, restoreId: string): boolean =>
+  namesIn(dirname(paths.history)).some((name) => name.includes(restoreId))
+
+async function copyVerified(
+  paths: Paths,
+  { directory }: HistoryBackup,
+  { name, sha256 }: HistoryBackupFile,
+  targetPath: string,
+): Promise<void> {
+  const path = join(directory, name)
+  // Exclusive creation follows no link that the service user, who owns the directory, put there.
+  await using target = await open(targetPath, 'wx', 0o640)
+  const hash = createHash('sha256')
+  for await (const chunk of createReadStream(path, { fd: openTheirs(path, true), highWaterMark: 2 ** 20 })) {
+    hash.update(chunk)
+    await target.appendFile(chunk)
+  }
+  if (hash.digest('hex') !== sha256) throw toUnusableError(`${path} does not match its checksum`)
+  const account = servicesAccount(paths)
+  if (account) await target.chown(account.uid, account.gid)
+  await target.sync()
+}
+
+const toUnusableError = (problem: string): Error =>
+  new Error(
+    `The history backup is unusable: ${problem}. Replace its directory with the history backup of another ` +
+      'server, or move it away to restore without history',
+  )
