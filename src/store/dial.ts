@@ -46,8 +46,13 @@ export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, 
  * @param redisPort where the Redis of the servers is in clear text
  * @param vrf the VRF in which the servers are; the default one if left out
  */
-export function dialAsAgent(known: KnownCertificates, redisPort: number, vrf: string | undefined): Dial {
-  const way = { ...LIMITS, ...(vrf === undefined ? {} : { vrf }) }
+export function dialAsAgent(
+  known: KnownCertificates,
+  redisPort: number,
+  vrf: string | undefined,
+  timeouts = LIMITS,
+): Dial {
+  const way = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
   const silentUntil = new Map<string, number>()
   const timesLate = new Map<string, number>()
   const secure = async (host: string, port: number): Promise<Dialled> => {

@@ -144,7 +144,7 @@ function story() {
       await cluster.waitForOutput(name, 'netq leaf07 show agents', /^leaf07 +Fresh /m)
     expect(await on('switch').system('hostname', 'switch')).toMatchObject({ status: 0 })
     await cluster.waitForOutput('ts03', 'netq switch show agents', /^switch +Fresh /m)
-  }, 120_000)
+  })
 
   it('refuses clear text, with every service as the user that it runs as, and allows it again', async () => {
     const everywhere = (choice: string) =>
@@ -168,7 +168,7 @@ function story() {
     await cluster.run('ts03', 'netq config ts set clear-text allowed')
     await everywhere('allowed')
     await cluster.waitUntilHealthy()
-  }, 120_000)
+  })
 
   it('holds everything once at the end, and no program of ours complained', async () => {
     await cluster.expectNothingLost()

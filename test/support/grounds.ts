@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, onTestFinished, vi } from 'vitest'
+import { afterEach, beforeEach, onTestFinished } from 'vitest'
 import { type LabNetwork, whyNoNetwork } from '../../lab/netns.ts'
 import { skip } from '../setup/skip.ts'
 import { Ground } from './ground.ts'
@@ -11,14 +11,8 @@ import { oneForAll } from './shared.ts'
 export let ground: Ground
 export let network: LabNetwork
 
-/** A machine with other work on it needs several times as long as an idle one. */
-function takeTime(): void {
-  vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 })
-}
-
 /** Each test of the file has a ground of its own on the loopback, on which nothing runs yet. */
 export function groundForEach(): void {
-  takeTime()
   beforeEach(() => {
     ground = Ground.onLoopback()
   })
@@ -31,7 +25,6 @@ export function groundForEach(): void {
  * comes last.
  */
 export function groundForAll(): void {
-  takeTime()
   oneForAll({
     start: async () => {
       ground = Ground.onLoopback()
@@ -44,7 +37,6 @@ export function groundForAll(): void {
 /** The same in network namespaces; the tests are skipped where there can be none. */
 export function groundInNamespacesForAll(): void {
   const why = whyNoNetwork()
-  takeTime()
   oneForAll({
     start: async () => {
       if (why !== undefined) skip(why)
@@ -62,7 +54,7 @@ export async function groundInNamespaces(): Promise<Ground> {
   const made = Ground.inNamespaces()
   ground = made.ground
   network = made.network
-  onTestFinished(() => made.ground.stop(), 60_000)
+  onTestFinished(() => made.ground.stop())
   await ground.form()
   return ground
 }

@@ -57,5 +57,5 @@ export function keepLogsOfFailures(machines: () => readonly Operated[]): void {
       }
     }
     process.stderr.write(`"${task.name}" failed: the logs of its machines are in ${folder}\n`)
-  }, 120_000)
+  })
 }

@@ -40,25 +40,21 @@ function taker(): { child: ChildProcess; said: () => string } {
   return { child, said: () => text }
 }
 
-const deadline = { timeout: 10_000 }
-
 it('one set-up waits for the other, and says for whom', async () => {
   const first = taker()
-  await expect.poll(first.said, deadline).toContain('has it')
+  await expect.poll(first.said).toContain('has it')
   expect(readFileSync(join(folder, 'd/lock'), 'utf8')).toBe(String(first.child.pid))
   const second = taker()
-  await expect
-    .poll(second.said, deadline)
-    .toBe(`Waiting for the set-up that process ${first.child.pid} is doing\n`)
+  await expect.poll(second.said).toBe(`Waiting for the set-up that process ${first.child.pid} is doing\n`)
   first.child.stdin?.end()
-  await expect.poll(second.said, deadline).toContain('has it')
-  await expect.poll(first.said, deadline).toContain('gave it back')
+  await expect.poll(second.said).toContain('has it')
+  await expect.poll(first.said).toContain('gave it back')
 })
 
 it('the lock of a set-up that was killed is free', async () => {
   const first = taker()
-  await expect.poll(first.said, deadline).toContain('has it')
+  await expect.poll(first.said).toContain('has it')
   first.child.kill('SIGKILL')
   const second = taker()
-  await expect.poll(second.said, deadline).toContain('has it')
+  await expect.poll(second.said).toContain('has it')
 })

@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
-import { onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { PATIENT } from '../../../lab/admin.ts'
 import { dialAsAgent } from '../../../src/store/dial.ts'
 import { REDIS_PORT, tlsPortBeside } from '../../../src/store/names.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { startStore } from '../../support/redis.ts'
-import { until } from '../../support/until.ts'
 
 test('an agent whose handshake is cut off, as by a promotion, comes to the same port again', async () => {
   const store = await startStore()
@@ -18,12 +18,9 @@ test('an agent whose handshake is cut off, as by a promotion, comes to the same 
   })
   onTestFinished(() => store.stop().finally(() => way.close()))
   await once(way.listen({ host, port }), 'listening')
-  const dial = dialAsAgent({ knows: () => true, check: () => {} }, REDIS_PORT, undefined)
-  // A busy machine is later than an agent waits.
-  await until('one search gets through', async () => {
-    connections = 0
-    const { redis, secure } = await dial({ host, port: REDIS_PORT })
-    redis.disconnect()
-    return secure
-  })
+  // The agent's own timeouts would make this a test of the machine's speed.
+  const dial = dialAsAgent({ knows: () => true, check: () => {} }, REDIS_PORT, undefined, PATIENT)
+  const { redis, secure } = await dial({ host, port: REDIS_PORT })
+  redis.disconnect()
+  expect({ secure, connections }).toEqual({ secure: true, connections: 2 })
 })

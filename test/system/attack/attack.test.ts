@@ -74,7 +74,7 @@ test.each<[AttackName, typeof ALL]>([
     const before = history.acknowledged()
     const found = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
     const { redisBytes, sentinelBytes } = found
-    expectHarmless(found, cluster.addresses[0]!)
+    expectHarmless(found)
     expect(history.acknowledged()).toBeGreaterThan(before)
     expect(redisBytes / 2 ** 20).toBeLessThan(most.redis)
     expect(sentinelBytes / 2 ** 20).toBeLessThan(most.sentinel)

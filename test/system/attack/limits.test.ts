@@ -24,7 +24,7 @@ const attacked = async (name: AttackName) => {
   const { history } = cluster
   const before = history.acknowledged()
   const finding = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
-  expectHarmless(finding, cluster.addresses[0]!)
+  expectHarmless(finding)
   expect(history.acknowledged()).toBeGreaterThan(before)
   return finding
 }

@@ -11,7 +11,6 @@ const STORIES_A_SEED = 60
 
 test.each(SEEDS)(
   'whatever happens to the servers: one master, agreement and every acknowledged write in the end (seed %i)',
-  { timeout: 120_000 },
   (seed) => {
     fc.assert(
       fc.property(story, (one) => {
@@ -150,9 +149,7 @@ test('the simulation finds it where nobody is elected after a full stop (trap 6)
   expect(wrong.join('\n')).toMatch(/not whole after/)
 })
 
-test('a change that was asked for is made, whichever cts-auth is killed meanwhile (P4)', {
-  timeout: 120_000,
-}, () => {
+test('a change that was asked for is made, whichever cts-auth is killed meanwhile (P4)', () => {
   fc.assert(
     fc.property(interrupted, (one) => {
       expect(playInterrupted(one)).toEqual([])
@@ -161,9 +158,7 @@ test('a change that was asked for is made, whichever cts-auth is killed meanwhil
   )
 })
 
-test('a change that is taken back is made everywhere or nowhere, whichever cts-auth is killed meanwhile (P4)', {
-  timeout: 120_000,
-}, () => {
+test('a change that is taken back is made everywhere or nowhere, whichever cts-auth is killed meanwhile (P4)', () => {
   fc.assert(
     fc.property(takenBack, (one) => {
       expect(playInterrupted(one)).toEqual([])

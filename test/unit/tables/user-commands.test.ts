@@ -43,7 +43,7 @@ const commands = (mark: string) => `user-commands:
     commands: [{ period: 60, key: unmeant, command: 'true' }]
 `
 
-it("an operator's commands are run, and shown as services", { timeout: 90_000 }, async () => {
+it("an operator's commands are run, and shown as services", async () => {
   const { root, paths } = node('')
   writeFileSync(join(paths.netqConfigFolder, 'netq-agent-commands.yml'), commands(join(root, 'mark')))
   const { userCommands } = await readNetqConfig(paths)
@@ -61,7 +61,7 @@ it("an operator's commands are run, and shown as services", { timeout: 90_000 },
         .join(' '),
     )
   await expect
-    .poll(() => shown(), { timeout: 60_000 })
+    .poll(() => shown())
     .toEqual(['misc:kept ok', 'web:missing error', 'web:ping error', 'web:words ok'])
   expect(existsSync(join(root, 'mark'))).toBe(true)
   expect(shown({ name: 'web', status: true, ok: true })).toEqual(['web:words ok'])
