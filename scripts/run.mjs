@@ -2,11 +2,13 @@
  * `node scripts/run.mjs <what> [arguments...]`, with any Node from 18 on: sets up what is missing (the
  * system's programs, the npm packages with Node 24, the bundles), then does it with Node 24.
  */
-import { dirname, join } from 'node:path'
+import { execFileSync } from 'node:child_process'
+import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { build, bundlesAreCurrent } from './build.mjs'
 import { check } from './check.mjs'
 import { runHere } from './child.mjs'
+import { ENGINE_PACKAGES, ENGINE_PATHS, ensureEngine } from './engines.mjs'
 import { withLock } from './lock.mjs'
 import { installModules, modulesAreCurrent } from './modules.mjs'
 import { Sentence } from './sentence.mjs'
@@ -36,6 +38,20 @@ const testTarget = (defaults) => ({
   },
 })
 
+/**
+ * Runs the engine tests, or those that the arguments name, with another engine first on the PATH.
+ * @param {string} name
+ * @returns {Target}
+ */
+const engineTarget = (name) => ({
+  needs: [],
+  async run(args) {
+    process.env.PATH = [await ensureEngine(root, name), process.env.PATH].join(delimiter)
+    process.stdout.write(execFileSync('redis-server', ['--version']))
+    return testTarget(ENGINE_PATHS).run(args)
+  },
+})
+
 /** @type {Record<string, Target>} */
 const targets = {
   demo: { needs: ['system', 'bundles'], run: runs('dist/demo.js') },
@@ -47,6 +63,7 @@ const targets = {
   test: testTarget(DEFAULT_PATHS),
   'test:all': testTarget(Object.keys(TIERS).map((tier) => `test/${tier}/`)),
   ...Object.fromEntries(Object.keys(TIERS).map((tier) => [`test:${tier}`, testTarget([`test/${tier}/`])])),
+  ...Object.fromEntries(Object.keys(ENGINE_PACKAGES).map((name) => [`test:${name}`, engineTarget(name)])),
   lab: { needs: ['system', 'machines', 'bundles', 'packages'], run: runs('dist/machines.js') },
   'lab attack': { needs: ['system', 'bundles'], run: runs('dist/attack.js') },
   'lab fabric': { needs: ['system', 'fabric', 'bundles'], run: runs('dist/fabric.js') },

@@ -250,9 +250,7 @@ describe('on a server', () => {
     )
   })
 
-  it('waits longer for a daemon that says that it is at work on the answer', {
-    timeout: 20_000,
-  }, async () => {
+  it('waits longer for a daemon that says that it is at work on the answer', async () => {
     await daemon(netqd(), (_asked, response) => {
       response.writeProcessing()
       setTimeout(() => response.end('all routes\n'), 5500)

@@ -1,4 +1,4 @@
-/** What netq reads from the engine on the PATH. `npm run test:engines` repeats these on Redis 8 and Valkey. */
+/** What netq reads from the engine on the PATH. `test:redis8` and `test:valkey` repeat these tests. */
 import { spawn } from 'node:child_process'
 import {
   appendFileSync,

@@ -139,7 +139,7 @@ function createMasterReport(now: number): ServerReport {
     stepsDown: { to: B },
     left: { clusterId: 'c', generation: 1, order: [A] },
     policed: { held: [D], off: 'no nftables' },
-    backups: { every: SAMPLE_DURATION_MS, since: now, last: now, onMaster: true },
+    backups: { every: SAMPLE_DURATION_MS, since: now, last: now, history: { last: now }, onMaster: true },
     loggedOut: [{ id: 's', until: now }],
   })
 }

@@ -49,6 +49,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
   'src/server/engine/settings-mark.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
+  'src/store/history-backup.ts': { why: 'names of files', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
   'src/store/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/administrator.ts': {
     why: "Redis' configuration",
