@@ -23,7 +23,7 @@ const INSTALL_TIMEOUT_MS = 600_000
  * Installs an engine below dist/ unless it is there.
  * @param {string} root
  * @param {string} name a key of ENGINE_PACKAGES
- * @returns {Promise<string>} a directory for the PATH with only the engine's programs, and not conda's openssl
+ * @returns {Promise<string>} a directory for the PATH with the engine's programs, without conda's openssl
  */
 export async function ensureEngine(root, name) {
   const prefix = join(root, 'dist/engines', name)

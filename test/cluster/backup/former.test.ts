@@ -14,7 +14,7 @@ import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
 /*
- * What version 0.1.0 wrote is read by this one: its backup, with the state and the log in it, and the spool
+ * What build f0105f5 wrote is read by this one: its backup, with the state and the log in it, and the spool
  * of an agent that had not sent everything. `captured/0.1.0/made.json` says how they came about, and what is
  * in them.
  */
@@ -62,7 +62,7 @@ async function held(server: LabServer, host: string) {
 const backup = join(captured, readdirSync(captured).find((name) => name.endsWith('.gz'))!)
 const numbersOf = (host: 'load1' | 'load2') => Array.from({ length: made.marks[host] }, (_, i) => i + 1)
 
-test('the log in a backup of 0.1.0 is read', async () => {
+test('the log in a backup of f0105f5 is read', async () => {
   const scratch = Scratch.make(pathsUnder(join(cluster.folder, 'scratch')))
   try {
     await scratch.unpack(backup)
@@ -76,7 +76,7 @@ test('the log in a backup of 0.1.0 is read', async () => {
   }
 })
 
-test('a backup of 0.1.0 is restored: its state and its marks are there, on all three', async () => {
+test('a backup of f0105f5 is restored: its state and its marks are there, on all three', async () => {
   const answer = await cluster.netq('ts02', 'config', 'ts', 'restore', backup, 'yes')
   expect(answer).toMatchObject({ status: 0, err: '' })
   await cluster.agreed(['ts01', 'ts02', 'ts03'])
@@ -101,7 +101,7 @@ test('a backup of 0.1.0 is restored: its state and its marks are there, on all t
   expect(shown.sort()).toEqual(rows.map(({ interface: name, mtu }) => `${name} ${mtu}`).sort())
 })
 
-test('what an agent of 0.1.0 had not sent is in its spool, and is sent by the agent of now, once', async () => {
+test('what an agent of f0105f5 had not sent is in its spool, and is sent by the agent of now, once', async () => {
   const root = join(cluster.folder, 'agents', 'load1')
   cpSync(join(captured, 'agent'), dirname(pathsUnder(root).spool), { recursive: true })
   agent = syntheticAgent({

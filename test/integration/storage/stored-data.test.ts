@@ -13,6 +13,7 @@ import {
   secretsFrom,
   writeSecrets,
 } from '../../../src/config/secrets.ts'
+import { applyIncrement } from '../../../src/history/backup/files.ts'
 import { migrateHistory } from '../../../src/history/migration.ts'
 import { storedIn } from '../../../src/model/batch.ts'
 import { KnownServers } from '../../../src/node/known-servers.ts'
@@ -32,6 +33,7 @@ import { ensureDoorCertificate } from '../../../src/server/members/door-certific
 import { loadIdentity } from '../../../src/server/members/identity.ts'
 import { ClusterState } from '../../../src/server/members/state.ts'
 import { ensurePassword } from '../../../src/stats/login.ts'
+import { findNewestBackup, hashFile } from '../../../src/store/history-backup.ts'
 import { keysUnder } from '../../../src/store/keys.ts'
 import {
   createLog,
@@ -115,6 +117,15 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
   async history(paths) {
     await migrateHistory(paths.history, createLog(), { ready: async () => {}, alive: () => {} })
     expectScenarioHistory(paths.history)
+  },
+  async 'history-backup'(paths) {
+    const { directory, manifest } = findNewestBackup(paths.historyBackups)!
+    const [base, ...increments] = manifest.files.map(({ name }) => join(directory, name))
+    for (const { name, sha256 } of manifest.files) expect(await hashFile(join(directory, name))).toBe(sha256)
+    expect(increments).toHaveLength(2)
+    for (const increment of increments) applyIncrement(base, increment)
+    await migrateHistory(base, createLog(), { ready: async () => {}, alive: () => {} })
+    expectScenarioHistory(base)
   },
   spool(paths) {
     const spool = Spool.open(paths.spool, { capBytes: 2 ** 20 }, createLog())

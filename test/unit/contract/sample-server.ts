@@ -23,6 +23,7 @@ import { validationsApi } from '../../../src/server/commands/validations.ts'
 import { RefusedAddresses } from '../../../src/server/control/refused.ts'
 import { checkOf } from '../../../src/server/health/check.ts'
 import { logInApi } from '../../../src/server/machine/log-in.ts'
+import { formatChainName } from '../../../src/store/history-backup.ts'
 import { keysUnder } from '../../../src/store/keys.ts'
 import { master, situation } from '../../support/health/situations.ts'
 import {
@@ -109,6 +110,15 @@ export function writeSampleFiles(paths: Paths): void {
     [join(paths.pids, 'netq-agent')]: readFileSync('/proc/self/stat', 'utf8'),
     [paths.notifierStatus]: JSON.stringify(notifier),
     [join(paths.backup, backupName('master', now))]: 'backup',
+    [join(
+      paths.historyBackups,
+      formatChainName({ store: 'a'.repeat(16), databaseId: 'b'.repeat(16), startedMs: now }),
+      '000000.json',
+    )]: JSON.stringify({
+      ...{ formatVersion: 1, historyVersion: 2, createdMs: now, beginMs: now, untilMs: now },
+      position: { seq: 1, nonce: 1 },
+      files: [{ name: '000000.base', bytes: 1, sha256: 'c'.repeat(64) }],
+    }),
   }
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(path), { recursive: true })
