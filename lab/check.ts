@@ -1,5 +1,6 @@
 import { hostname } from 'node:os'
 import { join } from 'node:path'
+import { checkRestore } from './check-restore.ts'
 import type { LabCluster } from './cluster.ts'
 import { formCluster } from './form.ts'
 import { History, type Verdict } from './history.ts'
@@ -17,7 +18,8 @@ const AFTER_MS = 3000
 
 /**
  * The main job without a person: five agents push while the master's whole server is killed and comes back,
- * and then every server has to hold every acknowledged change exactly once and in order.
+ * and then every server has to hold every acknowledged change exactly once and in order. The same has
+ * to hold after a backup is made and restored.
  * @returns the exit status: 0 if nothing was lost and nothing doubled
  */
 export async function check(cluster: LabCluster, progress: Progress): Promise<number> {
@@ -67,27 +69,43 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
       await until('all three servers are ok', () => cluster.allOk(master))
     })
     for (const { quiet } of agents) quiet()
-    const verdict = await progress.step(
+    let verdict = await progress.step(
       'all three servers hold every acknowledged change once, in order',
       async () => {
         await until('everything is acknowledged', () => history.complete())
-        await until('all three servers hold the same', async () => {
-          const verdicts = await Promise.all(cluster.servers.map((server) => history.check(server)))
-          return verdicts.every((one) => one.lost === 0)
-        }).catch(() => {})
-        return worst(await Promise.all(cluster.servers.map((server) => history.check(server))))
+        return verifyServers(cluster, history)
       },
     )
+    if (isClean(verdict)) {
+      // Running agents would resend their state after the restore, and hide an incomplete backup.
+      await Promise.all(agents.map(({ agent }) => agent.stop()))
+      await checkRestore(cluster, progress)
+      verdict = await progress.step('the restored data has every acknowledged change once, in order', () =>
+        verifyServers(cluster, history),
+      )
+    }
     const replayed = agents.reduce((sum, { agent }) => sum + agent.replayed, 0)
     const { acknowledged, lost, duplicated, faults } = verdict
     for (const fault of faults) process.stdout.write(`  FAULT ${fault}\n`)
     process.stdout.write(
       `acknowledged ${acknowledged}, lost ${lost}, duplicated ${duplicated}, replayed ${replayed}, write gap ${gap} ms (${progress.elapsed()})\n`,
     )
-    return acknowledged > 0 && lost === 0 && duplicated === 0 && faults.length === 0 ? 0 : 1
+    return isClean(verdict) ? 0 : 1
   } finally {
     await Promise.all(agents.map(({ agent }) => agent.stop()))
   }
+}
+
+/** Compares every server with what the agents sent, after the replicas have had time to catch up. */
+async function verifyServers(cluster: LabCluster, history: History): Promise<Verdict> {
+  const verify = async () => worst(await Promise.all(cluster.servers.map((server) => history.check(server))))
+  // A loss is reported by the verdict, not as a timeout.
+  await until('all three servers hold the same', async () => (await verify()).lost === 0).catch(() => {})
+  return verify()
+}
+
+function isClean({ acknowledged, lost, duplicated, faults }: Verdict): boolean {
+  return acknowledged > 0 && lost === 0 && duplicated === 0 && faults.length === 0
 }
 
 /** The servers' verdicts as one: the worst of each figure counts. */

@@ -32,8 +32,9 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
   })
 }
 
-/** Rejects with what the command said if it failed. */
-export async function ok(answer: ReturnType<LabCluster['netq']>): Promise<void> {
+/** Resolves to the command's output. Rejects with its message if it failed. */
+export async function ok(answer: ReturnType<LabCluster['netq']>): Promise<string> {
   const { out, err, status } = await answer
   if (status !== 0) throw new Error((err || out).trim())
+  return out
 }
