@@ -1,14 +1,24 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { basename, dirname, join } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import { CONSOLE_PORT } from '../src/model/console.ts'
 import { readIfThere } from '../src/platform/files.ts'
+import {
+  findDemoDirectory,
+  findNetqCommand,
+  formatDemoCommand,
+  installation,
+  packageRoot,
+  programs,
+  quoteForShell,
+} from '../src/platform/installation.ts'
 import { sentenceOf } from '../src/platform/log.ts'
 import type { ServiceName } from '../src/platform/services.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_OWN_PORT, INFLUX_PORT } from '../src/stats/names.ts'
 import { check } from './check.ts'
 import { LabCluster } from './cluster.ts'
+import { chooseCheckDirectory, createPrivateDirectory } from './demo-directory.ts'
 import { each } from './ending.ts'
 import { FabricDemo } from './fabric/demo.ts'
 import { whyNoFabric } from './fabric/network.ts'
@@ -19,27 +29,31 @@ import { signalled } from './signalled.ts'
 import { until } from './until.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
-/** The checkout: this file is lab/demo.ts in it, or dist/demo.js once bundled. */
-const checkout = dirname(import.meta.dirname)
-const folder = join(checkout, '.demo')
-const program = join(checkout, 'dist/netq.cjs')
+const folder = findDemoDirectory(process.env)
+const program = join(programs, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
 
-const usage = `Usage: npm run demo [-- --check | --fabric | --fresh | --start <server>]
+const inCheckout = installation === 'checkout'
+/** The commands that the hints name. */
+const netq = findNetqCommand(process.env)
+const demoWith = (options?: string) => formatDemoCommand(process.env, options)
+
+const usage = `Usage: ${demoWith()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
   (nothing)  three telemetry servers and an agent on this machine, until Ctrl-C
   --fabric   the same with a leaf-spine network of eleven nodes instead of this host (root)
   --fresh    the same, without what an earlier demo left
-  --check    form, load, kill the master, and count what was lost; ends by itself
+  --check    form, load, kill the master, back up, restore, and count what was lost; ends by itself
   --start    starts a server of the running demo again that was killed, e.g. --start ts01
 `
 
 async function main(words: readonly string[]): Promise<number> {
   if (words[0] === '--start') return startAgain(words.slice(1))
-  const unknown = words.find((word) => !['--check', '--fabric', '--fresh', '--help'].includes(word))
-  if (unknown !== undefined || words.includes('--help')) {
+  const unknown = words.find((word) => !['--check', '--fabric', '--fresh', '--help', '-h'].includes(word))
+  if (unknown !== undefined || words.includes('--help') || words.includes('-h')) {
     process.stdout.write(unknown === undefined ? usage : `demo: ${unknown} is not an option.\n${usage}`)
     return unknown === undefined ? 0 : 2
   }
+  if (!inCheckout) createPrivateDirectory(folder)
   const other = otherDemo()
   if (other !== undefined) {
     process.stderr.write(
@@ -54,9 +68,10 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(`demo: ${why}. Nothing was started.\n`)
     return 1
   }
-  const fabric = onFabric ? new FabricDemo(folder, checkout, process.pid) : undefined
-  const cluster =
-    fabric?.cluster ?? new LabCluster(checking ? join(folder, 'check') : folder, ADDRESSES, program)
+  const fabric = onFabric ? new FabricDemo(folder, packageRoot, process.pid) : undefined
+  const clusterFolder = checking ? chooseCheckDirectory(folder) : folder
+  if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
+  const cluster = fabric?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
   const progress = new Progress(process.stdout)
   // An earlier demo that was killed leaves its processes; they are known by their files, and only these are
   // ended.
@@ -121,20 +136,20 @@ async function demonstrate(
   }
   const master = (await cluster.masterNow()) ?? cluster.servers[0]!
   process.stdout.write(`
-It runs. From a second terminal, in this folder:
-  bin/netq show interfaces                     what the agents see
-  bin/netq show ip routes
-  bin/netq show interface-stats                what the interfaces count, from InfluxDB (a sample every 15 s)
-  bin/netq show notifications                  what the notifier told, and bin/netq config ts show notifier
-  bin/netq --on ts02 config ts show server     as if typed on ts02
-  bin/netq help                                everything else
+It runs. From a second terminal${inCheckout ? ', in this folder' : ''}:
+  ${netq} show interfaces                     what the agents see
+  ${netq} show ip routes
+  ${netq} show interface-stats                what the interfaces count, from InfluxDB (a sample every 15 s)
+  ${netq} show notifications                  what the notifier told, and ${netq} config ts show notifier
+  ${netq} --on ts02 config ts show server     as if typed on ts02
+  ${netq} help                                everything else
 
 To see another take over, watch it in a third terminal and kill the master's server (${master.name}):
-  bin/netq --on ${cluster.servers.find((one) => one !== master)!.name} config ts show server --watch 1
-  kill -9 $(cut -d' ' -f1 ${relativeTo(master.paths.pids)}/*)
-  npm run demo -- --start ${master.name}                  starts it again
+  ${netq} --on ${cluster.servers.find((one) => one !== master)!.name} config ts show server --watch 1
+  kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)
+  ${demoWith(`--start ${master.name}`).padEnd(netq.length + 36)} starts it again
 ${more}
-Ctrl-C stops everything; what it collected stays in .demo (npm run demo -- --fresh starts over).
+Ctrl-C stops everything; what it collected stays in ${formatPath(folder)} (${demoWith('--fresh')} starts over).
 `)
   await interrupted
   process.stdout.write('\nStopping.\n')
@@ -160,7 +175,7 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
   })
   const whose = process.getuid?.() === 0 ? 'the accounts of this machine' : 'your account on this machine'
   return `
-  bin/netq --on node show agents               as if typed on the node, whose netqd asks the servers over HTTPS
+  ${netq} --on node show agents               as if typed on the node, whose netqd asks the servers over HTTPS
 
 In a browser, with ${whose}:
 ${ADDRESSES.map((address) => `  https://${address}:${CONSOLE_PORT}\n`).join('')}`
@@ -168,6 +183,7 @@ ${ADDRESSES.map((address) => `  https://${address}:${CONSOLE_PORT}\n`).join('')}
 
 /** Starts a server of the demo that runs, if it was killed. */
 async function startAgain(words: readonly string[]): Promise<number> {
+  if (!inCheckout) createPrivateDirectory(folder)
   const cluster = runningCluster()
   const server = words.length === 1 ? cluster.servers.find(({ name }) => name === words[0]) : undefined
   if (!server) {
@@ -177,7 +193,7 @@ async function startAgain(words: readonly string[]): Promise<number> {
   }
   if (otherDemo() === undefined || !existsSync(cluster.places)) {
     process.stderr.write(
-      `demo: no demo runs in this checkout. Nothing was started. To start one: npm run demo\n`,
+      `demo: no demo runs in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoWith()}\n`,
     )
     return 1
   }
@@ -188,7 +204,7 @@ async function startAgain(words: readonly string[]): Promise<number> {
   await server.startAgain()
   await cluster.answers(server.name)
   process.stdout.write(
-    `${server.name} is started. To see it: bin/netq --on ${server.name} config ts show server\n`,
+    `${server.name} is started. To see it: ${netq} --on ${server.name} config ts show server\n`,
   )
   return 0
 }
@@ -196,7 +212,7 @@ async function startAgain(words: readonly string[]): Promise<number> {
 /** That of the demo that runs, if one does: it may be on a network of its own. */
 function runningCluster(): LabCluster {
   const pid = otherDemo()
-  const fabric = pid === undefined ? undefined : new FabricDemo(folder, checkout, pid).cluster
+  const fabric = pid === undefined ? undefined : new FabricDemo(folder, packageRoot, pid).cluster
   const isThere = fabric && readIfThere(fabric.places)?.includes(fabric.addresses[0]!)
   return isThere ? fabric : new LabCluster(folder, ADDRESSES, program)
 }
@@ -222,7 +238,7 @@ function removeState(cluster: LabCluster): void {
   for (const name of ['agents', 'nodes']) rmSync(join(cluster.folder, name), { recursive: true, force: true })
 }
 
-/** The pid of a demo of this checkout that is alive. */
+/** The pid of a running demo that uses the same directory. */
 function otherDemo(): number | undefined {
   if (!existsSync(pidFile)) return undefined
   const pid = Number(readFileSync(pidFile, 'utf8'))
@@ -234,8 +250,9 @@ function otherDemo(): number | undefined {
   }
 }
 
-function relativeTo(path: string): string {
-  return path.startsWith(`${checkout}/`) ? path.slice(checkout.length + 1) : path
+/** A path as the user types it in the second terminal. */
+function formatPath(path: string): string {
+  return quoteForShell(inCheckout ? relative(packageRoot, path) : path)
 }
 
 process.exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {

@@ -1,5 +1,6 @@
 import { EXIT } from '../model/exit.ts'
 import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../model/requests.ts'
+import { formatDemoCommand } from '../platform/installation.ts'
 import { pathsUnder } from '../platform/paths.ts'
 import type { Arguments } from '../tables/table.ts'
 import { type Refused, refusedIn } from '../text/refused.ts'
@@ -171,8 +172,9 @@ function mayHaveChanged(command: RemoteCommand, failures: readonly Failure[]): b
 
 /** How what hosts several servers is started, or one of them that was killed. */
 function startOf(place: Place | undefined): string {
-  if (place?.address === undefined) return 'To start the demo: npm run demo'
-  return `To start it again in the demo: npm run demo -- --start ${place.name}. To start the demo: npm run demo`
+  const start = `To start the demo: ${formatDemoCommand(process.env)}`
+  if (place?.address === undefined) return start
+  return `To start it again in the demo: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
 }
 
 /** What shows whether these have changed anything; of the others it has the same name (shownBy). */
@@ -218,7 +220,8 @@ function summaryOf(command: RemoteCommand, failures: readonly Failure[], context
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
   if (!idle && only) lines.push(`Its log may say why: ${pathsUnder(only.place.root).logs[daemon]}`)
   if (idle && named) lines.push(startOf(only?.place))
-  else if (idle && demo) lines.push('Type it on a telemetry server, or start a demo here: npm run demo')
+  else if (idle && demo)
+    lines.push(`Type it on a telemetry server, or start a demo here: ${formatDemoCommand(process.env)}`)
   else if (idle) lines.push(`Type it on a telemetry server, or start it here: systemctl start ${daemon}`)
   return lines.join('\n')
 }

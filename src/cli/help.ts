@@ -1,15 +1,20 @@
 import { EXIT } from '../model/exit.ts'
 import type { Arguments } from '../tables/table.ts'
 import { type Command, type Context, grammarOf, usageLinesOf, valueIn } from './command.ts'
+import { demoCommand, hasDemo } from './demo.ts'
 import { either, expectedAfter, explainProblem, find, quoted } from './find.ts'
 
-const intro = `netq shows what the network is, as the agents on its nodes report it.
+const DEMO_LINE = '  netq demo                           three servers and an agent on this machine\n'
+
+const formatIntro = (
+  withDemo: boolean,
+) => `netq shows what the network is, as the agents on its nodes report it.
 
   netq show agents                    the agents, and whether each is heard of
   netq 'leaf*' show interfaces        of the hosts whose name begins with leaf
   netq show interfaces --watch 2      the same screen again, every 2 seconds
   netq config ts show server          the telemetry servers and their roles
-
+${withDemo ? DEMO_LINE : ''}
   netq help list                      every command
   netq help verbose                   every command, what it does, its limits
   netq help <keywords>                the commands that have these words
@@ -25,15 +30,21 @@ not found, not in order; 2 if it cannot be judged or taken now: no writes; 3 if
 it was not understood, or nobody answers.
 `
 
+/** The console has only the commands that the daemons answer: none of the node's, and no demo. */
+const offersDemo = (commands: readonly Command[]) => hasDemo && commands.some(({ where }) => where === 'node')
+
+const listDocumented = (commands: readonly Command[]) =>
+  offersDemo(commands) ? [...commands, demoCommand] : commands
+
 /** `netq help [<keywords>...]` */
 export async function help(args: Arguments, { io, commands }: Context): Promise<number> {
   if (typeof args.keywords !== 'string') {
-    await io.out(intro)
+    await io.out(formatIntro(offersDemo(commands)))
     return EXIT.done
   }
   const keywords = args.keywords.toLowerCase().split(' ')
   const having = (textOf: (command: Command) => string) =>
-    commands.filter((command) => {
+    listDocumented(commands).filter((command) => {
       const text = textOf(command).toLowerCase()
       return keywords.every((keyword) => text.includes(keyword))
     })
@@ -47,13 +58,13 @@ export async function help(args: Arguments, { io, commands }: Context): Promise<
 
 /** `netq help list` */
 export async function helpList(_args: Arguments, { io, commands }: Context): Promise<number> {
-  await io.out(`${commands.flatMap(usageLinesOf).join('\n')}\n`)
+  await io.out(`${listDocumented(commands).flatMap(usageLinesOf).join('\n')}\n`)
   return EXIT.done
 }
 
 /** `netq help verbose` */
 export function helpVerbose(_args: Arguments, { io, commands }: Context): Promise<number> {
-  return show(commands, io)
+  return show(listDocumented(commands), io)
 }
 
 /** `netq <words> --help`: what the words are the beginning of, and what may follow them. */
@@ -62,7 +73,7 @@ export async function helpAfter(
   { io, commands }: Pick<Context, 'io' | 'commands'>,
 ): Promise<number> {
   if (words.length === 0) {
-    await io.out(intro)
+    await io.out(formatIntro(offersDemo(commands)))
     return EXIT.done
   }
   const { begun, next } = expectedAfter(commands, words)

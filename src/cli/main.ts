@@ -8,6 +8,7 @@ import { NeedsRoot, runAsRoot } from './as-root.ts'
 import type { Command, Context } from './command.ts'
 import { commandsFor } from './commands.ts'
 import { complete, completionWord } from './completion.ts'
+import { demoCommand, isDemoCommand } from './demo.ts'
 import { helpAfter } from './help.ts'
 import type { Io } from './io.ts'
 import { readOptions } from './options.ts'
@@ -30,12 +31,15 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
       return EXIT.done
     }
     const { rest, on, help, version, watch: seconds } = readOptions(words)
-    if (help) return await paged((to) => helpAfter(rest, { io: to, commands }), io, env)
+    if (help && !isDemoCommand(rest))
+      return await paged((to) => helpAfter(rest, { io: to, commands }), io, env)
     if (version) {
       await io.out(`netq ${VERSION}\n`)
       return EXIT.done
     }
-    const understood = await understand(commands, rest, () => readPlaces(env), io)
+    const understood = isDemoCommand(rest)
+      ? { command: demoCommand, args: {} }
+      : await understand(commands, rest, () => readPlaces(env), io)
     if (!understood) return EXIT.failed
     const { command, args } = understood
     asked = args

@@ -1,5 +1,6 @@
-import { dirname, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { readIfThere } from '../platform/files.ts'
+import { belongsToAnotherUser, findDemoDirectory, installation } from '../platform/installation.ts'
 import { sentenceOf } from '../platform/log.ts'
 
 /** The root folder of a server or node; what it is called, where one machine hosts several. */
@@ -15,7 +16,7 @@ export interface Places {
   readonly node: Place
   /** Whether this machine hosts several servers, so that `--on` names one. */
   readonly named: boolean
-  /** Whether this is a checkout, where a demo can be started. */
+  /** Whether a demo can be started here. */
   readonly demo?: boolean
 }
 
@@ -25,12 +26,12 @@ export interface Places {
  * Throws one sentence if that file is damaged.
  */
 export function readPlaces(env: NodeJS.ProcessEnv): Places {
-  const text = env.NETQ_DEMO && !env.NETQ_ROOT ? readIfThere(env.NETQ_DEMO) : undefined
-  if (text === undefined) {
+  const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultPlacesFile(env)
+  const text = file === undefined ? undefined : readIfThere(file)
+  if (file === undefined || text === undefined) {
     const here = { root: resolve(env.NETQ_ROOT || '/') }
-    return { servers: [here], node: here, named: false, demo: Boolean(env.NETQ_DEMO && !env.NETQ_ROOT) }
+    return { servers: [here], node: here, named: false, demo: file !== undefined }
   }
-  const file = env.NETQ_DEMO!
   try {
     const json = JSON.parse(text) as { servers?: unknown; node?: unknown }
     if (!Array.isArray(json.servers) || json.servers.length === 0) throw new Error('it lists no servers')
@@ -39,6 +40,13 @@ export function readPlaces(env: NodeJS.ProcessEnv): Places {
   } catch (error) {
     throw new Error(`${file} is damaged (${sentenceOf(error)}): start the demo again, or set NETQ_ROOT.`)
   }
+}
+
+/** The file of this user's demo, for the npm package. In a checkout, `bin/netq` sets NETQ_DEMO. */
+function findDefaultPlacesFile(env: NodeJS.ProcessEnv): string | undefined {
+  if (installation !== 'npm') return undefined
+  const directory = findDemoDirectory(env)
+  return belongsToAnotherUser(directory) ? undefined : join(directory, 'places.json')
 }
 
 function placeFrom(entry: unknown, file: string): Place {

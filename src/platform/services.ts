@@ -1,13 +1,15 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readdirSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { readIfThere } from './files.ts'
+import { programs } from './installation.ts'
 import type { Paths } from './paths.ts'
 import { type Process, parseStat, processState } from './process.ts'
 import { type ServiceName, type Services, service } from './service.ts'
 import { hasSystemd, systemdServices } from './systemd.ts'
 
+export { programs } from './installation.ts'
 export type { ServiceName, Services } from './service.ts'
 
 /**
@@ -32,10 +34,6 @@ echo "$stat" > "$0" && exec 9<&- && exec "$@"`
  * the service running may have started it again as soon as it was dead, and would never find it again.
  */
 const FORGET = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${known%% *}" != "$1" ] || rm -f "$0"`
-
-const here = import.meta.dirname
-/** Where the bundled programs are: this folder once bundled, the checkout's `dist` when run from source. */
-export const programs = basename(here) === 'platform' ? join(here, '../../dist') : here
 
 /**
  * Node keeps there what it has compiled: a daemon starts with 0.18 s of a core instead of 0.32 s, most of it

@@ -1,5 +1,6 @@
 import { grammarOf } from '../../../src/cli/command.ts'
 import { commandsFor } from '../../../src/cli/commands.ts'
+import { demoCommand } from '../../../src/cli/demo.ts'
 import { readOptions } from '../../../src/cli/options.ts'
 import type { Node } from '../../../src/grammar/grammar.ts'
 import { CHECK_STATES } from '../../../src/model/check.ts'
@@ -11,7 +12,7 @@ const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch',
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
-    ...commandsFor(tables).flatMap((command) => describeCommand(grammarOf(command).root)),
+    ...[...commandsFor(tables), demoCommand].flatMap((command) => describeCommand(grammarOf(command).root)),
     ...FLAGS.filter((flag) => readOptions(flag.split(' ')).rest.length === 0).map((flag) => `flag ${flag}`),
     ...Object.entries(EXIT).map(([meaning, status]) => `exit ${meaning}: ${status}`),
     ...CHECK_STATES.map((state, index) => `state config ts check: ${index} ${state}`),

@@ -1,0 +1,22 @@
+/**
+ * `netq demo [options]` of the npm package: installs the system's programs as `npm run demo` does, then runs
+ * the demo in this process. `bin/netq` passes all its arguments, starting with `demo`.
+ */
+import { delimiter } from 'node:path'
+import { Sentence } from './sentence.mjs'
+import { ensureSystem } from './system.mjs'
+
+process.argv.splice(2, 1)
+const options = process.argv.slice(2)
+// Debian keeps `ip` and `nft` off the PATH of ordinary users.
+process.env.PATH = [process.env.PATH, '/usr/sbin', '/sbin'].join(delimiter)
+
+try {
+  if (!options.includes('--help') && !options.includes('-h'))
+    await ensureSystem({ fabric: options.includes('--fabric') })
+} catch (error) {
+  if (!(error instanceof Sentence)) throw error
+  console.error(error.message)
+  process.exit(1)
+}
+await import(new URL('../dist/demo.js', import.meta.url).href)

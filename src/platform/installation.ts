@@ -1,0 +1,81 @@
+/** How this copy of netq was installed, and what follows from that for the demo. */
+import { accessSync, constants, existsSync, lstatSync, realpathSync } from 'node:fs'
+import { basename, delimiter, dirname, isAbsolute, join } from 'node:path'
+
+const here = import.meta.dirname
+/** The bundled programs: this directory once bundled, the checkout's `dist` when run from source. */
+export const programs = basename(here) === 'platform' ? join(here, '../../dist') : here
+
+/** The checkout or npm package that contains `bin` and `dist`. */
+export const packageRoot = dirname(programs)
+
+/** `bin/netq` makes the same distinction between a checkout and an npm package. */
+export const installation: 'checkout' | 'npm' | 'debian' =
+  basename(programs) !== 'dist' ? 'debian' : packageRoot.includes('/node_modules/') ? 'npm' : 'checkout'
+
+/**
+ * A unix socket path has at most 107 bytes. The longest one of a demo, that of the Redis that verifies a
+ * backup in `--check`, takes up to 63 of them.
+ */
+const MAX_DEMO_DIRECTORY_BYTES = 44
+
+/** Whether all unix sockets of a demo fit below this directory. */
+export const fitsDemoSockets = (directory: string): boolean =>
+  Buffer.byteLength(directory) <= MAX_DEMO_DIRECTORY_BYTES
+
+/**
+ * The demo's state directory. npm replaces a package's directory on upgrade and it may be read-only, so an
+ * npm installation uses the XDG state directory, or a temporary one if that is not writable or too long.
+ */
+export function findDemoDirectory(env: NodeJS.ProcessEnv): string {
+  return installation === 'npm' ? findUserDemoDirectory(env) : join(packageRoot, '.demo')
+}
+
+/** The result may not exist yet. Check it with `belongsToAnotherUser` before using it. */
+export function findUserDemoDirectory(env: NodeJS.ProcessEnv): string {
+  const { XDG_STATE_HOME = '', HOME = '', TMPDIR = '' } = env
+  const stateHome = isAbsolute(XDG_STATE_HOME) ? XDG_STATE_HOME : join(HOME, '.local/state')
+  const temporaryName = `netq-${process.getuid?.()}`
+  const isUsable = (path: string) => isAbsolute(path) && fitsDemoSockets(path) && isWritable(path)
+  return [join(stateHome, 'netq'), join(TMPDIR, temporaryName)].find(isUsable) ?? join('/tmp', temporaryName)
+}
+
+/** Any user can create an entry in a temporary directory first, to read the demo's keys or to pose as it. */
+export function belongsToAnotherUser(path: string): boolean {
+  const entry = lstatSync(path, { throwIfNoEntry: false })
+  return entry !== undefined && entry.uid !== process.getuid?.()
+}
+
+/** Whether this user can write to the directory, or create it. */
+function isWritable(directory: string): boolean {
+  if (!existsSync(directory)) return isWritable(dirname(directory))
+  try {
+    accessSync(`${directory}/.`, constants.W_OK)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** What a user types to run this `netq` in another terminal. */
+export function findNetqCommand(env: NodeJS.ProcessEnv): string {
+  if (installation === 'checkout') return 'bin/netq'
+  const launcher = join(packageRoot, 'bin/netq')
+  const first = (env.PATH ?? '')
+    .split(delimiter)
+    // npx and npm scripts add these for one command only.
+    .filter((directory) => !directory.includes('/node_modules/'))
+    .map((directory) => join(directory, 'netq'))
+    .find((path) => existsSync(path))
+  return first !== undefined && realpathSync(first) === launcher ? 'netq' : quoteForShell(launcher)
+}
+
+/** What a user types to run the demo with these options. */
+export function formatDemoCommand(env: NodeJS.ProcessEnv, options = ''): string {
+  if (installation === 'npm') return `${findNetqCommand(env)} demo ${options}`.trimEnd()
+  return options === '' ? 'npm run demo' : `npm run demo -- ${options}`
+}
+
+export function quoteForShell(word: string): string {
+  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
+}
