@@ -122,9 +122,12 @@ function packagesOf(bundle: string): { readonly bundled: string[]; readonly load
   return JSON.parse(readFileSync(join(dirname(bundle), 'packages.json'), 'utf8'))[basename(bundle)]
 }
 
-/** The licences of the packages that are in these bundles, as one text. */
-export function licencesIn(root: string, bundles: readonly string[]): string {
-  const folders = [...new Set(bundles.flatMap((path) => packagesOf(path).bundled))].sort()
+/**
+ * The licences of the packages that are in these bundles, as one text.
+ * @param extra directories of further packages
+ */
+export function licencesIn(root: string, bundles: readonly string[], extra: readonly string[] = []): string {
+  const folders = [...new Set([...bundles.flatMap((path) => packagesOf(path).bundled), ...extra])].sort()
   return folders
     .map((folder) => {
       const { name, version, license } = JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'))

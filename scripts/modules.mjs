@@ -64,6 +64,19 @@ function isForThisMachine({ os, cpu, libc }) {
   return fits(os, process.platform) && fits(cpu, process.arch) && fits(libc, 'glibc')
 }
 
+/**
+ * No dependency needs its install script, and the project's own `prepare` must not run under the set-up lock.
+ * The last two override what an outer `npm install -g` or `npm pack --dry-run` passes on in the environment.
+ */
+const CI_OPTIONS = [
+  '--include=dev',
+  '--include=optional',
+  '--loglevel=error',
+  '--ignore-scripts',
+  '--no-global',
+  '--no-dry-run',
+]
+
 /** How long the registry may take to answer at all, and how long all packages may take, in milliseconds. */
 const limits = { answerMs: 10_000, installMs: 900_000 }
 
@@ -86,7 +99,7 @@ export async function installModules(root, lock, { answerMs, installMs } = limit
     const waitsFor = `the npm registry ${registry}`
     // Of one package, the largest has 30 MB.
     const fetching = silence ? ['--offline'] : ['--fetch-timeout=120000', '--fetch-retries=1']
-    const argv = ['ci', '--include=dev', '--include=optional', '--loglevel=error', ...fetching]
+    const argv = ['ci', ...CI_OPTIONS, ...fetching]
     const run = await npm(root, argv, installMs, waitsFor, [lock])
     if (!run.why) return
     if (silence) {

@@ -94,6 +94,8 @@ async function main([first = '', ...rest]) {
       `Node 18 or newer is needed to set netq up, and this is ${process.version}. Nothing was changed.`,
     )
   }
+  // Before any set-up, as even a target without needs installs the npm packages.
+  if (name === 'prepare') return preparePackage()
   const target = Object.hasOwn(targets, name) ? targets[name] : undefined
   if (!target)
     throw new Sentence(`Usage: node scripts/run.mjs <${Object.keys(targets).join('|')}> [arguments...]`)
@@ -104,6 +106,24 @@ async function main([first = '', ...rest]) {
     )
   await setUp(target.needs)
   return target.run(args)
+}
+
+/**
+ * npm's `prepare` script: builds what the npm package holds, for `npm pack` and for an installation from git.
+ * npm also runs it after `npm ci` and `npm install`, which must not build or start another `npm ci`; it sets
+ * `npm_package_resolved` only when it packs or links the package.
+ */
+async function preparePackage() {
+  if (process.env.npm_package_resolved === undefined) return 0
+  // npm passes --global on to the install that prepares its temporary clone, which then replaces the
+  // destination with a link to that clone.
+  if (process.env._PACOTE_NO_PREPARE_ !== undefined && process.env.npm_config_global === 'true')
+    throw new Sentence(
+      'npm cannot install a package globally from git if it has to be built. netq was not installed. ' +
+        'Run: npm pack <git URL> && npm install -g ./netq-*.tgz',
+    )
+  await setUp(['bundles'])
+  return runs('scripts/npm-licences.ts')([])
 }
 
 /**

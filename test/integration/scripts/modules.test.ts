@@ -59,7 +59,7 @@ it('packages are not current when one is missing, of another version, or when No
 
 describe('the lock file', () => {
   const { packages } = JSON.parse(readFileSync(resolve('package-lock.json'), 'utf8')) as {
-    packages: Record<string, { optionalDependencies?: Record<string, string> }>
+    packages: Record<string, { optionalDependencies?: Record<string, string>; hasInstallScript?: boolean }>
   }
 
   /** Whether what is installed at this path finds a package of this name, as Node looks for it. */
@@ -72,6 +72,14 @@ describe('the lock file', () => {
       Object.keys(optionalDependencies).filter((name) => !finds(path, name)),
     )
     expect(missing).toEqual([])
+  })
+
+  it('has no package with an install script that package.json does not deny', () => {
+    const denied = Object.entries(packages)
+      .filter(([path, { hasInstallScript }]) => path !== '' && hasInstallScript)
+      .map(([path]) => [path.split('node_modules/').at(-1), false])
+    const { allowScripts } = JSON.parse(readFileSync(resolve('package.json'), 'utf8'))
+    expect(allowScripts).toEqual(Object.fromEntries(denied))
   })
 })
 
