@@ -1,6 +1,7 @@
 import { sentenceOf } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
 import { runMadeUpNodes } from './agents-child.ts'
+import { backup } from './backup.ts'
 import { checks } from './checks.ts'
 import { cli } from './cli.ts'
 import { consoles } from './console.ts'
@@ -27,6 +28,7 @@ const benches: Record<string, Bench> = {
   cli,
   tls,
   history,
+  backup,
   checks,
   console: consoles,
 }

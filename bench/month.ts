@@ -107,7 +107,7 @@ export function plainBytes(changes: number): number {
 }
 
 /** Some objects change often, most hardly ever. */
-function somethingNew(): string {
+export function somethingNew(): string {
   const name = NEWS[Math.floor(Math.random() * NEWS.length)]!
   return put(name, Math.floor(OBJECTS[name] * Math.random() ** 3), Math.floor(Math.random() * 8))
 }

@@ -415,7 +415,8 @@ export const steps = vocabulary({
   ),
   'history-not-found': kind(
     { path: text },
-    (f) => `No history backup for it was found beside the file or in ${f.path}, so no history is restored.`,
+    (f) =>
+      `No history backup for it was found beside the file or in ${f.path}. The restore will not include history.`,
   ),
   'history-imported': kind(
     { server: name },

@@ -226,6 +226,29 @@ function story() {
     await expectHealthy([machine])
   })
 
+  it('restore a lost history from the backup that the timer made', async () => {
+    const readBackups = async () =>
+      JSON.parse((await machine.system('netq', 'config', 'ts', 'show', 'backups', 'json')).out)
+    const { backups, history } = await readBackups()
+    const around = ['netq', 'show', 'interfaces', 'around', String(Math.floor(history.until)), 'json']
+    const { link } = JSON.parse((await machine.system(...around)).out)
+    expect(link.length).toBeGreaterThan(0)
+    const lose =
+      'systemctl stop netq-history && rm /var/lib/cts/history/history.db* && systemctl start netq-history'
+    expect(await machine.system('sh', '-c', lose)).toMatchObject({ status: 0 })
+    await machine.system('cp', backups[0].file, '/tmp/copy.gz')
+    expect(await machine.system('netq', 'config', 'ts', 'restore', '/tmp/copy.gz', 'yes')).toMatchObject({
+      status: 1,
+      out: expect.stringContaining('services cannot see'),
+    })
+    expect(await machine.system('netq', 'config', 'ts', 'restore', backups[0].file, 'yes')).toMatchObject({
+      status: 0,
+      out: expect.stringMatching(/^History from /m),
+    })
+    await expect.poll(async () => JSON.parse((await machine.system(...around)).out).link).toEqual(link)
+    await expectHealthy([machine])
+  })
+
   it('complain where an operator looks, and of nothing else than what went wrong', async () => {
     expect(await complaintsOf(machine)).toBe('')
     const config = await text('/etc/netq/netq.yml')

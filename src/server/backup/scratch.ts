@@ -17,6 +17,7 @@ import { type FileOwner, openTheirs } from '../../platform/files.ts'
 import { asServices, removeTheirs, servicesAccount } from '../../platform/groups.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { processState } from '../../platform/process.ts'
+import { hasSystemd } from '../../platform/systemd.ts'
 import { type AofEncoding, checkAofFile, readEncoding } from '../../store/aof-format.ts'
 import { connect } from '../../store/connection.ts'
 import { RedisInfo } from '../../store/info.ts'
@@ -28,6 +29,8 @@ const LOOK_EVERY_BYTES = 16 << 20
 const ASK_EVERY_MS = 50
 /** The most that an answer of it may take: while it loads it answers between two parts of it. */
 const ANSWER_MS = 30_000
+/** PrivateTmp and ProtectHome in cts-auth.service hide these. */
+const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
 
 /**
  * A Redis that nobody else knows of, with a backup in it: in a private folder, on a unix socket, and gone
@@ -95,7 +98,9 @@ export class Scratch {
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
       )
     } catch (error) {
-      throw new Error(unpackProblem(path, error as NodeJS.ErrnoException))
+      throw new Error(
+        unpackProblem(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
+      )
     }
     this.encoding = readEncoding(this.file)
     if (this.encoding === undefined)
@@ -219,7 +224,10 @@ export class Scratch {
 }
 
 /** Why a file could not be unpacked, in an operator's words. */
-function unpackProblem(path: string, error: NodeJS.ErrnoException): string {
+function unpackProblem(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
+  const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
+  if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
+    return `${path} is in a directory that netq's services cannot see. Copy the backup elsewhere, such as /srv`
   if (error.code === 'ENOENT') return `${path} is not there`
   if (error.code === 'ELOOP') return `${path} is a link, which is not followed: name the file itself`
   if (error.code === 'EACCES') return `${path} may not be read`

@@ -1,0 +1,109 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { backUpHistory } from '../src/history/backup/create.ts'
+import { HistoryImporter } from '../src/history/backup/import.ts'
+import { HistoryFile } from '../src/history/file.ts'
+import { seal } from '../src/history/keeper.ts'
+import { stateAt } from '../src/history/past.ts'
+import { makeLog } from '../src/platform/log.ts'
+import { type Paths, pathsUnder } from '../src/platform/paths.ts'
+import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
+import { type HistoryBackup, sumBytes } from '../src/store/history-backup.ts'
+import { digestStore, keysUnder } from '../src/store/keys.ts'
+import type { Bench, Findings } from './frame.ts'
+import { somethingNew, writeMonth } from './month.ts'
+
+const PREFIX = `nq:${'0'.repeat(24)}:`
+const INTERVAL_MS = 300_000
+/** With this many changes per host and month, 3,000 hosts have about 3 GB of history. */
+const CHANGES_PER_HOST = 100_000
+const CHANGES_PER_INTERVAL = 12
+/** netq-history compacts a host every third interval, and leaves three intervals uncompacted. */
+const COMPACTION_INTERVALS = 3
+const log = makeLog('bench', 'warning')
+
+export const backup: Bench = {
+  usage: `  backup [restore] [trials]    a full and incremental backups of a month of history; --agents: hosts`,
+  async run({ parts, agents: hosts = 3000, trials = 10 }, findings) {
+    const root = mkdtempSync(join(tmpdir(), 'netq-bench-'))
+    try {
+      const paths = pathsUnder(join(root, 'lost'))
+      const startMs = Date.now() - (trials + 1) * INTERVAL_MS
+      writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
+      using file = open(paths)
+      file.setMarks({ ...file.marks()!, store: digestStore(keysUnder(PREFIX)) })
+      findings.add('history database', 'MB', file.bytes() / 1e6)
+      let previous = await measureBackup('full backup', paths, undefined, findings)
+      for (let trial = 1; trial <= trials; trial++) {
+        recordInterval(file, hosts, trial, startMs + trial * INTERVAL_MS)
+        previous = await measureBackup('incremental backup', paths, previous, findings)
+      }
+      if (parts.includes('restore'))
+        await measureRestore(paths, file, pathsUnder(join(root, 'new')), findings)
+    } finally {
+      rmSync(root, { recursive: true, force: true })
+    }
+  },
+}
+
+function open({ history }: Paths): HistoryFile & Disposable {
+  mkdirSync(dirname(history), { recursive: true })
+  const file = new HistoryFile(history)
+  return Object.assign(file, { [Symbol.dispose]: () => file.close() })
+}
+
+/** Writes five minutes of changes on every host, at the rate of the month before. */
+function recordInterval(file: HistoryFile, hosts: number, interval: number, nowMs: number): void {
+  for (let n = 1; n <= hosts; n++) {
+    const text = Array.from({ length: CHANGES_PER_INTERVAL }, somethingNew).join('\n')
+    file.append({ id: `${nowMs}-${n}`, host: `leaf${n}`, seq: interval, changed: nowMs, text })
+    if ((n + interval) % COMPACTION_INTERVALS === 0)
+      seal(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
+  }
+  file.setMarks({ ...file.marks()!, until: nowMs })
+}
+
+async function measureBackup(
+  name: string,
+  { history: source, historyBackups: root }: Paths,
+  previous: HistoryBackup | undefined,
+  findings: Findings,
+): Promise<HistoryBackup> {
+  const startMs = performance.now()
+  const readSpareBytes = async (): Promise<number> => Number.MAX_SAFE_INTEGER
+  const made = (await backUpHistory({ source, root, log, expireBeforeMs: 0, readSpareBytes }))!
+  findings.add(name, 's', (performance.now() - startMs) / 1000)
+  const existing = new Set(previous?.manifest.files.map(({ sha256 }) => sha256))
+  findings.add(
+    `${name}, written`,
+    'MB',
+    sumBytes(made.manifest.files.filter(({ sha256 }) => !existing.has(sha256))) / 1e6,
+  )
+  return made
+}
+
+/** Imports the backup into an empty history, with the pauses that netq-history makes. */
+async function measureRestore(
+  from: Paths,
+  original: HistoryFile,
+  to: Paths,
+  findings: Findings,
+): Promise<void> {
+  using file = open(to)
+  const untilMs = original.marks()!.until
+  file.setBegin(Date.now())
+  file.setMarks({ ...original.marks()!, until: Date.now(), restored: 'bench' })
+  const startMs = performance.now()
+  await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX), 'bench')
+  findings.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
+  const importer = new HistoryImporter(dirname(to.history), log, async () => {})
+  for (let waitMs = await importer.step(file); waitMs !== undefined; waitMs = await importer.step(file))
+    await delay(waitMs)
+  findings.add('restore: until imported', 's', (performance.now() - startMs) / 1000)
+  for (const at of [untilMs, untilMs - 14 * 86_400_000])
+    if (!isDeepStrictEqual(stateAt(file, 'leaf7', 'route', at), stateAt(original, 'leaf7', 'route', at)))
+      findings.wrong(`the restored routes of leaf7 differ at ${new Date(at).toISOString()}`)
+}
