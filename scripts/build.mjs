@@ -165,7 +165,10 @@ function packagesIn({ inputs, outputs }) {
     const files = Object.keys(output.inputs)
     const own = files.filter((file) => folderOf(file) === undefined)
     const loaded = own.flatMap((file) => inputs[file]?.imports ?? []).filter(({ external }) => external)
-    const names = loaded.map((one) => one.path).filter((name) => !name.startsWith('node:'))
+    // esbuild lists its own bundled helpers as an external `<runtime>`, for example in a file with `using`.
+    const names = loaded
+      .map((one) => one.path)
+      .filter((name) => !name.startsWith('node:') && name !== '<runtime>')
     const folders = files.map(folderOf).filter((folder) => folder !== undefined)
     return [basename(path), { bundled: [...new Set(folders)].sort(), loaded: [...new Set(names)].sort() }]
   })
