@@ -1,42 +1,41 @@
-import { readFileSync } from 'node:fs'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
-/** The longest, measured (docs/tests.md), longest first: what begins last is what the whole run waits for. */
-const longest = [
+/** The slowest files of each group of tiers, slowest first: a run waits for the file that starts last. */
+const SLOWEST = [
+  'server/failover',
+  'answers/hostile-rows',
+  'cli/fuzz',
+  'history/damage',
   'lab/fabric',
+  'backup/restore',
+  'notifier/cluster',
+  'server/interrupted-network',
+  'faults/run',
+  'server/interruptions',
   'lab/ospf',
   'server/turning-off',
-  'notifier/cluster',
-  'backup/restore',
-  'history/cluster',
-  'server/interrupted-network',
-  'server/interruptions',
-  'console/actions',
-  'attack/attack',
-  'traps/sentinels',
-  'faults/run',
-  'traps/failover',
   'faults/controls',
-  'console/console',
-  'console/pages',
-  'server/clock',
+  'install/npm',
   'server/interrupted-replacement',
-  'traps/append-only',
-  'server/changes',
+  'attack/attack',
+  'history/cluster',
+  'traps/failover',
+  'traps/sentinels',
+  'server/clock',
+  'stats/cluster',
+  'backup/backup',
+  'server/agents-secret',
+  'server/lost-master',
+  'traps/partition',
 ]
 
-/** Files that run servers begin before those that run none and fill the gaps at the end. */
 export default class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const ranks = new Map(files.map((file) => [file, rank(file.moduleId)]))
-    return (await super.sort(files)).sort((a, b) => ranks.get(a)! - ranks.get(b)!)
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b))
   }
 }
 
-function rank(path: string): number {
-  const known = longest.findIndex((name) => path.endsWith(`/${name}.test.ts`))
-  if (known >= 0) return known
-  return /\/(lab|support\/(cluster|grounds?|loaded|console|fabric|influx))\b/.test(readFileSync(path, 'utf8'))
-    ? longest.length
-    : longest.length + 1
+function rank({ moduleId }: TestSpecification): number {
+  const index = SLOWEST.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`))
+  return index >= 0 ? index : SLOWEST.length
 }
