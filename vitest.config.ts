@@ -26,7 +26,7 @@ const luaAsText = {
  * How many test files of a tier run at a time. Clusters run against the product's timeouts of 0.5 to 3 s, so
  * their number is limited to what two cores serve in time. Booted machines share one network.
  */
-const WORKERS = { unit: 3, integration: 3, cluster: 3, system: 3, machines: 1 }
+const WORKERS = { unit: 4, integration: 4, cluster: 3, system: 3, machines: 1 }
 /** Tiers of one group run side by side, and the groups one after the other. */
 const GROUP = { unit: 1, integration: 1, cluster: 2, system: 2, machines: 3 }
 

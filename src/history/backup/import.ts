@@ -1,6 +1,6 @@
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs'
+import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { namesIn } from '../../platform/files.ts'
+import { namesIn, publishFile } from '../../platform/files.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import { listStagedFiles } from '../../store/history-backup.ts'
 import { BACKFILL_IDLE_MS, Backfill } from '../backfill.ts'
@@ -129,7 +129,7 @@ export class HistoryImporter {
     for (const { path, job, restoreId } of listStagedFiles(this.directory)) {
       if (existsSync(this.toDatabasePath(job))) continue
       // The first file of a job is its base.
-      if (restoreId === completedRestoreId) renameSync(path, this.toDatabasePath(job))
+      if (restoreId === completedRestoreId) publishFile(path, this.toDatabasePath(job))
       else if (until - statSync(path).mtimeMs > STAGED_EXPIRY_MS) rmSync(path)
     }
     return this.findAcceptedJob()

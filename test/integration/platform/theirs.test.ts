@@ -95,14 +95,14 @@ test('what is put aside is removed by that user: what it may not remove stays', 
 })
 
 test.each([
-  ['leads out of the folder', '../../../../victim/secret'],
-  ['is a link', 'link'],
-])('a file of the data whose name %s is not copied', async (_, name) => {
+  ['leads out of the folder', '../../../../victim/secret', /unrecognized line/],
+  ['is a link', 'link', /ELOOP/],
+])('a file of the data whose name %s is not copied', async (_, name, message) => {
   const folder = theirs(join(theirs(paths.redisData), 'appendonlydir'))
   symlinkSync(secret, join(folder, 'link'))
   writeFileSync(join(folder, 'appendonly.aof.manifest'), `file ${name} seq 1 type b\n`)
-  const redis = { info: async () => 'aof_buffer_length:0\r\n' } as unknown as Redis
-  await expect(AofCopy.written(redis, paths.redisData)).rejects.toThrow(/has no append only file|ELOOP/)
+  const fakeRedis = { info: async () => 'aof_buffer_length:0\r\naof_current_size:0\r\n' } as unknown as Redis
+  await expect(AofCopy.written(fakeRedis, paths.redisData)).rejects.toThrow(message)
 })
 
 test('a backup that is a link is not unpacked', async () => {
