@@ -97,7 +97,7 @@ async function measureRestore(
   file.setBegin(Date.now())
   file.setMarks({ ...original.marks()!, until: Date.now(), restored: 'bench' })
   const startMs = performance.now()
-  await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX), 'bench')
+  await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups, 'bench')
   findings.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
   const importer = new HistoryImporter(dirname(to.history), log, async () => {})
   for (let waitMs = await importer.step(file); waitMs !== undefined; waitMs = await importer.step(file))

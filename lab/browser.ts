@@ -3,7 +3,7 @@ import { type Browser, chromium, type Page } from 'playwright-core'
 
 /**
  * Debian's; no other is fetched. Without the windows of the whole browser, which takes half as long again for
- * a visit, and in which a page once got no frame for two minutes (docs/tests.md).
+ * a visit, and in which a page once got no frame for two minutes.
  */
 export const CHROMIUM = '/usr/bin/chromium-headless-shell'
 /** A deadline that ends what would never end: a busy machine starts a browser in many seconds. */

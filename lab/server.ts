@@ -21,7 +21,7 @@ export class LabServer {
   extras: readonly ServiceName[] = []
   /**
    * Whether netqd runs only once something is asked of it (`answersQuestions`). Most tests of a cluster never
-   * ask; three starts of it were a sixth of what such a test costs (docs/tests.md).
+   * ask; three starts of it were a sixth of what such a test costs.
    */
   netqdWhenAsked = false
   private netqdStarts: Promise<void> | undefined

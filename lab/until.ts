@@ -3,8 +3,7 @@ const LOOK_MS = 10_000
 
 /**
  * Between two looks, in milliseconds: soon at first, seldom later. Most looks are screens of the servers, for
- * which each of them asks the others: every 40 ms, that was most of what a cluster under test cost
- * (docs/tests.md).
+ * which each of them asks the others: every 40 ms, that was most of what a cluster under test cost.
  */
 const LOOK_AGAIN_MS = { first: 30, last: 200 }
 

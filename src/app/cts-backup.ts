@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { appendFileSync, mkdirSync } from 'node:fs'
+import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
@@ -16,6 +16,8 @@ import { takeBackup } from '../server/backup/take.ts'
  * uncompressed store twice.
  */
 const STORE_RESERVE_FACTOR = 6
+/** Space that it leaves for the live history, which prunes itself on a full disk, relative to its size. */
+const HISTORY_RESERVE_FRACTION = 0.1
 
 /**
  * `cts-backup` makes a backup now; `cts-backup --due`, which the timer runs every 5 minutes, if the last is
@@ -60,7 +62,9 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
     // The history of a former database is retained for as long as a store backup from its time may be.
     expireBeforeMs: Math.min(Date.now() - maxAgeMs, backupsOf(paths).at(-1)?.time ?? 0),
     readSpareBytes: async () =>
-      (await roomIn(paths.historyBackups)) - STORE_RESERVE_FACTOR * (backupsOf(paths)[0]?.bytes ?? 0),
+      (await roomIn(paths.historyBackups)) -
+      STORE_RESERVE_FACTOR * (backupsOf(paths)[0]?.bytes ?? 0) -
+      HISTORY_RESERVE_FRACTION * statSync(paths.history).size,
   })
 }
 

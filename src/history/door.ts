@@ -7,6 +7,7 @@ import { textWithin } from '../platform/body.ts'
 import { sentenceOf } from '../platform/log.ts'
 import { excerptOf, spanOf } from './excerpt.ts'
 import type { HistoryFile } from './file.ts'
+import { oldestKept } from './forget.ts'
 import { roomFor, usedBytes } from './room.ts'
 
 /** The most that a question may have, in bytes. */
@@ -49,6 +50,8 @@ function figuresOf(file: HistoryFile, path: string): PastFigures {
   }
   return {
     id: file.id(),
+    retainedFrom: oldestKept(file, Date.now()),
+    hasCorruption: file.damages().length > 0,
     restoredUntil: file.restoredUntil(),
     begin,
     until: marks.until,

@@ -13,6 +13,10 @@ export const pastFigures = z.object({
   id: z.string().optional(),
   /** The end of the newest history that was imported from a backup. */
   restoredUntil: z.number().optional(),
+  /** The retention limits drop history before this time. */
+  retainedFrom: z.number().optional(),
+  /** Whether a chunk was found corrupt and has not been replaced. */
+  hasCorruption: z.boolean().optional(),
   begin: z.number(),
   /** Up to this moment it has all that this server's copy has. */
   until: z.number(),

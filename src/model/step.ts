@@ -418,6 +418,13 @@ export const steps = vocabulary({
     (f) =>
       `No history backup for it was found beside the file or in ${f.path}. The restore will not include history.`,
   ),
+  'history-present': plain(
+    'The history backup is not imported: this server still has the database that it was made from.',
+  ),
+  'history-skipped': kind(
+    { problem: text },
+    (f) => `Warning: an incomplete history backup is left out: ${ended(f.problem)}`,
+  ),
   'history-imported': kind(
     { server: name },
     (f) => `  ${f.server} has imported the history; any other servers copy it from there`,

@@ -1,11 +1,13 @@
 /** The on-disk format of the append-only file (AOF), as Redis 7, Redis 8 and Valkey write it. */
 import { execFile } from 'node:child_process'
 import { closeSync, readSync } from 'node:fs'
+import { join } from 'node:path'
 import { openTheirs } from '../platform/files.ts'
 
 export const AOF_DIRECTORY = 'appendonlydir'
 export const AOF_MANIFEST = 'appendonly.aof.manifest'
 const HEADER_BYTES = 6
+const MAX_MANIFEST_BYTES = 2 ** 20
 const MAX_CHECKER_OUTPUT_BYTES = 2 ** 24
 
 /**
@@ -34,14 +36,21 @@ export type AofEncoding = 'redis-rdb' | 'valkey-rdb' | 'commands'
 
 /** Returns undefined for an empty file and for a file that is not an AOF. */
 export function readEncoding(path: string): AofEncoding | undefined {
+  const header = readStart(path, HEADER_BYTES)
+  if (header.startsWith('REDIS')) return 'redis-rdb'
+  if (header.startsWith('VALKEY')) return 'valkey-rdb'
+  return /^\*\d/.test(header) ? 'commands' : undefined
+}
+
+export const readManifestText = (directory: string): string =>
+  readStart(join(directory, AOF_MANIFEST), MAX_MANIFEST_BYTES)
+
+/** Root reads these files in a directory of the service user, so it follows no link and reads little. */
+function readStart(path: string, maxBytes: number): string {
   const file = openTheirs(path, true)
   try {
-    const header = Buffer.alloc(HEADER_BYTES)
-    readSync(file, header)
-    const text = header.toString('latin1')
-    if (text.startsWith('REDIS')) return 'redis-rdb'
-    if (text.startsWith('VALKEY')) return 'valkey-rdb'
-    return /^\*\d/.test(text) ? 'commands' : undefined
+    const buffer = Buffer.alloc(maxBytes)
+    return buffer.toString('latin1', 0, readSync(file, buffer))
   } finally {
     closeSync(file)
   }

@@ -133,6 +133,10 @@ export function listStagedFiles(directory: string): { path: string; job: string;
     })
 }
 
+/** Whether netq-history has yet to finish with the files of a restore: of this one, or of any. */
+export const isImportPending = (directory: string, restoreId = ''): boolean =>
+  namesIn(directory).some((name) => name.startsWith(`restore_${restoreId}`))
+
 /** cts-auth reads as root from a directory that the service user owns, so links are not followed. */
 function withFile<T>(path: string, read: (file: number) => T): T {
   let file: number

@@ -1,5 +1,5 @@
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { namesIn, publishFile, replaceFile, syncFolder } from '../../platform/files.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
@@ -9,6 +9,7 @@ import {
   type HistoryBackupFile,
   type HistoryChain,
   hashFile,
+  isImportPending,
   listChains,
   listManifests,
   readManifest,
@@ -18,11 +19,13 @@ import {
 import { amount } from '../../text/amount.ts'
 import { HistoryFile } from '../file.ts'
 import { usedBytes } from '../room.ts'
-import { type Coverage, writeBase, writeIncrement } from './files.ts'
+import { type Coverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
 
 /** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */
 const MAX_DELTA_FRACTION = 0.25
 const MIN_DELTA_LIMIT_BYTES = 16 * 2 ** 20
+/** A larger change, such as a backfill, starts a new chain: a restore applies a delta in one transaction. */
+const MAX_DELTA_BYTES = 256 * 2 ** 20
 /** A chain also ends at this age, which bounds its file count and the time that bit rot can go unnoticed. */
 const MAX_CHAIN_AGE_MS = 7 * 86_400_000
 /** Manifests and tails retained per chain, so that a slow copy of the directory still ends up usable. */
@@ -42,18 +45,23 @@ export interface HistoryBackupOptions {
 
 interface Source extends Pick<HistoryChain, 'store' | 'databaseId'> {
   readonly bytes: number
-  /** An upper bound for the size of an increment after this journal row. */
-  estimateIncrementBytes(seq: number): number
+  /** Estimates the sizes of the files that an increment after this journal row writes. */
+  estimateIncrement(seq: number): { readonly deltaBytes: number; readonly tailBytes: number }
 }
 
 /**
  * Backs up the history database: incrementally where possible, else in full as a new chain. The manifest is
  * written last, so an interrupted run leaves the previous backup valid.
- * @returns undefined if this server has recorded no history yet
+ * @returns undefined if this server has recorded no history yet, or is importing one
  */
 export async function backUpHistory(options: HistoryBackupOptions): Promise<HistoryBackup | undefined> {
   const { root, log } = options
   if (!existsSync(options.source)) return undefined
+  // A half-imported history is not worth a backup, which would take the space that the import needs.
+  if (isImportPending(dirname(options.source))) {
+    log.warning('the history was not backed up: a restore is importing it')
+    return undefined
+  }
   const startedMs = Date.now()
   const file = new HistoryFile(options.source, true)
   try {
@@ -91,16 +99,17 @@ function describeSource(file: HistoryFile): Source | undefined {
   if (store === undefined) return undefined
   const databaseId = file.id()
   if (databaseId === undefined) throw new Error('netq-history has not been restarted since the upgrade')
-  const estimateIncrementBytes = (seq: number): number => {
+  const estimateIncrement: Source['estimateIncrement'] = (seq) => {
     const [row] = file.all(
-      `select (select total(octet_length(text) + 100) from entry) + (select 1000 * count(*) from journal where seq > ?)
-         + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as bytes`,
+      `select (select total(octet_length(text) + 100) from entry) as tail,
+         (select 300 * count(*) from journal where seq > ?)
+         + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as delta`,
       seq,
       seq,
     )
-    return Number(row?.bytes)
+    return { deltaBytes: Number(row?.delta), tailBytes: Number(row?.tail) }
   }
-  return { store, databaseId, bytes: usedBytes(file), estimateIncrementBytes }
+  return { store, databaseId, bytes: usedBytes(file), estimateIncrement }
 }
 
 /** Returns the chain's newest backup if an increment can build on it. */
@@ -116,20 +125,24 @@ function readUsableBackup(chain: HistoryChain, log: Log): HistoryBackup | undefi
   }
 }
 
+const toDeltaLimitBytes = ([base]: readonly HistoryBackupFile[]): number =>
+  Math.max(MIN_DELTA_LIMIT_BYTES, MAX_DELTA_FRACTION * (base?.bytes ?? 0))
+
 function isChainFull({ startedMs, manifest: { files } }: HistoryBackup): boolean {
-  const limitBytes = Math.max(MIN_DELTA_LIMIT_BYTES, MAX_DELTA_FRACTION * (files[0]?.bytes ?? 0))
   const deltas = files.filter(({ name }) => name.endsWith('.delta'))
-  return sumBytes(deltas) > limitBytes || Date.now() - startedMs > MAX_CHAIN_AGE_MS
+  return sumBytes(deltas) > toDeltaLimitBytes(files) || Date.now() - startedMs > MAX_CHAIN_AGE_MS
 }
 
-/** Returns undefined if the journal does not continue `previous`. */
+/** Returns undefined if too much has changed, or if the journal does not continue `previous`. */
 async function extendChain(
   options: HistoryBackupOptions,
   source: Source,
   previous: HistoryBackup,
 ): Promise<HistoryBackup | undefined> {
   const { position, files } = previous.manifest
-  await requireSpace(options, source.estimateIncrementBytes(position.seq))
+  const { deltaBytes, tailBytes } = source.estimateIncrement(position.seq)
+  if (deltaBytes > Math.min(MAX_DELTA_BYTES, toDeltaLimitBytes(files))) return undefined
+  await requireSpace(options, deltaBytes + tailBytes)
   const run = formatRun(Number.parseInt(listManifests(previous)[0] ?? '', 10) + 1)
   const [delta, tail] = [
     join(previous.directory, `${run}.delta.new`),
@@ -161,6 +174,7 @@ async function startChain(
   await requireSpace(options, bytes - reclaimableBytes)
   if ((await options.readSpareBytes()) < bytes) {
     // Otherwise a disk with space for one copy would retain an ever older one.
+    verifyDatabase(options.source)
     options.log.warning('no space for two history backups: deleting the previous one before writing the next')
     for (const chain of ownChains) removeChain(chain)
   }

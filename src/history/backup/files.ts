@@ -76,6 +76,12 @@ export function applyIncrement(base: string, increment: string): void {
   database.exec('commit')
 }
 
+/** Reads every page of a database, and throws if one is corrupt. */
+export function verifyDatabase(path: string): void {
+  using database = new DatabaseSync(path, { readOnly: true, timeout: 5000 })
+  requireIntact(database, path)
+}
+
 /** Returns the SQL condition for rows listed in a delta's table `changed`; undefined if not journaled. */
 function formatChangedFilter(table: string, schema: string): string | undefined {
   if (!Object.hasOwn(JOURNALED_TABLES, table)) return undefined

@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { openTheirs, publishFile } from '../../platform/files.ts'
-import { AOF_DIRECTORY, AOF_MANIFEST, parseManifest } from '../../store/aof-format.ts'
+import { AOF_DIRECTORY, parseManifest, readManifestText } from '../../store/aof-format.ts'
 import { withoutHoles } from '../../store/holes.ts'
 import { RedisInfo } from '../../store/info.ts'
 
@@ -61,16 +61,16 @@ export class AofCopy {
   private static async open(dataFolder: string): Promise<AofCopy> {
     const folder = join(dataFolder, AOF_DIRECTORY)
     for (let tries = 0; tries < TRIES; tries++) {
-      const before = await textIn(folder, AOF_MANIFEST).catch(() => '')
       const handles: FileHandle[] = []
       try {
+        const before = readManifestText(folder)
         for (const name of parseManifest(before)) handles.push(await openIn(folder, name))
         const files = await Promise.all(
           handles.map(async (handle) => ({ handle, bytes: (await handle.stat()).size })),
         )
         // What is open stays readable; a manifest that is the same after says that these were the files of
         // one moment.
-        if (handles.length > 0 && (await textIn(folder, AOF_MANIFEST)) === before) return new AofCopy(files)
+        if (handles.length > 0 && readManifestText(folder) === before) return new AofCopy(files)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
           await closeAll(handles)
@@ -136,15 +136,6 @@ async function openIn(folder: string, name: string): Promise<FileHandle> {
     return await open(`/proc/self/fd/${file}`)
   } finally {
     closeSync(file)
-  }
-}
-
-async function textIn(folder: string, name: string): Promise<string> {
-  const handle = await openIn(folder, name)
-  try {
-    return await handle.readFile('utf8')
-  } finally {
-    await handle.close()
   }
 }
 

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream, mkdirSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { namesIn, openTheirs, syncFolder } from '../../platform/files.ts'
+import { openTheirs, syncFolder } from '../../platform/files.ts'
 import { servicesAccount } from '../../platform/groups.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -41,37 +41,44 @@ function listHistoryRoots(paths: Paths, backupPath: string): string[] {
 /**
  * Finds the history of the cluster whose keys have this prefix: the most recent backup, and any that reach
  * further back, as after a history database was replaced. Throws if there are some and none is usable.
+ * @returns also a problem for each chain that was left out
  */
-export function findHistoryBackups(paths: Paths, backupPath: string, prefix: string): HistoryBackup[] {
+export function findHistoryBackups(
+  paths: Paths,
+  backupPath: string,
+  prefix: string,
+): { backups: HistoryBackup[]; problems: string[] } {
   const store = digestStore(keysUnder(prefix))
   const chains = listHistoryRoots(paths, backupPath)
     .flatMap(listChains)
     .filter((chain) => chain.store === store)
   const problems: string[] = []
   const usable = chains.flatMap((chain) => readNewestComplete(chain, problems) ?? [])
-  if (usable.length === 0 && problems.length > 0) throw toUnusableError(problems[0] ?? '')
+  // A chain without a manifest is a first backup that is still being written; it must not block a restore.
+  if (usable.length === 0 && chains.some((chain) => listManifests(chain).length > 0))
+    throw toUnusableError(problems[0] ?? '')
   const chosen: HistoryBackup[] = []
   for (const backup of usable.sort((a, b) => b.manifest.untilMs - a.manifest.untilMs)) {
     const coveredFromMs = chosen.at(-1)?.manifest.beginMs ?? Number.POSITIVE_INFINITY
     if (backup.manifest.beginMs < coveredFromMs - SAME_BEGIN_MS) chosen.push(backup)
   }
-  return chosen
+  return { backups: chosen, problems }
 }
 
 /** A copy taken while cts-backup ran may lack the files of the newest manifest, but not of the one before. */
 function readNewestComplete(chain: HistoryChain, problems: string[]): HistoryBackup | undefined {
-  const names = listManifests(chain)
-  if (names.length === 0) problems.push(`${chain.directory} has no manifest`)
-  for (const name of names) {
+  let problem = `${chain.directory} has no manifest`
+  for (const name of listManifests(chain)) {
     try {
       const backup = { ...chain, manifest: readManifest(chain, name) }
       requireFiles(backup)
       return backup
     } catch (error) {
       if (error instanceof NewerFormatError) throw error
-      problems.push(sentenceOf(error))
+      problem = sentenceOf(error)
     }
   }
+  problems.push(problem)
   return undefined
 }
 
@@ -112,10 +119,6 @@ export function unstageHistory(paths: Paths, restoreId: string): void {
   for (const staged of listStagedFiles(dirname(paths.history)))
     if (staged.restoreId === restoreId) rmSync(staged.path, { force: true })
 }
-
-/** Whether netq-history has yet to finish with the files of this restore. */
-export const isImportPending = (paths: Paths, restoreId: string): boolean =>
-  namesIn(dirname(paths.history)).some((name) => name.includes(restoreId))
 
 async function copyVerified(
   paths: Paths,

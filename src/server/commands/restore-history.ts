@@ -1,11 +1,12 @@
+import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EXIT } from '../../model/exit.ts'
 import { FIGURES, type PastFigures, pastFigures } from '../../model/past-figures.ts'
 import { type Say, steps } from '../../model/step.ts'
 import { ask } from '../../platform/ask.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { HistoryBackup } from '../../store/history-backup.ts'
-import { findHistoryBackups, isImportPending, stageHistory, unstageHistory } from '../backup/history.ts'
+import { type HistoryBackup, isImportPending } from '../../store/history-backup.ts'
+import { findHistoryBackups, stageHistory, unstageHistory } from '../backup/history.ts'
 
 /** How long the command waits for the import, which then continues in the background. */
 const IMPORT_WAIT_MS = 10_000
@@ -25,21 +26,21 @@ export class HistoryRestore {
   }
 
   /** Finds the history that belongs to a store backup, and reports the result. */
-  plan(backupPath: string, keyPrefix: string): void {
-    this.backups = findHistoryBackups(this.paths, backupPath, keyPrefix)
-    if (this.backups.length === 0)
-      this.say(steps.of('history-not-found', { path: this.paths.historyBackups }))
+  async plan(backupPath: string, keyPrefix: string): Promise<void> {
+    const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
+    for (const problem of problems) this.say(steps.of('history-skipped', { problem }))
+    if (backups.length === 0) this.say(steps.of('history-not-found', { path: this.paths.historyBackups }))
+    const local = await this.fetchFigures()
+    this.backups = backups.filter((backup) => !isContainedIn(local, backup))
+    if (backups.length > 0 && this.backups.length === 0) this.say(steps.of('history-present'))
     for (const { directory, manifest } of this.backups) {
       const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
       this.say(steps.of('history-found', { path: directory, from, until }))
     }
   }
 
-  /** Skips a backup of the database that this server still uses: it adds nothing, and may have gigabytes. */
-  async stage(): Promise<void> {
-    const local = await this.fetchFigures()
-    this.backups = this.backups.filter(({ databaseId }) => databaseId !== local?.id)
-    await stageHistory(this.paths, this.backups, this.restoreId)
+  stage(): Promise<void> {
+    return stageHistory(this.paths, this.backups, this.restoreId)
   }
 
   discard(): void {
@@ -52,7 +53,7 @@ export class HistoryRestore {
     if (!newest) return EXIT.done
     for (
       const deadlineMs = performance.now() + IMPORT_WAIT_MS;
-      isImportPending(this.paths, this.restoreId);
+      isImportPending(dirname(this.paths.history), this.restoreId);
     ) {
       if (performance.now() > deadlineMs) {
         this.say(steps.of('history-importing', { server }))
@@ -69,4 +70,13 @@ export class HistoryRestore {
   private fetchFigures(): Promise<PastFigures | undefined> {
     return ask(this.paths.historySocket, FIGURES, {}, undefined, { as: pastFigures }).catch(() => undefined)
   }
+}
+
+/** Whether a backup, which may have gigabytes, is of the local database, and that has lost nothing since. */
+export function isContainedIn(
+  local: PastFigures | undefined,
+  { databaseId, manifest }: HistoryBackup,
+): boolean {
+  if (local?.id !== databaseId || local.hasCorruption) return false
+  return local.begin <= Math.max(manifest.beginMs, local.retainedFrom ?? 0)
 }

@@ -65,7 +65,7 @@ export async function restoreBackup(
     const backup = await readBackup(scratch, path)
     const contents = await contentsOfBackup(backup, path)
     for (const step of planOf(parts, contents, master)) say(step)
-    history.plan(path, contents.prefix)
+    await history.plan(path, contents.prefix)
     if (!request.yes) return NEEDS_YES
     await history.stage()
     await bring(parts, { backup, contents, master, id, name }, say, stays)

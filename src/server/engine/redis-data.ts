@@ -2,7 +2,6 @@ import { execFile } from 'node:child_process'
 import { chownSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { readIfFile } from '../../platform/files.ts'
 import { asServices, servicesAccount } from '../../platform/groups.ts'
 import type { Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -13,6 +12,7 @@ import {
   checkAofFile,
   isValkeyRdb,
   parseManifest,
+  readManifestText,
 } from '../../store/aof-format.ts'
 import { holesIn } from '../../store/holes.ts'
 import { count } from '../../text/count.ts'
@@ -32,7 +32,7 @@ export async function isDamaged(paths: Paths): Promise<boolean> {
 function listFilesToCheck(directory: string): string[] {
   const manifest = join(directory, AOF_MANIFEST)
   try {
-    const files = parseManifest(readIfFile(manifest) ?? '').map((name) => join(directory, name))
+    const files = parseManifest(readManifestText(directory)).map((name) => join(directory, name))
     return files.some(isValkeyRdb) ? files : [manifest]
   } catch {
     // The checker reports an unreadable manifest.

@@ -22,6 +22,7 @@ import { stateAt } from '../../../src/history/past.ts'
 import { lineOf } from '../../../src/model/batch.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../../../src/server/backup/history.ts'
+import { isContainedIn } from '../../../src/server/commands/restore-history.ts'
 import { listChains, sumBytes } from '../../../src/store/history-backup.ts'
 import { digestStore, keysUnder } from '../../../src/store/keys.ts'
 import { rowsAt, spoil } from '../../support/history/copies.ts'
@@ -90,7 +91,7 @@ class Server {
   }
 
   stage(from) {
-    const backups = findHistoryBackups(this.paths, join(from.paths.backup, 'a.gz'), PREFIX)
+    const { backups } = findHistoryBackups(this.paths, join(from.paths.backup, 'a.gz'), PREFIX)
     return stageHistory(this.paths, backups, RESTORE_ID)
   }
 
@@ -210,8 +211,10 @@ describe('a history backup', () => {
     [
       'its deltas have grown large',
       async ({ server }) => {
-        server.file.addPiece({ host: 'old', table: 'link', ms: 0, bytes: Buffer.alloc(17 << 20) })
-        await server.backUp()
+        for (const ms of [0, 1]) {
+          server.file.addPiece({ host: 'old', table: 'link', ms, bytes: Buffer.alloc(9 << 20) })
+          await server.backUp()
+        }
         server.file.run("delete from piece where host = 'old'")
       },
     ],
@@ -230,6 +233,25 @@ describe('a history backup', () => {
     server.change('leaf01', 'swp1', 3)
     await expect(server.backUp({ spareBytes: 0 })).rejects.toThrow(/previous history backup is unchanged/)
     expect(readdirSync(directory)).toEqual(before)
+  })
+
+  test('is not deleted for lack of space if the database has a corrupt page', async () => {
+    const { server, directory } = await createChain()
+    server.file.run('update journal set nonce = nonce + 1')
+    const [{ rootpage }] = server.file.all("select rootpage from sqlite_schema where name = 'piece_of'")
+    server.file.all('pragma wal_checkpoint(truncate)')
+    const pageBytes = server.file.pragma('page_size')
+    const bytes = readFileSync(server.paths.history)
+    writeFileSync(server.paths.history, bytes.fill(7, (rootpage - 1) * pageBytes, rootpage * pageBytes))
+    await expect(server.backUp({ spareBytes: 5000 })).rejects.toThrow(/failed verification|malformed/)
+    expect(listChains(server.paths.historyBackups)).toMatchObject([{ directory }])
+  })
+
+  test('is not made while a restore imports history', async () => {
+    const server = new Server()
+    await server.stage((await createChain()).server)
+    expect(await server.backUp()).toBeUndefined()
+    expect(server.logged).toEqual([expect.stringContaining('a restore is importing it')])
   })
 
   test('continues after a run that was killed before it wrote its manifest', async () => {
@@ -266,8 +288,31 @@ describe('a restore of the history', () => {
     const copy = join(server.paths.root, 'usb')
     cpSync(server.paths.earlierBackups, copy, { recursive: true })
     const { paths } = new Server()
-    expect(findHistoryBackups(paths, join(copy, 'a.gz'), PREFIX)).toHaveLength(1)
-    expect(findHistoryBackups(paths, join(copy, 'a.gz'), `nq:${'cd'.repeat(12)}:`)).toEqual([])
+    expect(findHistoryBackups(paths, join(copy, 'a.gz'), PREFIX).backups).toHaveLength(1)
+    expect(findHistoryBackups(paths, join(copy, 'a.gz'), `nq:${'cd'.repeat(12)}:`).backups).toEqual([])
+  })
+
+  test('names a chain that it leaves out, and is not blocked by one that is still being written', async () => {
+    const { server, directory } = await createChain()
+    const find = () => findHistoryBackups(server.paths, join(server.paths.backup, 'a.gz'), PREFIX)
+    const other = `${directory}0`
+    cpSync(directory, other, { recursive: true })
+    rmSync(join(other, '000000.base'))
+    expect(find()).toMatchObject({ backups: [{ directory }], problems: [expect.stringContaining(other)] })
+    rmSync(directory, { recursive: true })
+    for (const name of readdirSync(other)) rmSync(join(other, name))
+    expect(find()).toEqual({ backups: [], problems: [`${other} has no manifest`] })
+  })
+
+  test.each([
+    ['is unchanged', {}, true],
+    ['was pruned by its retention', { begin: 500, retainedFrom: 500 }, true],
+    ['was pruned further than that', { begin: 500 }, false],
+    ['has a corrupt chunk', { hasCorruption: true }, false],
+    ['was replaced', { id: 'b' }, false],
+  ])('needs the backup only if it adds something: the local database %s', (_, change, isContained) => {
+    const local = { id: 'a', begin: 100, retainedFrom: 0, ...change }
+    expect(isContainedIn(local, { databaseId: 'a', manifest: { beginMs: 100 } })).toBe(isContained)
   })
 
   test('falls back to the previous run if a copy lacks the newest files', async () => {
