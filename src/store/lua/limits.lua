@@ -159,7 +159,9 @@ local function count_reading(begun, looked, added)
   if looked <= MANY_ROWS then return end
   local now = now_ms()
   local took = max(now - begun, (looked * LOOKED_US - min(0, added) * DELETED_US) / 1000)
-  reading_until = min(max(reading_until, now) + 2 * took, now + LONGEST_REST_MS)
+  -- Redis 8 and Valkey freeze TIME during a function, so there the end is estimated too.
+  local ended = now > begun and now or begun + took
+  reading_until = min(max(reading_until, ended) + 2 * took, now + LONGEST_REST_MS)
 end
 
 -- Refuses a batch for a limit, and writes down that, for who looks. Its agent keeps it and tries again.
