@@ -18,7 +18,7 @@ import { somethingNew, writeMonth } from './month.ts'
 
 const PREFIX = `nq:${'0'.repeat(24)}:`
 const INTERVAL_MS = 300_000
-/** With this many changes per host and month, 3,000 hosts have about 3 GB of history. */
+/** With this many changes per host and month, 3,000 hosts have about 2.4 GB of history. */
 const CHANGES_PER_HOST = 100_000
 const CHANGES_PER_INTERVAL = 12
 /** netq-history compacts a host every third interval, and leaves three intervals uncompacted. */
@@ -26,7 +26,8 @@ const COMPACTION_INTERVALS = 3
 const log = makeLog('bench', 'warning')
 
 export const backup: Bench = {
-  usage: `  backup [restore] [trials]    a full and incremental backups of a month of history; --agents: hosts`,
+  usage:
+    '  backup [restore] [trials] [--agents N]       full and incremental backups of a month of history, and their import',
   async run({ parts, agents: hosts = 3000, trials = 10 }, findings) {
     const root = mkdtempSync(join(tmpdir(), 'netq-bench-'))
     try {
