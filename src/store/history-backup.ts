@@ -72,7 +72,7 @@ export const listManifests = ({ directory }: HistoryChain): string[] =>
     .reverse()
 
 /** Throws if the manifest is invalid, or NewerFormatError if a later release wrote it. */
-export function readManifest({ directory }: HistoryChain, name: string): HistoryManifest {
+function readManifest({ directory }: HistoryChain, name: string): HistoryManifest {
   const path = join(directory, name)
   const text = withFile(path, (file) =>
     fstatSync(file).size > MAX_MANIFEST_BYTES ? '' : readFileSync(file, 'utf8'),
@@ -85,13 +85,15 @@ export function readManifest({ directory }: HistoryChain, name: string): History
   return manifest
 }
 
-/** Throws unless every file of the backup exists and has its recorded size. Reads no file content. */
-export function requireFiles({ directory, manifest }: HistoryBackup): void {
+/** Reads a manifest, and throws unless each of its files exists and has the recorded size. */
+export function readCompleteBackup(chain: HistoryChain, manifestName: string): HistoryBackup {
+  const manifest = readManifest(chain, manifestName)
   for (const { name, bytes } of manifest.files) {
-    const path = join(directory, name)
+    const path = join(chain.directory, name)
     const { size } = withFile(path, (file) => fstatSync(file))
     if (size !== bytes) throw new Error(`${path} has ${size} bytes instead of ${bytes}`)
   }
+  return { ...chain, manifest }
 }
 
 /** Returns the newest backup below `root` by its manifest alone, for status output. */

@@ -12,8 +12,7 @@ import {
   isImportPending,
   listChains,
   listManifests,
-  readManifest,
-  requireFiles,
+  readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
 import { amount } from '../../text/amount.ts'
@@ -115,8 +114,7 @@ function describeSource(file: HistoryFile): Source | undefined {
 /** Returns the chain's newest backup if an increment can build on it. */
 function readUsableBackup(chain: HistoryChain, log: Log): HistoryBackup | undefined {
   try {
-    const backup = { ...chain, manifest: readManifest(chain, listManifests(chain)[0] ?? '') }
-    requireFiles(backup)
+    const backup = readCompleteBackup(chain, listManifests(chain)[0] ?? '')
     return backup.manifest.historyVersion === FORMAT_VERSIONS.history ? backup : undefined
   } catch (error) {
     if (error instanceof NewerFormatError) throw error

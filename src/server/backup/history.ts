@@ -16,8 +16,7 @@ import {
   listChains,
   listManifests,
   listStagedFiles,
-  readManifest,
-  requireFiles,
+  readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
 import { digestStore, keysUnder } from '../../store/keys.ts'
@@ -70,9 +69,7 @@ function readNewestComplete(chain: HistoryChain, problems: string[]): HistoryBac
   let problem = `${chain.directory} has no manifest`
   for (const name of listManifests(chain)) {
     try {
-      const backup = { ...chain, manifest: readManifest(chain, name) }
-      requireFiles(backup)
-      return backup
+      return readCompleteBackup(chain, name)
     } catch (error) {
       if (error instanceof NewerFormatError) throw error
       problem = sentenceOf(error)
