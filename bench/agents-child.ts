@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { signalled } from '../lab/signalled.ts'
-import { agentOver } from '../lab/synthetic.ts'
-import { changesIn, isOfRow } from '../src/model/batch.ts'
-import type { Agent } from '../src/node/agent.ts'
+import { agentOver } from '../lab/cluster/synthetic-agent.ts'
+import { signalled } from '../lab/util/wait-signal.ts'
+import type { Agent } from '../src/agent/agent.ts'
+import { changesIn, isOfRow } from '../src/model/protocol/batch.ts'
 import { type MadeUp, madeUp } from './made-up.ts'
 
 /** What a process of agents is to do. */

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { endChild } from '../lab/child.ts'
-import { until } from '../lab/until.ts'
+import { endChild } from '../lab/util/child.ts'
+import { until } from '../lab/util/until.ts'
 import type { Spec, Told } from './agents-child.ts'
 
 /** A process with agents over made-up nodes. */

@@ -1,5 +1,5 @@
+import type { Row } from '../src/tables/core/table.ts'
 import { tables } from '../src/tables/index.ts'
-import type { Row } from '../src/tables/table.ts'
 
 /**
  * A 5-stage Clos network with EVPN, as its agents would tell it: pods of leaves and spines, joined by

@@ -1,4 +1,4 @@
-import { until } from '../lab/until.ts'
+import { until } from '../lab/util/until.ts'
 import { ADDRESSES, settled, withCluster } from './clusters.ts'
 import type { Bench } from './frame.ts'
 

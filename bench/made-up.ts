@@ -1,6 +1,6 @@
-import type { Readings } from '../src/node/agent.ts'
+import type { Readings } from '../src/agent/agent.ts'
+import type { Row, Table } from '../src/tables/core/table.ts'
 import { tableNamed } from '../src/tables/index.ts'
-import type { Row, Table } from '../src/tables/table.ts'
 
 /** How one made-up node looks to its agent, and how it changes. */
 export type MadeUp =

@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { PastAgent } from '../src/history/agents.ts'
-import { HistoryFile } from '../src/history/file.ts'
-import { seal, TABLES } from '../src/history/keeper.ts'
-import { changeIn, lineOf } from '../src/model/batch.ts'
+import type { PastAgent } from '../src/history/ingest/agent-snapshots.ts'
+import { seal, TABLES } from '../src/history/ingest/compactor.ts'
+import { HistoryFile } from '../src/history/storage/history-db.ts'
+import { changeIn, lineOf } from '../src/model/protocol/batch.ts'
+import { keyOf } from '../src/tables/core/table.ts'
 import { tableNamed } from '../src/tables/index.ts'
-import { keyOf } from '../src/tables/table.ts'
 import { OBJECTS, type Objects, objectRow } from './made-up.ts'
 
 const DAY_MS = 86_400_000

@@ -2,7 +2,7 @@ import { execFile, spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { until } from '../lab/until.ts'
+import { until } from '../lab/util/until.ts'
 import { pathsUnder } from '../src/platform/paths.ts'
 
 /** What the node on the agents' host calls itself. */

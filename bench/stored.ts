@@ -1,8 +1,8 @@
-import type { LabServer } from '../lab/server.ts'
-import { until } from '../lab/until.ts'
-import { ask } from '../src/platform/ask.ts'
+import type { LabServer } from '../lab/cluster/server.ts'
+import { until } from '../lab/util/until.ts'
+import { ask } from '../src/platform/net/rpc-client.ts'
+import { keyOf } from '../src/tables/core/table.ts'
 import { tableNamed } from '../src/tables/index.ts'
-import { keyOf } from '../src/tables/table.ts'
 import type { Told } from './clos.ts'
 import { adminOf } from './clusters.ts'
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { LabServer } from '../lab/server.ts'
-import type { ServiceName } from '../src/platform/services.ts'
+import type { LabServer } from '../lab/cluster/server.ts'
+import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 
 /**
  * What a process has used: seconds of processor time, with what its ended children used, and resident bytes,

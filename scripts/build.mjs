@@ -48,8 +48,9 @@ export async function build(root) {
         ...[false, true].map((asScript) =>
           esbuild.build({
             absWorkingDir: root,
-            entryPoints: entries.filter((entry) => isScript(entry) === asScript),
-            entryNames: '[name]',
+            entryPoints: entries
+              .filter((entry) => isScript(entry) === asScript)
+              .map((entry) => ({ in: entry, out: bundleName(entry) })),
             outdir: join(root, 'dist'),
             bundle: true,
             platform: 'node',
@@ -175,7 +176,7 @@ function packagesIn({ inputs, outputs }) {
 }
 
 /** What a browser asks for; the others are in console.tsx. */
-const pages = ['index.html', 'icon.svg', 'style.css', 'console.tsx']
+const pages = ['index.html', 'icon.svg', 'styles/style.css', 'console.tsx']
 
 /** @param {string} root */
 const stampIn = (root) => join(root, 'dist/.built-from')
@@ -184,8 +185,7 @@ const stampIn = (root) => join(root, 'dist/.built-from')
  * @param {string} root
  * @param {string} entry
  */
-const bundleOf = (root, entry) =>
-  join(root, 'dist', basename(entry).replace(/\.ts$/, isScript(entry) ? '.cjs' : '.js'))
+const bundleOf = (root, entry) => join(root, 'dist', bundleName(entry) + (isScript(entry) ? '.cjs' : '.js'))
 
 /**
  * The command is typed by people and by loops: as a CommonJS script it starts in 1.4 times the time of an
@@ -194,21 +194,29 @@ const bundleOf = (root, entry) =>
  */
 const isScript = (entry) => entry === 'src/cmd/netq.ts'
 
+/**
+ * Entry points outside src/cmd, with the name of each one's bundle.
+ * @type {Readonly<Record<string, string>>}
+ */
+const LAB_PROGRAMS = {
+  'lab/demo/main.ts': 'demo',
+  'lab/machines/main.ts': 'machines',
+  'lab/attack/main.ts': 'attack',
+  'lab/attack/attacker-main.ts': 'attacker',
+  'lab/fabric/main.ts': 'fabric',
+  'lab/faults/main.ts': 'faults',
+  'lab/faults/run.ts': 'fault-run',
+  'lab/faults/testbed/agent-main.ts': 'fault-agent',
+  'bench/bench.ts': 'bench',
+}
+
+/** @param {string} entry */
+const bundleName = (entry) => LAB_PROGRAMS[entry] ?? basename(entry, '.ts')
+
 /** @param {string} root */
 function entriesIn(root) {
   const programs = readdirSync(join(root, 'src/cmd')).filter((name) => name.endsWith('.ts'))
-  return [
-    ...programs.sort().map((name) => `src/cmd/${name}`),
-    'lab/demo.ts',
-    'lab/machines.ts',
-    'lab/attack/attack.ts',
-    'lab/attack/attacker.ts',
-    'lab/fabric/fabric.ts',
-    'lab/faults/faults.ts',
-    'lab/faults/fault-run.ts',
-    'lab/faults/fault-agent.ts',
-    'bench/bench.ts',
-  ]
+  return [...programs.sort().map((name) => `src/cmd/${name}`), ...Object.keys(LAB_PROGRAMS)]
 }
 
 /**
@@ -223,7 +231,8 @@ function removeOthers(root, entries) {
     if (/\.c?js$/.test(name) && !wanted.includes(path)) rmSync(path)
   }
   for (const name of readdirSync(join(root, 'dist/web')))
-    if (!pages.includes(name.replace(/\.js$/, '.tsx'))) rmSync(join(root, 'dist/web', name))
+    if (!pages.some((page) => basename(page) === name.replace(/\.js$/, '.tsx')))
+      rmSync(join(root, 'dist/web', name))
 }
 
 /**

@@ -4,8 +4,13 @@ import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from '
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { pathsUnder } from '../src/platform/paths.ts'
-import { type ServiceName, serverServicesToStop, service, servicesWhere } from '../src/platform/service.ts'
-import { influxConfig } from '../src/stats/influx-conf.ts'
+import {
+  type ServiceName,
+  serverServicesToStop,
+  service,
+  servicesWhere,
+} from '../src/platform/service-catalog.ts'
+import { influxConfig } from '../src/stats/influx/config.ts'
 import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 

@@ -10,9 +10,9 @@ export const ENGINE_PACKAGES = { redis8: 'redis-server>=8', valkey: 'valkey-serv
 
 /** The tests that are repeated on each engine: its files and INFO, backup, restore and failover. */
 export const ENGINE_PATHS = [
-  'test/integration/engine/',
-  'test/cluster/backup/backup.test.ts',
-  'test/cluster/backup/disaster.test.ts',
+  'test/integration/server/redis/',
+  'test/cluster/server/backup/backup.test.ts',
+  'test/cluster/server/backup/disaster.test.ts',
   'test/cluster/server/failover.test.ts',
 ]
 

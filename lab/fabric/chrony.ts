@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { labCache } from '../base-image.ts'
+import { labCache } from '../machines/base-image.ts'
 
 /**
  * The folder with the programs of Debian's package chrony; undefined where it cannot be had. It is unpacked

@@ -1,8 +1,8 @@
 import { setTimeout } from 'node:timers/promises'
-import type { Answer } from '../command.ts'
-import { until } from '../until.ts'
+import type { Answer } from '../cluster/run-cli.ts'
+import { until } from '../util/until.ts'
+import { type View, views } from './expected-state.ts'
 import type { FabricNetwork } from './network.ts'
-import { type View, views } from './views.ts'
 
 /** Between two looks, in milliseconds: each asks all nodes. */
 const LOOK_AGAIN_MS = 1000

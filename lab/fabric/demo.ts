@@ -1,11 +1,11 @@
 import { join } from 'node:path'
-import type { LabCluster } from '../cluster.ts'
-import { clusterInNamespaces, type LabNetwork } from '../netns.ts'
-import type { Progress } from '../progress.ts'
-import { until } from '../until.ts'
-import { byHand } from './by-hand.ts'
+import type { LabCluster } from '../cluster/cluster.ts'
+import { clusterInNamespaces, type LabNetwork } from '../cluster/netns.ts'
+import type { Progress } from '../demo/progress.ts'
+import { until } from '../util/until.ts'
 import { FabricNetwork } from './network.ts'
 import { scenarios } from './scenarios.ts'
+import { byHand } from './shell-commands.ts'
 import { USUAL } from './topology.ts'
 
 /** What the demo has instead of this host: a leaf-spine network, on which the telemetry servers are, too. */

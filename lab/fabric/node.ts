@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type Answer, run } from '../command.ts'
+import { type Answer, run } from '../cluster/run-cli.ts'
 
 /**
  * Makes a node of the process $1 with its files below $2: a host name, a /proc and a /sys of its own, /run

@@ -1,13 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { sentenceOf } from '../../src/platform/log.ts'
-import { monotonic } from '../truth.ts'
-import { until } from '../until.ts'
-import { AGREE_MS, type Checker, type Findings } from './check.ts'
-import type { Field } from './field.ts'
+import { until } from '../util/until.ts'
+import { monotonic } from '../verify/agent-journal.ts'
+import { AGREE_MS, type Checker, type Findings } from './checkers/checker.ts'
+import type { RottenWatch } from './checkers/liveness.ts'
 import type { Fault, Struck } from './kinds/fault.ts'
 import type { Episode, Strike } from './plan.ts'
 import { Random } from './random.ts'
-import type { RottenWatch } from './rotten.ts'
+import type { Field } from './testbed/testbed.ts'
 
 /** From when on it is of interest what kept the servers from agreeing, in milliseconds. */
 const LATE_MS = 8000

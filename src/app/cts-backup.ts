@@ -3,13 +3,13 @@ import { appendFileSync, mkdirSync, statSync } from 'node:fs'
 import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
-import { EXIT } from '../model/exit.ts'
+import { EXIT } from '../model/messages/exit.ts'
 import { isJournal, type Log, makeLog, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
+import { takeBackup } from '../server/backup/create.ts'
+import { roomIn } from '../server/backup/disk-space.ts'
 import { backupsOf } from '../server/backup/files.ts'
-import { wasAskedFor } from '../server/backup/now.ts'
-import { roomIn } from '../server/backup/room.ts'
-import { takeBackup } from '../server/backup/take.ts'
+import { wasAskedFor } from '../server/backup/trigger.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the

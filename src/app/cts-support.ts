@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { readSecrets } from '../config/secrets.ts'
-import { EXIT } from '../model/exit.ts'
+import { EXIT } from '../model/messages/exit.ts'
 import { sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { makeArchive } from '../support/archive.ts'

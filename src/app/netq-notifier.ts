@@ -1,9 +1,9 @@
-import { statusOf } from '../answers/freshness.ts'
-import { unreadableOf } from '../answers/unreadable.ts'
 import { Notifier } from '../notifier/notifier.ts'
-import { Daemon, type DaemonParts } from '../platform/daemon.ts'
+import { Daemon, type DaemonParts } from '../platform/daemon/daemon.ts'
 import type { Level } from '../platform/log.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
+import { statusOf } from '../query/core/agent-liveness.ts'
+import { unreadableOf } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
 
 interface NotifierDaemonParts extends DaemonParts {

@@ -1,7 +1,7 @@
-import type { AccountAnswer, AccountRequest, LogInAnswer, LogInRequest } from '../model/log-in.ts'
-import { mayAdminister } from '../platform/groups.ts'
-import { accountOf } from '../platform/native.ts'
-import { logInProblem, WRONG } from '../platform/pam.ts'
+import type { AccountAnswer, AccountRequest, LogInAnswer, LogInRequest } from '../model/protocol/login.ts'
+import { mayAdminister } from '../platform/accounts.ts'
+import { accountOf } from '../platform/native/ffi.ts'
+import { logInProblem, WRONG } from '../platform/native/pam.ts'
 import type { Paths } from '../platform/paths.ts'
 
 /** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */

@@ -1,21 +1,21 @@
-import { EXIT, Refusal } from '../model/exit.ts'
+import { EXIT, Refusal } from '../model/messages/exit.ts'
 import { sentenceOf } from '../platform/log.ts'
+import type { Arguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import type { Arguments } from '../tables/table.ts'
-import { ended } from '../text/sentence.ts'
+import { ended } from '../text/format/punctuate.ts'
 import { VERSION } from '../version.ts'
-import { NeedsRoot, runAsRoot } from './as-root.ts'
-import type { Command, Context } from './command.ts'
-import { commandsFor } from './commands.ts'
-import { complete, completionWord } from './completion.ts'
-import { demoCommand, isDemoCommand } from './demo.ts'
-import { helpAfter } from './help.ts'
-import type { Io } from './io.ts'
-import { readOptions } from './options.ts'
-import { paged } from './pager.ts'
-import { placeNamed, readPlaces } from './places.ts'
-import { refuse } from './refuse.ts'
-import { meantForProgram, understand } from './understand.ts'
+import { demoCommand, isDemoCommand } from './commands/demo.ts'
+import { commandsFor } from './commands/index.ts'
+import type { Command, Context } from './core/command.ts'
+import type { Io } from './core/io.ts'
+import { paged } from './core/pager.ts'
+import { refuse } from './core/report-error.ts'
+import { NeedsRoot, runAsRoot } from './core/sudo.ts'
+import { placeNamed, readPlaces } from './core/targets.ts'
+import { complete, completionWord } from './parse/completion.ts'
+import { helpAfter } from './parse/help.ts'
+import { readOptions } from './parse/options.ts'
+import { meantForProgram, understand } from './parse/parse.ts'
 
 /**
  * Does what the operator typed after `netq`. Resolves to the exit status. Whatever goes wrong is told on
@@ -48,13 +48,13 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
     const once = async (to: Io) => {
       const context: Context = { io: to, places, commands, ...(on === undefined ? {} : { on }) }
       if ('run' in command) return await command.run(args, context)
-      const { ask } = await import('./ask.ts')
+      const { ask } = await import('./core/request.ts')
       return await ask(command, args, context)
     }
     if (seconds === undefined) return await (shows(command) ? paged(once, io, env) : once(io))
     if (!shows(command))
       throw new Error('`--watch` repeats what shows something, and this is no such command.')
-    const { watch } = await import('./watch.ts')
+    const { watch } = await import('./core/watch.ts')
     return await watch(`Every ${seconds} s: netq ${rest.join(' ')}`, seconds * 1000, once, io)
   } catch (error) {
     const status = error instanceof NeedsRoot ? await runAsRoot(words) : undefined

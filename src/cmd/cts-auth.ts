@@ -1,5 +1,5 @@
 import { CtsAuth } from '../app/cts-auth.ts'
-import { runDaemon } from '../platform/daemon.ts'
+import { runDaemon } from '../platform/daemon/daemon.ts'
 import { makeLog } from '../platform/log.ts'
 
 const log = makeLog('cts-auth')

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { AgentDaemon } from '../app/netq-agent.ts'
-import { runDaemon } from '../platform/daemon.ts'
+import { runDaemon } from '../platform/daemon/daemon.ts'
 import { type Level, makeLog } from '../platform/log.ts'
 
 // A switch has little memory and a reading of a large table is all garbage a moment later: with 10,000 routes

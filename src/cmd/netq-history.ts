@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { HistoryDaemon } from '../app/netq-history.ts'
-import { runDaemon } from '../platform/daemon.ts'
+import { runDaemon } from '../platform/daemon/daemon.ts'
 import { makeLog } from '../platform/log.ts'
 
 // What is read of the log, and what a piece is made of, is garbage a moment later. Left to itself V8 lets it

@@ -1,5 +1,5 @@
 import { NotifierDaemon } from '../app/netq-notifier.ts'
-import { runDaemon } from '../platform/daemon.ts'
+import { runDaemon } from '../platform/daemon/daemon.ts'
 import { type Level, makeLog } from '../platform/log.ts'
 
 let level: Level = 'info'

@@ -1,7 +1,7 @@
 import { readSync, writeFileSync } from 'node:fs'
-import { answerQuery } from '../answers/query/engine.ts'
-import { confine } from '../platform/confine.ts'
-import { linesFrom } from '../text/lines.ts'
+import { confine } from '../platform/native/seccomp.ts'
+import { answerQuery } from '../query/sql/engine.ts'
+import { linesFrom } from '../text/parse/line-reader.ts'
 
 /**
  * Started by netqd for one query, which comes on its standard input with all that it may read: after its

@@ -1,6 +1,6 @@
-import { processIo } from '../cli/io.ts'
+import { processIo } from '../cli/core/io.ts'
 import { run } from '../cli/main.ts'
-import { EXIT } from '../model/exit.ts'
+import { EXIT } from '../model/messages/exit.ts'
 
 // Not awaited here: the bundle is CommonJS, which starts faster than a module, and has no top-level await.
 run(process.argv.slice(2), process.env, processIo())

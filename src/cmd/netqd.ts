@@ -1,6 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import { Netqd } from '../app/netqd.ts'
-import { runDaemon } from '../platform/daemon.ts'
+import { runDaemon } from '../platform/daemon/daemon.ts'
 import { makeLog } from '../platform/log.ts'
 
 // What an answer was made of is garbage a moment later, and V8 lets it grow to four times what is needed

@@ -1,4 +1,4 @@
-import type { Cable } from '../text/cable.ts'
+import type { Cable } from '../text/net/cable.ts'
 import { ConfigMistakes, type Mistake, mistakeAt, mistakesOf, parseFile, section } from './yml-file.ts'
 
 const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`

@@ -4,7 +4,7 @@ import type { z } from 'zod'
 import { readIfThere } from '../platform/files.ts'
 import type { Level } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { parseSpan } from '../text/time.ts'
+import { parseSpan } from '../text/parse/time.ts'
 import { isNotifierSection, wholeFile } from './sections.ts'
 import { whatIsWrong } from './servers.ts'
 import { type UserCommand, userCommandsOf, userCommandsSchema } from './user-commands.ts'
@@ -60,7 +60,7 @@ const LEAST_INTERVAL_MS = 5 * 60_000
 /**
  * Reads /etc/netq/netq.yml and then /etc/netq/config.d/*.yml in the order of their names: a key of a later
  * file takes the place of the same key of an earlier one. Files that are not there are not missed. The
- * notifier's sections are not looked into (notifier/config.ts does), but may stand in netq.yml only: it is
+ * notifier's sections are not looked into (notifier/config/parse.ts does), but may stand in netq.yml only: it is
  * the one that the servers share.
  * @throws ConfigMistakes with the mistakes of all files together; what the file system throws, if one cannot
  * be read

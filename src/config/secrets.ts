@@ -1,5 +1,6 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { lstatSync } from 'node:fs'
+import { servicesAccount } from '../platform/accounts.ts'
 import {
   DamagedFile,
   keepCopy,
@@ -8,7 +9,6 @@ import {
   readIfThere,
   replaceFile,
 } from '../platform/files.ts'
-import { servicesAccount } from '../platform/groups.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
 

@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net'
-import { printable } from '../text/table.ts'
+import { printable } from '../text/format/table.ts'
 
 /**
  * Which command's servers: those of the cluster (exactly three), or those that an agent reports to (one or

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import { LOOK_FOR_SLOW_MS, sharePlaces } from '../http/places.ts'
-import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/console.ts'
+import { LOOK_FOR_SLOW_MS, sharePlaces } from '../http/connection-limiter.ts'
+import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console.ts'
 
 const PLACES = { all: 64, each: 16, eachPerSecond: 20, strangersPerSecond: 100, questionsPerSecond: 50 }
 const QUESTION_MS = 5000

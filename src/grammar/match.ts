@@ -1,4 +1,4 @@
-import type { Arguments } from '../tables/table.ts'
+import type { Arguments } from '../tables/core/table.ts'
 import type { Grammar, Node } from './grammar.ts'
 import { isPlainWord, kindOf } from './values.ts'
 

@@ -1,8 +1,16 @@
 import { isIP } from 'node:net'
-import { STATES } from '../tables/link.ts'
-import { fingerprintTyped } from '../text/fingerprint.ts'
-import { parsePrefix } from '../text/ip.ts'
-import { isMomentName, MOMENTS, momentOf, NAMED_MOMENTS, parseIso, parseSpan, SPANS } from '../text/time.ts'
+import { STATES } from '../tables/link/link.ts'
+import { fingerprintTyped } from '../text/net/fingerprint.ts'
+import { parsePrefix } from '../text/net/ip.ts'
+import {
+  isMomentName,
+  MOMENTS,
+  momentOf,
+  NAMED_MOMENTS,
+  parseIso,
+  parseSpan,
+  SPANS,
+} from '../text/parse/time.ts'
 
 /** What help and completion know of a value. */
 export interface Value {

@@ -1,14 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
-import { PROBLEM_TYPE, type Problem, problemOf } from '../model/problem.ts'
-import { Declined } from '../model/refusal.ts'
-import { problemFor } from '../model/refusal-http.ts'
-import { EXIT_HEADER, NOTE_HEADER } from '../model/requests.ts'
+import { problemFor } from '../model/messages/error-http.ts'
+import { Declined } from '../model/messages/errors.ts'
+import { PROBLEM_TYPE, type Problem, problemOf } from '../model/messages/problem.ts'
+import { EXIT_HEADER, NOTE_HEADER } from '../model/protocol/local-api.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
-import { jsonText } from '../text/json-text.ts'
-import { ended } from '../text/sentence.ts'
-import { TooMany } from './gate.ts'
+import { ended } from '../text/format/punctuate.ts'
+import { jsonText } from '../text/format/safe-json.ts'
+import { TooMany } from './request-queue.ts'
 
 /** One answer of netqd. */
 export interface Reply {

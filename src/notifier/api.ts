@@ -1,11 +1,10 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ConfigMistakes } from '../config/yml-file.ts'
-import { NOTIFIER_BYTES, questions } from '../model/cluster-wire.ts'
-import { type Done, done, doneText } from '../model/done.ts'
-import { EXIT } from '../model/exit.ts'
-import { Declined, refusals } from '../model/refusal.ts'
-import { wellFormed } from '../model/refusal-http.ts'
+import { wellFormed } from '../model/messages/error-http.ts'
+import { Declined, refusals } from '../model/messages/errors.ts'
+import { EXIT } from '../model/messages/exit.ts'
+import { type Done, done, doneText } from '../model/messages/results.ts'
 import {
   type ClusterView,
   EXIT_HEADER,
@@ -15,21 +14,22 @@ import {
   type NotifierExplain,
   type NotifierService,
   type NotifierTest,
-} from '../model/requests.ts'
+} from '../model/protocol/local-api.ts'
+import { NOTIFIER_BYTES, questions } from '../model/protocol/peer.ts'
+import type { Services } from '../platform/daemon/supervisor.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import type { Services } from '../platform/services.ts'
-import { EVENT_TYPES } from '../tables/table.ts'
+import { EVENT_TYPES } from '../tables/core/table.ts'
 import { makeChannel, receiversOf } from './channels/index.ts'
-import { type NotifierSections, readNotifierSections } from './config.ts'
-import type { LocalStore } from './connection.ts'
-import { applyEdit, type Sections } from './edits.ts'
-import { explain } from './filters.ts'
-import { type SettingsKeeper, sectionsText, settingsIn } from './settings.ts'
+import { type Event, SEVERITIES } from './channels/types.ts'
+import { applyEdit, type Sections } from './config/edits.ts'
+import { type NotifierSections, readNotifierSections } from './config/parse.ts'
+import { explain } from './dispatch/routing.ts'
+import { settingsText, withoutSecrets } from './render.ts'
 import { readStatus } from './status.ts'
-import { type MasterStore, Stale } from './store.ts'
-import { type Event, SEVERITIES } from './types.ts'
-import { settingsText, withoutSecrets } from './view.ts'
+import type { LocalStore } from './store/connection.ts'
+import { type SettingsKeeper, sectionsText, settingsIn } from './store/settings-sync.ts'
+import { type MasterStore, Stale } from './store/store.ts'
 
 export interface NotifierApiParts {
   readonly paths: Paths

@@ -1,19 +1,19 @@
-import { freeIn, LOW_ROOM } from '../model/cluster-view.ts'
-import { ASKS_NOW_MS, type Asking } from '../model/enrolment.ts'
-import { LIMIT, UNREADABLE } from '../model/happenings.ts'
-import { type Limited, limitations, REACHED_MS } from '../model/limitation.ts'
-import type { ClusterView } from '../model/requests.ts'
-import type { AgentRecord, StoreHealth } from '../model/rows.ts'
-import { statuses, steady } from '../model/status.ts'
+import { freeIn, LOW_ROOM } from '../model/cluster/view.ts'
+import { LIMIT, UNREADABLE } from '../model/events/system-events.ts'
+import { type Limited, limitations, REACHED_MS } from '../model/messages/quota-reasons.ts'
+import { statuses, steady } from '../model/messages/server-status.ts'
+import type { ClusterView } from '../model/protocol/local-api.ts'
+import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
+import { ASKS_NOW_MS, type Asking } from '../model/settings/enrollment.ts'
 import { tableNamed } from '../tables/index.ts'
-import type { Observation } from './store.ts'
+import type { Observation } from './store/store.ts'
 
-/** What to call an agent: see answers/freshness.ts. */
+/** What to call an agent: see query/core/agent-liveness.ts. */
 export type StatusOf = (agent: AgentRecord, health: StoreHealth, now: number) => { readonly status: string }
 
 /**
  * The tables that agents cannot read, and since when, ms since the epoch by the servers' clock: see
- * answers/unreadable.ts.
+ * query/core/collection-warnings.ts.
  */
 export type UnreadableOf = (agents: readonly AgentRecord[]) => readonly {
   readonly hostname: string

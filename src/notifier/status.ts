@@ -1,6 +1,6 @@
 import type { Paths } from '../platform/paths.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
-import type { LaneStatus } from './lane.ts'
+import type { LaneStatus } from './dispatch/receiver-queue.ts'
 
 /**
  * What the running notifier says of itself in `run/netq/netq-notifier.json`. Times are milliseconds since the

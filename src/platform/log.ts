@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs'
-import { printable } from '../text/table.ts'
+import { printable } from '../text/format/table.ts'
 
 export type Level = 'debug' | 'info' | 'warning' | 'error'
 const order: readonly Level[] = ['debug', 'info', 'warning', 'error']

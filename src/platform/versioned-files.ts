@@ -1,6 +1,6 @@
 import { readIfFile } from './files.ts'
 import type { Paths } from './paths.ts'
-import type { ServiceName } from './service.ts'
+import type { ServiceName } from './service-catalog.ts'
 import { requireSupportedVersion, type StorageFormat } from './storage-format.ts'
 
 type FileKey = Exclude<keyof Paths, 'logs'>

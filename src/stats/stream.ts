@@ -1,10 +1,10 @@
 import { serviceSecrets } from '../config/secrets.ts'
-import type { RawEntry } from '../model/batch.ts'
+import type { RawEntry } from '../model/protocol/batch.ts'
 import type { Paths } from '../platform/paths.ts'
-import { type OwnRedis, redisForReader } from '../store/own-redis.ts'
-import { Portion } from '../store/portion.ts'
-import { readStream, type StreamPart } from '../store/stream.ts'
-import type { Entry } from './points.ts'
+import { type OwnRedis, redisForReader } from '../store/client/local-connection.ts'
+import { Portion } from '../store/client/page-size.ts'
+import { readStream, type StreamPart } from '../store/client/stream.ts'
+import type { Entry } from './influx/line-protocol.ts'
 
 /** Entries read and written at once: of a switch with 54 ports 2,700 points. */
 const ENTRIES_AT_ONCE = 50

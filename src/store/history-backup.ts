@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { parsed } from '../model/wire.ts'
+import { parsed } from '../model/protocol/primitives.ts'
 import { namesIn, openTheirs } from '../platform/files.ts'
 import { requireSupportedVersion } from '../platform/storage-format.ts'
 

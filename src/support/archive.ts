@@ -5,7 +5,7 @@ import { configFiles } from '../config/netq-yml.ts'
 import { parseFile } from '../config/yml-file.ts'
 import { publishFile, readIfThere } from '../platform/files.ts'
 import { collect, type Piece, type Source } from './collect.ts'
-import { Redactor } from './secrets.ts'
+import { Redactor } from './redact.ts'
 
 /**
  * Collects everything and packs it, without secrets, into one archive. Rejects with what the file system

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { GROUPS } from '../../lab/machine.ts'
+import { GROUPS } from '../../lab/machines/machine.ts'
 
 /** The network namespaces of this machine that have a name. */
 export function namespaces(): string[] {

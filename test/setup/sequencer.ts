@@ -3,9 +3,9 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 /** The slowest files of each group of tiers, slowest first: a run waits for the file that starts last. */
 const SLOWEST = [
   'server/failover',
-  'answers/hostile-rows',
+  'service/hostile-rows',
   'cli/fuzz',
-  'history/damage',
+  'history/corruption',
   'lab/fabric',
   'backup/restore',
   'notifier/cluster',
@@ -19,14 +19,14 @@ const SLOWEST = [
   'server/interrupted-replacement',
   'attack/attack',
   'history/cluster',
-  'traps/failover',
-  'traps/sentinels',
+  'redis-pitfalls/failover',
+  'redis-pitfalls/sentinels',
   'server/clock',
   'stats/cluster',
   'backup/backup',
   'server/agents-secret',
   'server/lost-master',
-  'traps/partition',
+  'redis-pitfalls/partition',
 ]
 
 export default class LongestFirst extends BaseSequencer {

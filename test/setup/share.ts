@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import { library } from '../../src/platform/native.ts'
+import { library } from '../../src/platform/native/ffi.ts'
 
 /**
  * Gives each of vitest's processes a share of the processor of its own. Linux shares it out among sessions

@@ -1,5 +1,5 @@
 import { beforeEach, onTestFailed } from 'vitest'
-import { transcript } from '../../lab/transcript.ts'
+import { transcript } from '../../lab/cluster/transcript.ts'
 
 beforeEach(() => {
   transcript.forget()

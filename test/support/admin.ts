@@ -1,5 +1,5 @@
-import { asAdmin } from '../../lab/admin.ts'
-import type { LabServer } from '../../lab/server.ts'
+import { asAdmin } from '../../lab/cluster/admin-connection.ts'
+import type { LabServer } from '../../lab/cluster/server.ts'
 import { until } from './until.ts'
 
 /** What the Redis or the Sentinel of a server answers to its administrator. */

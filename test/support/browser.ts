@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 import axe, { type AxeResults } from 'axe-core'
 import type { Page } from 'playwright-core'
-import { CHROMIUM } from '../../lab/browser.ts'
+import { CHROMIUM } from '../../lab/util/browser.ts'
 import { skip } from '../setup/skip.ts'
 
 export const hasBrowser = existsSync(CHROMIUM)

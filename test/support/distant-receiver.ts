@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { endChild } from '../../lab/child.ts'
+import { endChild } from '../../lab/util/child.ts'
 import type { Received } from './receiver.ts'
 import { until } from './until.ts'
 

@@ -1,13 +1,13 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { type Answer, typedHere } from '../../lab/command.ts'
-import { each, removeFolder } from '../../lab/ending.ts'
+import { LabNetwork } from '../../lab/cluster/netns.ts'
+import { type Answer, typedHere } from '../../lab/cluster/run-cli.ts'
+import { LabServer } from '../../lab/cluster/server.ts'
 import { FabricNetwork } from '../../lab/fabric/network.ts'
 import type { Scenario } from '../../lab/fabric/scenario.ts'
 import type { Sizes } from '../../lab/fabric/topology.ts'
-import { LabNetwork } from '../../lab/netns.ts'
-import { LabServer } from '../../lab/server.ts'
+import { each, removeFolder } from '../../lab/util/cleanup.ts'
 
 const SERVER = { name: 'ts01', address: '10.99.1.5' }
 export const checkout = join(import.meta.dirname, '../..')

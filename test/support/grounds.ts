@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, onTestFinished } from 'vitest'
-import { type LabNetwork, whyNoNetwork } from '../../lab/netns.ts'
+import { type LabNetwork, whyNoNetwork } from '../../lab/cluster/netns.ts'
 import { skip } from '../setup/skip.ts'
 import { Ground } from './ground.ts'
 import { oneForAll } from './shared.ts'

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { expect } from 'vitest'
-import type { LabServer } from '../../lab/server.ts'
+import type { LabServer } from '../../lab/cluster/server.ts'
 import type { TestCluster } from './cluster.ts'
 import { killer, whenLogged } from './moments.ts'
 import { until } from './until.ts'

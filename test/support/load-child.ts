@@ -4,10 +4,10 @@
  * go as {id, value|error}.
  */
 import { join } from 'node:path'
-import { PlainWriter } from '../../lab/faults/plain-writer.ts'
-import { History } from '../../lab/history.ts'
-import { LabServer } from '../../lab/server.ts'
-import { syntheticAgent } from '../../lab/synthetic.ts'
+import { LabServer } from '../../lab/cluster/server.ts'
+import { syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { PlainWriter } from '../../lab/faults/testbed/naive-writer.ts'
+import { History } from '../../lab/verify/recorder.ts'
 import { sentenceOf } from '../../src/platform/log.ts'
 import type { LoadCalls, Made } from './load.ts'
 

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { endChild } from '../../lab/child.ts'
-import type { Verdict } from '../../lab/history.ts'
-import type { LabServer } from '../../lab/server.ts'
+import type { LabServer } from '../../lab/cluster/server.ts'
+import { endChild } from '../../lab/util/child.ts'
+import type { Verdict } from '../../lab/verify/recorder.ts'
 
 /** What pushes changes: real agents over made-up nodes, or writers without their protection. */
 export interface Made {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach } from 'vitest'
-import type { LabServer } from '../../lab/server.ts'
+import type { LabServer } from '../../lab/cluster/server.ts'
 import { TestCluster } from './cluster.ts'
 import { oneForAll } from './shared.ts'
 

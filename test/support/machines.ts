@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect } from 'vitest'
-import type { Machine, Operated } from '../../lab/machine.ts'
+import type { Machine, Operated } from '../../lab/machines/machine.ts'
 
 const folder = join(import.meta.dirname, '../../dist/deb')
 const arch = process.arch === 'arm64' ? 'arm64' : 'amd64'

@@ -1,8 +1,8 @@
 import { connect, type Socket } from 'node:net'
-import { type Forget, whenWritten } from '../../lab/moments.ts'
-import type { LabServer } from '../../lab/server.ts'
+import type { LabServer } from '../../lab/cluster/server.ts'
+import { type Forget, whenWritten } from '../../lab/util/on-log-line.ts'
 import { readAdminPassword } from '../../src/config/secrets.ts'
-import { ADMIN } from '../../src/store/names.ts'
+import { ADMIN } from '../../src/store/client/constants.ts'
 
 /**
  * Strikes once, at the moment in which cts-auth of this server logs a line that matches: what it decides it

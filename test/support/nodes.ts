@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { Agent, type Readings } from '../../src/node/agent.ts'
+import { Agent, type Readings } from '../../src/agent/agent.ts'
 import { makeLog } from '../../src/platform/log.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
+import type { Row, Table } from '../../src/tables/core/table.ts'
 import { tableNamed } from '../../src/tables/index.ts'
-import type { Row, Table } from '../../src/tables/table.ts'
 import type { TestCluster } from './cluster.ts'
 import { until } from './until.ts'
 

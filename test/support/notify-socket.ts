@@ -1,4 +1,4 @@
-import { koffi, library } from '../../src/platform/native.ts'
+import { koffi, library } from '../../src/platform/native/ffi.ts'
 
 /** From the kernel's headers, x86-64 and arm64: a unix datagram socket that does not wait. */
 const AF_UNIX = 1

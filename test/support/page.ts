@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import type { Operated } from '../../lab/machine.ts'
+import type { Operated } from '../../lab/machines/machine.ts'
 import { until } from './until.ts'
 
 /** One command of the page. */

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { labCache } from '../../lab/base-image.ts'
+import { labCache } from '../../lab/machines/base-image.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 

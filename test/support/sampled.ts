@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { Agent } from '../../src/node/agent.ts'
+import { Agent } from '../../src/agent/agent.ts'
 import { makeLog } from '../../src/platform/log.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
-import { pointsOf } from '../../src/stats/points.ts'
+import { pointsOf } from '../../src/stats/influx/line-protocol.ts'
 
 /** Agents of made-up hosts that sample made-up counters, and what InfluxDB has to hold of it. */
 export class SampledHosts {

@@ -1,4 +1,4 @@
-import { until as untilThen } from '../../lab/until.ts'
+import { until as untilThen } from '../../lab/util/until.ts'
 
 /**
  * Polls until `ready` is true, for a minute at least: a deadline is there to end a test that would never end,

@@ -1,4 +1,4 @@
-import { type AttackName, attackNames, isOfUser } from '../../attack/attacks.ts'
+import { type AttackName, attackNames, isOfUser } from '../../attack/kinds/index.ts'
 import { type Fault, struck } from './fault.ts'
 
 /** Those that write what the store takes: the log would have changes of hosts that are no agents here. */

@@ -1,6 +1,6 @@
-import type { Field } from '../field.ts'
 import type { Planned } from '../plan.ts'
 import type { Random } from '../random.ts'
+import type { Field } from '../testbed/testbed.ts'
 
 /** What a fault that has begun needs to be taken back. */
 export interface Struck {

@@ -1,5 +1,5 @@
-import { AGENTS_ADDRESS } from '../../netns.ts'
-import type { Field } from '../field.ts'
+import { AGENTS_ADDRESS } from '../../cluster/netns.ts'
+import type { Field } from '../testbed/testbed.ts'
 import { type Fault, struck } from './fault.ts'
 
 const HOLD = [1000, 20_000] as const

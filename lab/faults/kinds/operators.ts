@@ -1,6 +1,6 @@
 import { basename } from 'node:path'
-import type { Answer, Running } from '../../command.ts'
-import type { Field } from '../field.ts'
+import type { Answer, Running } from '../../cluster/run-cli.ts'
+import type { Field } from '../testbed/testbed.ts'
 import type { Fault, Struck } from './fault.ts'
 
 /**

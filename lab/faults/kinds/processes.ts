@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ServiceName } from '../../../src/platform/services.ts'
-import { type Forget, whenWritten } from '../../moments.ts'
+import type { ServiceName } from '../../../src/platform/daemon/supervisor.ts'
+import { type Forget, whenWritten } from '../../util/on-log-line.ts'
 import { type Fault, struck } from './fault.ts'
 
 type Service = Extract<ServiceName, 'redis' | 'sentinel' | 'cts-auth' | 'netqd'>

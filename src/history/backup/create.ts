@@ -15,9 +15,9 @@ import {
   readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
-import { amount } from '../../text/amount.ts'
-import { HistoryFile } from '../file.ts'
-import { usedBytes } from '../room.ts'
+import { amount } from '../../text/format/units.ts'
+import { usedBytes } from '../maintenance/size-retention.ts'
+import { HistoryFile } from '../storage/history-db.ts'
 import { type Coverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
 
 /** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */

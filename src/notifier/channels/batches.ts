@@ -1,4 +1,4 @@
-import type { Notification, Sent } from '../types.ts'
+import type { Notification, Sent } from './types.ts'
 
 /** What became of one message to a receiver. Problems are sentences without secrets. */
 export type Delivery =

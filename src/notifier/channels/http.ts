@@ -1,6 +1,6 @@
 import { STATUS_CODES } from 'node:http'
-import { meaningOf } from './answer.ts'
 import type { Delivery } from './batches.ts'
+import { meaningOf } from './classify-response.ts'
 import { ProxyRefusal, postByProxy, proxyFor } from './proxy.ts'
 
 export interface Post {

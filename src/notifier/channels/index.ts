@@ -1,12 +1,12 @@
 import type { z } from 'zod'
-import { type Channel, type Event, SEVERITIES } from '../types.ts'
+import type { ChannelContext, Kind } from './define.ts'
 import { email } from './email/index.ts'
-import type { ChannelContext, Kind } from './kind.ts'
 import { pagerduty } from './pagerduty/index.ts'
 import { slack } from './slack/index.ts'
 import { SyslogFile } from './syslog/file.ts'
 import { makeSyslogSender } from './syslog/sender.ts'
-import type { SyslogServer } from './syslog/server.ts'
+import type { SyslogServer } from './syslog/target.ts'
+import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhook } from './webhook/index.ts'
 
 /** Every kind of integration. The schema of netq.yml and what is shown of it derive from this list. */

@@ -5,9 +5,9 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { openTheirs, publishFile } from '../../platform/files.ts'
-import { AOF_DIRECTORY, parseManifest, readManifestText } from '../../store/aof-format.ts'
-import { withoutHoles } from '../../store/holes.ts'
-import { RedisInfo } from '../../store/info.ts'
+import { AOF_DIRECTORY, parseManifest, readManifestText } from '../../store/aof/format.ts'
+import { withoutHoles } from '../../store/aof/repair.ts'
+import { RedisInfo } from '../../store/client/info.ts'
 
 /** How often the files are reopened because Redis has just put others in their place. */
 const TRIES = 20

@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto'
 import { createReadStream, mkdirSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
+import { servicesAccount } from '../../platform/accounts.ts'
 import { openTheirs, syncFolder } from '../../platform/files.ts'
-import { servicesAccount } from '../../platform/groups.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
+import { digestStore, keysUnder } from '../../store/client/keys.ts'
 import {
   formatStagedName,
   type HistoryBackup,
@@ -19,9 +20,8 @@ import {
   readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
-import { digestStore, keysUnder } from '../../store/keys.ts'
-import { amount } from '../../text/amount.ts'
-import { roomIn } from './room.ts'
+import { amount } from '../../text/format/units.ts'
+import { roomIn } from './disk-space.ts'
 
 /** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
 const IMPORT_SPACE_FACTOR = 2

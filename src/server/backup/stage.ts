@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import type { Stage, StageStep, StageWrite } from '../../model/stage.ts'
-import { keysUnder } from '../../store/keys.ts'
-import { scan } from './contents.ts'
+import type { Stage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
+import { keysUnder } from '../../store/client/keys.ts'
+import { scan } from './inspect.ts'
 
 /** What is read and written at once: few enough entries that neither Redis is held up. */
 const AT_ONCE = 500

@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { Paths } from '../../platform/paths.ts'
-import { RedisInfo } from '../../store/info.ts'
+import { RedisInfo } from '../../store/client/info.ts'
 import { AofCopy } from './aof.ts'
-import { type Contents, contentsOf, contentsOfBackup, differenceOf } from './contents.ts'
-import { memoryAvailable } from './room.ts'
-import { Scratch } from './scratch.ts'
+import { memoryAvailable } from './disk-space.ts'
+import { type Contents, contentsOf, contentsOfBackup, differenceOf } from './inspect.ts'
+import { Scratch } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */
 const COPY_MEMORY_FACTOR = 1.2

@@ -1,4 +1,4 @@
-import { escapeUnprintable } from '../../text/json-text.ts'
+import { escapeUnprintable } from '../../text/format/safe-json.ts'
 
 /** The type of the answer, as Prometheus asks for it. */
 export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8'

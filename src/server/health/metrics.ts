@@ -1,8 +1,8 @@
-import type { Filled } from '../../model/cluster.ts'
-import type { PastFigures } from '../../model/past-figures.ts'
+import type { Filled } from '../../model/cluster/report.ts'
+import type { PastFigures } from '../../model/protocol/history-stats.ts'
 import type { Family, Sample } from './exposition.ts'
+import { CHECKS, lagOf, lookOfNow, markAge, verdictOn } from './probes.ts'
 import type { Figures, Situation } from './types.ts'
-import { CHECKS, lagOf, lookOfNow, markAge, verdictOn } from './verdict.ts'
 
 type Value = number | boolean | undefined
 const ROLES = ['master', 'replica', 'unknown']

@@ -1,7 +1,7 @@
-import type { Filled } from '../../model/cluster.ts'
-import type { Connections, Policed, Program } from '../../model/connections.ts'
-import type { Reason } from '../../model/reason.ts'
-import type { Status } from '../../model/status.ts'
+import type { Connections, Policed, Program } from '../../model/cluster/connections.ts'
+import type { Filled } from '../../model/cluster/report.ts'
+import type { Reason } from '../../model/messages/controller-reasons.ts'
+import type { Status } from '../../model/messages/server-status.ts'
 
 /**
  * What the health endpoints answer from, as plain data: the control loop's last look at its servers, handed

@@ -4,16 +4,16 @@
 -- How often an agent says that it lives, if it does not say how often.
 local HEARTBEAT_MS = 30000
 -- Among agents without a secret, one that takes over a host name from another must wait until the other has
--- missed three heartbeats, and been silent for this long at least (model/heartbeat.ts).
+-- missed three heartbeats, and been silent for this long at least (model/protocol/heartbeat.ts).
 local SILENT_MS = 90000
 -- So many agents may ask for names that they may not have, one for each name. One that has not asked again
--- for a minute gives way to others; after ten it is forgotten (model/enrolment.ts). An agent asks again every
+-- for a minute gives way to others; after ten it is forgotten (model/settings/enrollment.ts). An agent asks again every
 -- 10 s, and that it does is written down after 5 s: a flood of hellos is not a flood of writes. The list is
 -- looked through once in 10 s: 1.2 ms for 1,000 (a hello takes 17 us, also one that is refused).
 local MAX_ASKING, GIVES_WAY_MS, FORGOTTEN_MS, AGAIN_MS, SWEEP_MS = 1000, 60000, 600000, 5000, 10000
 local ASKING, ASKING_N, OWNERS = DATA .. 'asking', DATA .. 'asking-n', DATA .. 'owners'
 
--- From how long a silence on an agent is not there (model/heartbeat.ts), in milliseconds.
+-- From how long a silence on an agent is not there (model/protocol/heartbeat.ts), in milliseconds.
 local function silent_after(heartbeat)
   return max(SILENT_MS, 3 * (heartbeat or HEARTBEAT_MS))
 end

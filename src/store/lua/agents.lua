@@ -39,7 +39,7 @@ end
 
 -- The same for an agent that says hello or lives, with what netq_vouch was given: what it learns so over TLS,
 -- from a server that it knows, it believes. Then follow the IDs of the clusters that this store belonged to
--- before, and the protocol version (model/protocol.ts).
+-- before, and the protocol version (model/protocol/version.ts).
 local function answer_vouched(mark, cluster)
   local all = answer('OK', mark, cluster)
   all[6] = cluster[4] or ''
@@ -114,7 +114,7 @@ local function heartbeat_of(info)
 end
 
 -- netq_beat host session agent-time info
--- "I live": not numbered, not logged. info: JSON, what the agent says of itself (model/rows.ts, AgentInfo).
+-- "I live": not numbered, not logged. info: JSON, what the agent says of itself (model/queries/store-reader.ts, AgentInfo).
 -- Returns {OK, mark, servers, cluster id}.
 local function beat(_, args)
   local host, session, atime, info = host_in(args[1]), args[2], whole(args[3]), info_in(args[4])

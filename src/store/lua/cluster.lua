@@ -1,6 +1,6 @@
 -- For cts-auth: the marks of the master, and which cluster this store belongs to.
 
--- How the keys are laid out (server/backup/contents.ts reckons with it): what has another number is not
+-- How the keys are laid out (server/backup/inspect.ts reckons with it): what has another number is not
 -- understood here.
 local FORMAT = '@FORMAT@'
 -- So many entries of a stream go at once: Redis' own limit, 10,000, is less than a few hosts can write in a

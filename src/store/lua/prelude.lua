@@ -1,6 +1,6 @@
 #!lua name=netq
 -- The only way to write to the store. Loaded on the master, replicated to the others. This is the beginning
--- of one text, which library.ts makes of the files here: what is local in this one is known in those that
+-- of one text, which functions.ts makes of the files here: what is local in this one is known in those that
 -- follow.
 --
 -- Every key begins with a secret of the cluster. Redis checks a script's commands against the *caller's*
@@ -34,14 +34,14 @@
 --        CONTROL roles          HASH    <ip> -> "<role> <since>"
 --        CONTROL observed       HASH    "<table> <host> <key>" -> what the servers saw last, a row as JSON
 --        CONTROL cursors        HASH    <integration> -> the last line of the log that it was told of, "<entry>.<line>"
---        CONTROL notifications  STREAM  n what was sent where, as JSON (model/notifications.ts)
+--        CONTROL notifications  STREAM  n what was sent where, as JSON (model/events/notifications.ts)
 --        CONTROL settings       HASH    version text: the notifier's sections of netq.yml
---        CONTROL limits         HASH    <name> -> what an operator has set (model/limits.ts)
---        CONTROL tokens         HASH    <SHA-256 of a token> -> whose it is, as JSON (model/api-token.ts)
---        CONTROL moments        HASH    <name> -> a time that an operator has named, as JSON (model/moment.ts)
---        CONTROL suppressions   HASH    <name> -> failures that checks do not count, as JSON (model/suppression.ts)
---        CONTROL validations    HASH    <name> -> a check that is made again and again, as JSON (model/validation.ts)
---        CONTROL checks         HASH    what checks judge by, as JSON: blueprint, own <ip> (store/checks.ts)
+--        CONTROL limits         HASH    <name> -> what an operator has set (model/settings/limits.ts)
+--        CONTROL tokens         HASH    <SHA-256 of a token> -> whose it is, as JSON (model/settings/api-token.ts)
+--        CONTROL moments        HASH    <name> -> a time that an operator has named, as JSON (model/settings/named-snapshot.ts)
+--        CONTROL suppressions   HASH    <name> -> failures that checks do not count, as JSON (model/settings/suppression.ts)
+--        CONTROL validations    HASH    <name> -> a check that is made again and again, as JSON (model/settings/validation.ts)
+--        CONTROL checks         HASH    what checks judge by, as JSON: blueprint, own <ip> (store/settings/checks.ts)
 --        CONTROL enrolment      HASH    choice: how hosts that are not known are let in (open, token, approve; open if absent)
 --        CONTROL enrolment-tokens  HASH  <SHA-1 of a token> -> whose it is, as JSON
 local DATA = '@PREFIX@d:'

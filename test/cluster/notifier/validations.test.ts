@@ -1,11 +1,15 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { agentOver } from '../../../lab/synthetic.ts'
+import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { type Validation, type ValidationResult, withBuiltIn } from '../../../src/model/validation.ts'
-import { keysUnder } from '../../../src/store/keys.ts'
-import { ntp } from '../../../src/tables/ntp.ts'
-import type { Row } from '../../../src/tables/table.ts'
+import {
+  type Validation,
+  type ValidationResult,
+  withBuiltIn,
+} from '../../../src/model/settings/validation.ts'
+import { keysUnder } from '../../../src/store/client/keys.ts'
+import type { Row } from '../../../src/tables/core/table.ts'
+import { ntp } from '../../../src/tables/host/ntp.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decide } from '../../../src/server/control/decide.ts'
+import { decide } from '../../../src/server/control/decide/decide.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { A, B, C, healthy, sentinel, view } from '../../support/server/model/reports.ts'

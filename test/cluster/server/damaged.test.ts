@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { LabServer } from '../../../lab/server.ts'
+import type { LabServer } from '../../../lab/cluster/server.ts'
 import { namesIn } from '../../../src/platform/files.ts'
-import { loadIdentity } from '../../../src/server/members/identity.ts'
+import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { workingIn } from '../../../lab/ending.ts'
-import { formCluster } from '../../../lab/form.ts'
-import { Progress } from '../../../lab/progress.ts'
+import { formCluster } from '../../../lab/cluster/form.ts'
+import { Progress } from '../../../lab/demo/progress.ts'
+import { workingIn } from '../../../lab/util/cleanup.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 

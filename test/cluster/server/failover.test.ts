@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { check } from '../../../lab/check.ts'
-import { Progress } from '../../../lab/progress.ts'
+import { Progress } from '../../../lab/demo/progress.ts'
+import { check } from '../../../lab/demo/smoke-test.ts'
 import { TestCluster } from '../../support/cluster.ts'
 
 test('kills the master under load: nothing acknowledged is lost, nothing is doubled, order is kept', async () => {

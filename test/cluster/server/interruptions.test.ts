@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { asAdmin } from '../../../lab/admin.ts'
-import { handOver, takeOver } from '../../../src/server/engine/hand-over.ts'
-import { MASTER_NAME } from '../../../src/store/names.ts'
+import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
+import { handOver, takeOver } from '../../../src/server/redis/switchover.ts'
+import { MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
 import {
   cutShort,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { AgentStatus } from '../../../src/model/requests.ts'
+import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'

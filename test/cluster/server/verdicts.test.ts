@@ -1,13 +1,13 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { each } from '../../../lab/ending.ts'
-import { agentOver } from '../../../lab/synthetic.ts'
-import { EXIT } from '../../../src/model/exit.ts'
-import type { Agent } from '../../../src/node/agent.ts'
+import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
+import { each } from '../../../lab/util/cleanup.ts'
+import type { Agent } from '../../../src/agent/agent.ts'
+import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
-import { MadeUp } from '../../support/answers/made-up.ts'
 import { TestCluster } from '../../support/cluster.ts'
+import { MadeUp } from '../../support/query/made-up.ts'
 import { until } from '../../support/until.ts'
 
 const NAMES = ['ts01', 'ts02', 'ts03']

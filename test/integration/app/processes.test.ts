@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { backUp } from '../../../src/app/cts-backup.ts'
 import { support } from '../../../src/app/cts-support.ts'
 import { answerLogIn } from '../../../src/app/netq-pam.ts'
-import { EXIT } from '../../../src/model/exit.ts'
+import { EXIT } from '../../../src/model/messages/exit.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
 
 let paths: Paths

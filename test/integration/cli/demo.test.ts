@@ -1,7 +1,7 @@
 import { cpSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { run } from '../../../lab/command.ts'
+import { run } from '../../../lab/cluster/run-cli.ts'
 import { Program } from '../../support/cli/program.ts'
 
 let program: Program

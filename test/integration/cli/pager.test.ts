@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { textTable } from '../../../src/text/table.ts'
+import { textTable } from '../../../src/text/format/table.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
 
-const source = join(import.meta.dirname, '../../../src/platform/confine.ts')
+const source = join(import.meta.dirname, '../../../src/platform/native/seccomp.ts')
 
 it('a process that confines itself opens nothing, reaches no other process, and goes on with what it has', () => {
   const program = `

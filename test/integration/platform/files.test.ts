@@ -171,10 +171,10 @@ it('nobody else renames a file into its place: that alone is undone by a power l
   const renaming = files.filter((name) => /\brename(Sync)?\(/.test(readFileSync(join(source, name), 'utf8')))
   // A lock is of one boot only, a damaged file is put aside again; the other two sync what they have moved.
   expect(renaming.sort()).toEqual([
-    'history/damaged.ts',
+    'history/maintenance/recover.ts',
     'platform/files.ts',
     'platform/lock.ts',
-    'server/backup/take.ts',
-    'server/engine/archive.ts',
+    'server/backup/create.ts',
+    'server/redis/archive.ts',
   ])
 })

@@ -7,7 +7,7 @@ import { expect, it, onTestFinished } from 'vitest'
 const module = join(import.meta.dirname, '../../../src/platform')
 const code = `
 import { makeLog } from '${module}/log.ts'
-import { runDaemon } from '${module}/daemon.ts'
+import { runDaemon } from '${module}/daemon/daemon.ts'
 const log = makeLog('ours', 'debug', (line) => process.stdout.write(line))
 for (const level of ['debug', 'info', 'warning', 'error']) log[level](level + ' is said')
 const start = async () => { setTimeout(() => { throw new Error('two\\nlines') }) }

@@ -1,5 +1,5 @@
 /** Migrates a history database and is killed after some chunks: `node migration-child.ts <path> <chunks>`. */
-import { migrateHistory } from '../../../src/history/migration.ts'
+import { migrateHistory } from '../../../src/history/storage/migration.ts'
 
 const ignore = () => {}
 let remaining = Number(process.argv[3])

@@ -1,9 +1,9 @@
-import { Backfill } from '../../../src/history/backfill.ts'
-import { eachTransition, type Transition } from '../../../src/history/changes.ts'
-import { excerptOf, spanOf } from '../../../src/history/excerpt.ts'
-import type { HistoryFile } from '../../../src/history/file.ts'
-import { seal } from '../../../src/history/keeper.ts'
-import { stateAt } from '../../../src/history/past.ts'
+import { seal } from '../../../src/history/ingest/compactor.ts'
+import { eachTransition, type Transition } from '../../../src/history/read/change-scan.ts'
+import { stateAt } from '../../../src/history/read/snapshot-reader.ts'
+import type { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { Backfill } from '../../../src/history/sync/backfill.ts'
+import { excerptOf, spanOf } from '../../../src/history/sync/export.ts'
 import { HOSTS, TABLES } from './random.ts'
 
 const tell = () => {}

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
-import type { HistoryFile } from '../../../src/history/file.ts'
-import { seal } from '../../../src/history/keeper.ts'
-import { packed } from '../../../src/history/piece.ts'
-import { lineOf } from '../../../src/model/batch.ts'
+import { seal } from '../../../src/history/ingest/compactor.ts'
+import { packed } from '../../../src/history/storage/chunk.ts'
+import type { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { lineOf } from '../../../src/model/protocol/batch.ts'
 
 export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']

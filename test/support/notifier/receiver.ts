@@ -1,7 +1,7 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import type { ChannelContext } from '../../../src/notifier/channels/kind.ts'
-import type { Notification } from '../../../src/notifier/types.ts'
+import type { ChannelContext } from '../../../src/notifier/channels/define.ts'
+import type { Notification } from '../../../src/notifier/channels/types.ts'
 
 /** A notification as a test needs it; `n` makes it one of many. */
 export function notification(n: number, event: Partial<Notification['event']> = {}): Notification {

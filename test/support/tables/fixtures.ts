@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Row, Show, StoredRow } from '../../../src/tables/table.ts'
+import type { Row, Show, StoredRow } from '../../../src/tables/core/table.ts'
 
 /**
  * What the programs printed on a leaf made of namespaces: a bridge, a VXLAN and a MACVLAN interface, two

@@ -1,12 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { NAMES } from '../../../src/model/questions.ts'
-import type { ShowRequest } from '../../../src/model/requests.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import { NAMES } from '../../../src/model/queries/specs.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { agent, FakeReader, NOW, show, stored } from '../../support/answers/fake-reader.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'
+import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import { until } from '../../support/until.ts'
 
 const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01')], {

@@ -1,10 +1,10 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import type { AgentStatus } from '../../../src/model/requests.ts'
+import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
+import { makeServices } from '../../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
-import { makeServices } from '../../../src/platform/services.ts'
 import { Program } from '../../support/cli/program.ts'
 
 let program: Program

@@ -1,10 +1,10 @@
 import { join, resolve } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, visit } from '../../../lab/browser.ts'
-import { withBuiltIn } from '../../../src/model/validation.ts'
-import { HOUR, NOW, SECOND } from '../../support/answers/fake-reader.ts'
+import { openBrowser, visit } from '../../../lab/util/browser.ts'
+import { withBuiltIn } from '../../../src/model/settings/validation.ts'
 import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
+import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { MadeUpConsole, MadeUpFabric, twoWays } from './made-up.ts'
 
 const { NETQ_PICTURES } = process.env

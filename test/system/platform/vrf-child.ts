@@ -6,15 +6,15 @@
 import { createServer } from 'node:https'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { SHOW_PORT } from '../../../src/model/requests.ts'
-import { KnownServers } from '../../../src/node/known-servers.ts'
-import { Relay } from '../../../src/node/relay/relay.ts'
+import { KnownServers } from '../../../src/http/known-servers.ts'
+import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
 import { makeLog, sentenceOf } from '../../../src/platform/log.ts'
+import { boundVrf } from '../../../src/platform/native/vrf.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { boundVrf } from '../../../src/platform/vrf.ts'
-import { loadIdentity } from '../../../src/server/members/identity.ts'
-import { connect } from '../../../src/store/connection.ts'
-import { REDIS_PORT } from '../../../src/store/names.ts'
+import { Relay } from '../../../src/query/relay/relay.ts'
+import { loadIdentity } from '../../../src/server/pki/identity.ts'
+import { connect } from '../../../src/store/client/connection.ts'
+import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 
 const [what, first = '', second = '', third = ''] = process.argv.slice(2)
 

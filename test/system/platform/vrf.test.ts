@@ -2,10 +2,10 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join, resolve } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { whyNoNetwork } from '../../../lab/netns.ts'
-import { REDIS_PORT } from '../../../src/store/names.ts'
+import { whyNoNetwork } from '../../../lab/cluster/netns.ts'
+import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { skip } from '../../setup/skip.ts'
-import { freshFolder } from '../../support/node/helpers.ts'
+import { freshFolder } from '../../support/agent/helpers.ts'
 import { until } from '../../support/until.ts'
 
 const CHILD = resolve(import.meta.dirname, 'vrf-child.ts')

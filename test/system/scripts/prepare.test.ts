@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { run } from '../../../lab/command.ts'
+import { run } from '../../../lab/cluster/run-cli.ts'
 
 let root: string
 beforeEach(() => {

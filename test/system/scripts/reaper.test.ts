@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
-import { GROUPS } from '../../../lab/machine.ts'
+import { GROUPS } from '../../../lab/machines/machine.ts'
 import { namespaces } from '../../setup/namespaces.ts'
 
 const isRoot = process.getuid?.() === 0

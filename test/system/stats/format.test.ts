@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Database } from '../../../src/stats/database.ts'
-import { Influx } from '../../../src/stats/influx.ts'
-import { DATABASE, STATE_POLICY } from '../../../src/stats/names.ts'
+import { Influx } from '../../../src/stats/influx/client.ts'
+import { DATABASE, STATE_POLICY } from '../../../src/stats/influx/constants.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
 import { FIXTURES } from '../../support/format-fixtures.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { Database } from '../../../src/stats/database.ts'
-import { Door } from '../../../src/stats/door.ts'
-import { basic } from '../../../src/stats/influx.ts'
-import { COUNTERS, INFLUX_PORT } from '../../../src/stats/names.ts'
-import { pointsOf } from '../../../src/stats/points.ts'
+import { basic } from '../../../src/stats/influx/client.ts'
+import { COUNTERS, INFLUX_PORT } from '../../../src/stats/influx/constants.ts'
+import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
+import { Door } from '../../../src/stats/influx/read-proxy.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 interface Dashboard {

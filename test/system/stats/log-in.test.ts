@@ -1,10 +1,10 @@
 import { rmSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { Database } from '../../../src/stats/database.ts'
-import { Door } from '../../../src/stats/door.ts'
-import { basic } from '../../../src/stats/influx.ts'
-import { INFLUX_OWN_PORT, INFLUX_PORT } from '../../../src/stats/names.ts'
+import { basic } from '../../../src/stats/influx/client.ts'
+import { INFLUX_OWN_PORT, INFLUX_PORT } from '../../../src/stats/influx/constants.ts'
+import { Door } from '../../../src/stats/influx/read-proxy.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 let influx: TestInflux

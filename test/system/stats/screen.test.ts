@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { Past } from '../../../src/answers/past.ts'
-import { answer } from '../../../src/answers/registry.ts'
-import { notes } from '../../../src/model/note.ts'
-import { Database } from '../../../src/stats/database.ts'
-import { pointsOf } from '../../../src/stats/points.ts'
-import { amount } from '../../../src/text/amount.ts'
-import { agent, FakeReader, stored } from '../../support/answers/fake-reader.ts'
+import { notes } from '../../../src/model/messages/warnings.ts'
+import { Past } from '../../../src/query/core/time-range.ts'
+import { answer } from '../../../src/query/service/registry.ts'
+import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
+import { amount } from '../../../src/text/format/units.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
+import { agent, FakeReader, stored } from '../../support/query/fake-reader.ts'
 
 const now = Date.now()
 let influx: TestInflux

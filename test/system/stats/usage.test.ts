@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from 'vitest'
-import { Database } from '../../../src/stats/database.ts'
-import { COUNTERS, type Counter } from '../../../src/stats/names.ts'
-import { pointsOf } from '../../../src/stats/points.ts'
-import { type Counters, increase, type Sample, totalOf, usageIn } from '../../../src/stats/usage.ts'
+import { COUNTERS, type Counter } from '../../../src/stats/influx/constants.ts'
+import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
+import { type Counters, increase, type Sample, totalOf, usageIn } from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 const counters = (some: Partial<Record<Counter, number>>): Counters =>

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { ASK_AGAIN, EXIT_MARK } from '../../../src/model/requests.ts'
+import { ASK_AGAIN, EXIT_MARK } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands.ts'
-import { expectedAfter, find, following, quoted } from '../../../src/cli/find.ts'
+import { commandsFor } from '../../../src/cli/commands/index.ts'
+import { expectedAfter, find, following, quoted } from '../../../src/cli/parse/match.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const commands = commandsFor(tables)

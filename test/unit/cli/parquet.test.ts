@@ -4,13 +4,13 @@ import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { run } from '../../../src/cli/main.ts'
 import { unanswered } from '../../../src/http/reply.ts'
-import type { ShowRequest } from '../../../src/model/requests.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { agent, FakeReader, HOUR, NOW, show } from '../../support/answers/fake-reader.ts'
-import { PastMade } from '../../support/answers/past-kept.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
+import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
+import { PastMade } from '../../support/query/past-kept.ts'
 
 const past = new PastMade(NOW - 5 * HOUR)
 const port = { interface: 'swp1', members: ['a', 'b'], learning: true }

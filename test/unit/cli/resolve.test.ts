@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import type { ShowRequest } from '../../../src/model/requests.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { agent, FakeReader, NOW, show, stored } from '../../support/answers/fake-reader.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
+import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 
 const owns = (hostname: string, on: string, address: string, vrf = 'default') =>
   stored(hostname, { address, interface: on, vrf })

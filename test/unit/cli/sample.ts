@@ -1,5 +1,5 @@
-import { commandsFor } from '../../../src/cli/commands.ts'
-import type { Show, Table } from '../../../src/tables/table.ts'
+import { commandsFor } from '../../../src/cli/commands/index.ts'
+import type { Show, Table } from '../../../src/tables/core/table.ts'
 
 const show = (usage: string): Show => ({ name: usage, usage, summary: usage, columns: [] })
 const table = (name: string, usages: readonly string[]): Table => ({

@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { leafSpine, type Sizes } from '../../../lab/fabric/topology.ts'
-import { BOX, layoutOf } from '../../../web/layout.ts'
-import { levelsOf } from '../../../web/levels.ts'
-import { type Told, wiringOf } from '../../../web/wiring.ts'
+import { type Told, wiringOf } from '../../../web/pages/topology/graph.ts'
+import { BOX, layoutOf } from '../../../web/pages/topology/layout.ts'
+import { levelsOf } from '../../../web/pages/topology/tiers.ts'
 
 const nothing: Told = { agents: [], lldp: [], changes: [], down: [], bgp: [], misplaced: [] }
 const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))

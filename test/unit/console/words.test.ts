@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { asLine, wordsOf } from '../../../web/words.ts'
+import { asLine, wordsOf } from '../../../web/lib/shell-words.ts'
 
 it.each([
   ["  'leaf*' show  interfaces ", ['leaf*', 'show', 'interfaces']],

@@ -1,10 +1,10 @@
-import { grammarOf } from '../../../src/cli/command.ts'
-import { commandsFor } from '../../../src/cli/commands.ts'
-import { demoCommand } from '../../../src/cli/demo.ts'
-import { readOptions } from '../../../src/cli/options.ts'
+import { demoCommand } from '../../../src/cli/commands/demo.ts'
+import { commandsFor } from '../../../src/cli/commands/index.ts'
+import { grammarOf } from '../../../src/cli/core/command.ts'
+import { readOptions } from '../../../src/cli/parse/options.ts'
 import type { Node } from '../../../src/grammar/grammar.ts'
-import { CHECK_STATES } from '../../../src/model/check.ts'
-import { EXIT } from '../../../src/model/exit.ts'
+import { CHECK_STATES } from '../../../src/model/cluster/health.ts'
+import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch', '--watch 5', '--watch=5']

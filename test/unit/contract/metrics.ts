@@ -1,5 +1,5 @@
-import { healthServer } from '../../../src/server/health/server.ts'
-import { master, NOW, replica, situation } from '../../support/health/situations.ts'
+import { healthServer } from '../../../src/server/health/http.ts'
+import { master, NOW, replica, situation } from '../../support/server/health/situations.ts'
 import { describeJson } from './describe.ts'
 
 const FIGURES = {

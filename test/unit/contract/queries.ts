@@ -1,11 +1,11 @@
-import { checks } from '../../../src/answers/checks/index.ts'
-import { views } from '../../../src/answers/query/views.ts'
-import { openApi } from '../../../src/answers/rest/openapi.ts'
-import { EPOCH_SECONDS } from '../../../src/model/console.ts'
-import type { ShowRequest } from '../../../src/model/requests.ts'
+import { EPOCH_SECONDS } from '../../../src/model/protocol/console.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import { checks } from '../../../src/query/checks/index.ts'
+import { openApi } from '../../../src/query/rest/openapi.ts'
+import { views } from '../../../src/query/sql/views.ts'
 import { tables } from '../../../src/tables/index.ts'
-import { agent, FakeReader, HOUR, NOW, stored } from '../../support/answers/fake-reader.ts'
-import { PastMade } from '../../support/answers/past-kept.ts'
+import { agent, FakeReader, HOUR, NOW, stored } from '../../support/query/fake-reader.ts'
+import { PastMade } from '../../support/query/past-kept.ts'
 import { describeColumns, describeJson, SAMPLE_DURATION_MS } from './describe.ts'
 
 interface Schema {

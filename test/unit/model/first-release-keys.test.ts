@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
-import { withoutSecrets } from '../../../src/notifier/view.ts'
-import { historyJson } from '../../../src/server/control/history.ts'
-import { detailJson } from '../../../src/server/control/server-detail.ts'
-import { serverLines } from '../../../src/server/control/servers-view.ts'
-import { agent, FakeReader, NOW, show } from '../../support/answers/fake-reader.ts'
+import { withoutSecrets } from '../../../src/notifier/render.ts'
+import { historyJson } from '../../../src/server/control/observe/failover-history.ts'
+import { detailJson } from '../../../src/server/control/observe/server-detail.ts'
+import { serverLines } from '../../../src/server/control/observe/server-status.ts'
+import { agent, FakeReader, NOW, show } from '../../support/query/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 
 /* JSON keys of build f0105f5 keep their types and units beside the keys that succeeded them. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import type { LocalStore } from '../../../src/notifier/connection.ts'
-import { Validations } from '../../../src/notifier/validations.ts'
+import { Validations } from '../../../src/notifier/check-scheduler.ts'
+import type { LocalStore } from '../../../src/notifier/store/connection.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 
 /** The store of a master that takes data since then, and has no results yet. */

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { statusOf } from '../../../src/answers/freshness.ts'
-import { unreadableOf } from '../../../src/answers/unreadable.ts'
-import type { ClusterView } from '../../../src/model/requests.ts'
-import { statusIn } from '../../../src/model/status.ts'
-import { Alarm, whyNoWrites } from '../../../src/notifier/alarm.ts'
+import { statusIn } from '../../../src/model/messages/server-status.ts'
+import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
 import { type Look, Observer } from '../../../src/notifier/observer.ts'
-import { agent, healthy, NOW, SECOND } from '../../support/answers/fake-reader.ts'
+import { Alarm, whyNoWrites } from '../../../src/notifier/write-outage.ts'
+import { statusOf } from '../../../src/query/core/agent-liveness.ts'
+import { unreadableOf } from '../../../src/query/core/collection-warnings.ts'
+import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
 const server = (ip: string, role: string, status = 'ok', more = {}) => ({

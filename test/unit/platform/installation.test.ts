@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { chooseCheckDirectory } from '../../../lab/demo-directory.ts'
+import { chooseCheckDirectory } from '../../../lab/demo/directory.ts'
 import { findUserDemoDirectory } from '../../../src/platform/installation.ts'
 
 const inTmp = `/tmp/netq-${process.getuid?.()}`

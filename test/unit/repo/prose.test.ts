@@ -17,20 +17,20 @@ const LEFT = /^src\/(model|tables|text)\//
 
 /** Words of others that are looked for, by file; `*`: the whole file is about them. */
 const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals: readonly string[] }>> = {
-  'src/answers/query/question.ts': { why: 'SQLite', literals: ['/^no such /'] },
-  'src/answers/rest/listener.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
-  'src/cli/http.ts': { why: 'HTTP', literals: ['/chunked/i'] },
+  'src/query/sql/handler.ts': { why: 'SQLite', literals: ['/^no such /'] },
+  'src/query/rest/handler.ts': { why: 'HTTP', literals: ['/^Bearer +(\\S+) *$/i'] },
+  'src/cli/core/http-client.ts': { why: 'HTTP', literals: ['/chunked/i'] },
   'src/cli/main.ts': { why: 'the line of a command', literals: ['/^(config show|help|example) /'] },
-  'src/node/named.ts': {
+  'src/agent/hostname-watcher.ts': {
     why: 'host names as systems come',
     literals: ['/^(localhost\\d?(\\.localdomain\\d?|\\.local)?|debian|cumulus|linux|sonic|switch)$/i'],
   },
-  'src/notifier/channels/answer.ts': { why: 'answers of receivers', literals: ['*'] },
+  'src/notifier/channels/classify-response.ts': { why: 'answers of receivers', literals: ['*'] },
   'src/server/backup/files.ts': {
     why: 'names of files',
     literals: ['/^appendonly\\.aof_(master|replica)_(\\d{4}-\\d\\d-\\d\\d)_(\\d\\d)(\\d\\d)(\\d\\d)\\.gz$/'],
   },
-  'src/server/backup/scratch.ts': {
+  'src/server/backup/temp-redis.ts': {
     why: 'redis-server and zlib',
     literals: [
       "/Can't handle RDB format version/",
@@ -40,22 +40,22 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       'incorrect header check',
     ],
   },
-  'src/server/control/clear-text.ts': {
+  'src/server/control/decide/tls-mode.ts': {
     why: 'PEM',
     literals: ['/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g'],
   },
-  'src/server/control/report.ts': {
+  'src/server/control/observe/probe.ts': {
     why: 'Sentinel, and its configuration',
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
-  'src/server/engine/settings-mark.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
+  'src/server/redis/config-hash.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup.ts': { why: 'names of files', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
-  'src/store/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
-  'src/store/administrator.ts': {
+  'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
+  'src/store/client/admin-connection.ts': {
     why: "Redis' configuration",
     literals: ['/^unixsocket /m', '/^port \\d+$/m', '/^port 0$/m'],
   },
-  'src/store/connection.ts': {
+  'src/store/client/connection.ts': {
     why: 'Node and ioredis',
     literals: [
       '/timeout|timed out/i',
@@ -64,9 +64,9 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
       "/^Connection is closed|^Stream isn't/",
     ],
   },
-  'src/store/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
+  'src/store/ingest/session.ts': { why: 'Redis', literals: ['/Function not found/'] },
   'src/support/collect.ts': { why: 'names of files', literals: ['/^(cts|netq)[\\w-]*\\.log(\\.1)?$/'] },
-  'src/support/secrets.ts': { why: 'keys of configurations', literals: ['*'] },
+  'src/support/redact.ts': { why: 'keys of configurations', literals: ['*'] },
 }
 
 const REGEX =

@@ -45,7 +45,7 @@ it('a file of more than 300 lines is named in the architecture, with its reason'
   expect([...named.matchAll(/`([^`]+)`/g)].map(([, file]) => `src/${file}`).sort()).toEqual(long.sort())
 })
 
-/** Files that a text names, `store/lua/batch.lua` or `act.ts`: in comments, and anywhere in a document. */
+/** Files that a text names, `store/lua/batch.lua` or `server/control/act/executor.ts`: in comments, and anywhere in a document. */
 function namedIn(file: string): string[] {
   const isComment = file.endsWith('.lua') ? /^\s*--/ : /^\s*(\/\/|\/?\*)/
   return read(file)

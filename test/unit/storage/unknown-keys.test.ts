@@ -6,7 +6,7 @@ import {
   readAdminPassword,
   readServiceSecrets,
 } from '../../../src/config/secrets.ts'
-import { ClusterState } from '../../../src/server/members/state.ts'
+import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import {
   createLog,
   createRootWith,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { ItemStream } from '../../../src/tables/core/json-stream.ts'
+import type { Row } from '../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
-import { ItemStream } from '../../../src/tables/item-stream.ts'
-import type { Row } from '../../../src/tables/table.ts'
 import { captured, inCase, screen } from '../../support/tables/fixtures.ts'
 
 /**

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import type { Change, Row } from '../../../src/tables/core/table.ts'
 import { tableNamed, tables } from '../../../src/tables/index.ts'
-import type { Change, Row } from '../../../src/tables/table.ts'
 
 /** What an operator is told, as `severity message`, with `(over)` where it ends a trouble. */
 function told(table: string, before: Row | undefined, after: Row | undefined): string | undefined {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import { keyOf } from '../../../src/tables/core/table.ts'
 import { tableNamed, tables } from '../../../src/tables/index.ts'
-import { keyOf } from '../../../src/tables/table.ts'
 import { captured, handwritten } from '../../support/tables/fixtures.ts'
 
 /** The outputs of each table's sources, in the order of its sources. */

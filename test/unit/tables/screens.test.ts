@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import type { Row } from '../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
-import type { Row } from '../../../src/tables/table.ts'
 import { captured, handwritten, screen } from '../../support/tables/fixtures.ts'
 
 function shown(

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { commandLine } from '../../../src/tables/script.ts'
-import type { Row, Source, Table } from '../../../src/tables/table.ts'
-import { NOW } from '../../support/answers/fake-reader.ts'
+import { commandLine } from '../../../src/tables/core/script.ts'
+import type { Row, Source, Table } from '../../../src/tables/core/table.ts'
+import { NOW } from '../../support/query/fake-reader.ts'
 
 /*
  * Each file of test/fixtures/shown is what the programs printed on one node, and what netq shows of it:

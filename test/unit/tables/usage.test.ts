@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands.ts'
-import { find } from '../../../src/cli/find.ts'
+import { commandsFor } from '../../../src/cli/commands/index.ts'
+import { find } from '../../../src/cli/parse/match.ts'
 import { tables } from '../../../src/tables/index.ts'
 
 const commands = commandsFor(tables)

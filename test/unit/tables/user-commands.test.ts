@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { UserCommands } from '../../../src/agent/user-commands.ts'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
-import { UserCommands } from '../../../src/node/user-commands.ts'
 import { readIfThere } from '../../../src/platform/files.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { services } from '../../../src/tables/services.ts'
+import { services } from '../../../src/tables/host/services.ts'
 import { screen } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { tableNamed } from '../../../src/tables/index.ts'
-import { interfacesOf3 } from '../../../src/tables/ospf-interfaces.ts'
+import { interfacesOf3 } from '../../../src/tables/routing/ospf-interfaces.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 
 // What programs print in versions and in states that the lab does not have: written by hand.

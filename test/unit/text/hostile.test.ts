@@ -1,16 +1,16 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { complete } from '../../../src/cli/completion.ts'
-import { checkOutput } from '../../../src/model/check.ts'
-import { reasons } from '../../../src/model/reason.ts'
+import { complete } from '../../../src/cli/parse/completion.ts'
+import { checkOutput } from '../../../src/model/cluster/health.ts'
+import { reasons } from '../../../src/model/messages/controller-reasons.ts'
 import { incidentOf } from '../../../src/notifier/channels/pagerduty/incident.ts'
 import { slackText } from '../../../src/notifier/channels/slack/text.ts'
 import { logLine } from '../../../src/notifier/channels/syslog/line.ts'
-import type { Notification } from '../../../src/notifier/types.ts'
+import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
-import { fitted } from '../../../src/text/fit.ts'
-import { jsonText } from '../../../src/text/json-text.ts'
-import { textTable } from '../../../src/text/table.ts'
+import { jsonText } from '../../../src/text/format/safe-json.ts'
+import { textTable } from '../../../src/text/format/table.ts'
+import { fitted } from '../../../src/text/format/wrap.ts'
 
 /**
  * A name from the network, at every door by which one gets onto a terminal: C1 controls drive it (U+009B is

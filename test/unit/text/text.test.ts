@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { binaryAmount } from '../../../src/text/amount.ts'
-import { count } from '../../../src/text/count.ts'
-import { ago } from '../../../src/text/duration.ts'
-import { globMatcher } from '../../../src/text/glob.ts'
-import { inSeconds } from '../../../src/text/in-seconds.ts'
-import { canonicalIp, covers, hasHostBits, parsePrefix } from '../../../src/text/ip.ts'
-import { byNature } from '../../../src/text/natural.ts'
-import { textTable } from '../../../src/text/table.ts'
+import { ago } from '../../../src/text/format/duration.ts'
+import { inSeconds } from '../../../src/text/format/json-times.ts'
+import { byNature } from '../../../src/text/format/natural-sort.ts'
+import { count } from '../../../src/text/format/plural.ts'
+import { textTable } from '../../../src/text/format/table.ts'
+import { binaryAmount } from '../../../src/text/format/units.ts'
+import { canonicalIp, covers, hasHostBits, parsePrefix } from '../../../src/text/net/ip.ts'
+import { globMatcher } from '../../../src/text/parse/glob.ts'
 
 describe('an age', () => {
   it.each([

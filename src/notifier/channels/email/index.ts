@@ -1,5 +1,5 @@
 import { Batches } from '../batches.ts'
-import { kind } from '../kind.ts'
+import { kind } from '../define.ts'
 import { Mailer } from './mailer.ts'
 import { emailSchema } from './schema.ts'
 

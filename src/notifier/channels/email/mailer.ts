@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import type { Log } from '../../../platform/log.ts'
-import type { Notification } from '../../types.ts'
 import type { Delivery } from '../batches.ts'
-import type { ChannelContext } from '../kind.ts'
-import { cut, oneLine, severities, timeText, types } from '../words.ts'
+import type { ChannelContext } from '../define.ts'
+import { cut, oneLine, severities, timeText, types } from '../format.ts'
+import type { Notification } from '../types.ts'
 import type { EmailSettings } from './schema.ts'
 
 type Transport = Awaited<ReturnType<typeof connect>>

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { integration, text } from '../fields.ts'
+import { integration, text } from '../schema-fields.ts'
 
 const securities = ['starttls', 'tls', 'none'] as const
 

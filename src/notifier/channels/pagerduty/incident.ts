@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
-import type { Notification } from '../../types.ts'
-import { cut, isoTime, oneLine, severities, types, worst } from '../words.ts'
+import { cut, isoTime, oneLine, severities, types, worst } from '../format.ts'
+import type { Notification } from '../types.ts'
 
 /**
  * PagerDuty takes 512 KB an event; what is around the list of a burst's events is less than the difference.

@@ -1,9 +1,9 @@
-import type { Notification, Sent } from '../../types.ts'
 import { Batches, type Delivery } from '../batches.ts'
-import { httpUrl, integration, text } from '../fields.ts'
+import { kind } from '../define.ts'
 import { post } from '../http.ts'
-import { kind } from '../kind.ts'
 import { proxySetting } from '../proxy.ts'
+import { httpUrl, integration, text } from '../schema-fields.ts'
+import type { Notification, Sent } from '../types.ts'
 import { burstOf, incidentOf } from './incident.ts'
 
 /** PagerDuty answers 429 to about this many events a second: more than that are told as one incident. */

@@ -1,8 +1,8 @@
 import { Batches, type Delivery } from '../batches.ts'
-import { httpUrl, integration, text } from '../fields.ts'
+import { kind } from '../define.ts'
 import { post } from '../http.ts'
-import { kind } from '../kind.ts'
 import { proxySetting } from '../proxy.ts'
+import { httpUrl, integration, text } from '../schema-fields.ts'
 import { slackText } from './text.ts'
 
 /**

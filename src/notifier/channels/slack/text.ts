@@ -1,5 +1,5 @@
-import type { Notification } from '../../types.ts'
-import { cut, oneLine, severities, timeText, types } from '../words.ts'
+import { cut, oneLine, severities, timeText, types } from '../format.ts'
+import type { Notification } from '../types.ts'
 
 const mostLines = 20
 /** Slack cuts a text off after 40,000 characters. */

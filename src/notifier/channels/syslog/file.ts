@@ -2,8 +2,8 @@ import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { sentenceOf } from '../../../platform/log.ts'
-import type { Channel, Notification, Sent } from '../../types.ts'
-import type { ChannelContext } from '../kind.ts'
+import type { ChannelContext } from '../define.ts'
+import type { Channel, Notification, Sent } from '../types.ts'
 import { logLine } from './line.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants

@@ -1,6 +1,6 @@
-import { printable } from '../../../text/table.ts'
-import type { Notification } from '../../types.ts'
-import { isoTime } from '../words.ts'
+import { printable } from '../../../text/format/table.ts'
+import { isoTime } from '../format.ts'
+import type { Notification } from '../types.ts'
 
 /** The name that the notifier has in every syslog. */
 export const PROGRAM = 'netq-notifier'

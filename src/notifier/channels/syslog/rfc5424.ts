@@ -1,4 +1,4 @@
-import type { Notification, Severity } from '../../types.ts'
+import type { Notification, Severity } from '../types.ts'
 import { messageOf, microseconds, PROGRAM } from './line.ts'
 
 /** Facility 3, system daemons. */

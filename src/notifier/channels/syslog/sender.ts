@@ -1,6 +1,6 @@
-import type { Channel } from '../../types.ts'
-import type { ChannelContext } from '../kind.ts'
-import type { SyslogServer } from './server.ts'
+import type { ChannelContext } from '../define.ts'
+import type { Channel } from '../types.ts'
+import type { SyslogServer } from './target.ts'
 import { TcpSender } from './tcp.ts'
 import { UdpSender } from './udp.ts'
 

@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import type { Channel, Notification, Sent } from '../../types.ts'
-import type { ChannelContext } from '../kind.ts'
+import type { ChannelContext } from '../define.ts'
+import type { Channel, Notification, Sent } from '../types.ts'
 import { syslogMessage } from './rfc5424.ts'
-import type { SyslogServer } from './server.ts'
+import type { SyslogServer } from './target.ts'
 
 /**
  * One connection, kept. A receiver of syslog acknowledges nothing, so a batch is taken once the system has

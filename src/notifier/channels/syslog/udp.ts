@@ -1,9 +1,9 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { isIP } from 'node:net'
-import type { Channel, Notification, Sent } from '../../types.ts'
-import type { ChannelContext } from '../kind.ts'
+import type { ChannelContext } from '../define.ts'
+import type { Channel, Notification, Sent } from '../types.ts'
 import { syslogMessage } from './rfc5424.ts'
-import type { SyslogServer } from './server.ts'
+import type { SyslogServer } from './target.ts'
 
 /** What every receiver should take in one datagram (RFC 5426, 3.2), in bytes. */
 const mostBytes = 2048

@@ -1,12 +1,12 @@
 import { createHmac } from 'node:crypto'
-import { jsonText } from '../../../text/json-text.ts'
-import type { Notification } from '../../types.ts'
+import { jsonText } from '../../../text/format/safe-json.ts'
 import { Batches } from '../batches.ts'
-import { httpUrl, integration, text } from '../fields.ts'
+import { kind } from '../define.ts'
+import { isoTime } from '../format.ts'
 import { post } from '../http.ts'
-import { kind } from '../kind.ts'
 import { proxySetting } from '../proxy.ts'
-import { isoTime } from '../words.ts'
+import { httpUrl, integration, text } from '../schema-fields.ts'
+import type { Notification } from '../types.ts'
 
 /**
  * Any program that takes JSON by HTTP POST:
@@ -19,7 +19,7 @@ import { isoTime } from '../words.ts'
  * time, and refuses a time stamp that is more than five minutes away. An event can come twice (after a lost
  * answer, or from the next master): its `id` is then the same, so a receiver keeps the ids that it has seen.
  * Any status of 2xx takes all events, unless the body says otherwise: `{"ok": false}`, or one of the ways in
- * which chat services say it (channels/answer.ts).
+ * which chat services say it (notifier/channels/classify-response.ts).
  */
 export const webhook = kind({
   type: 'webhook',

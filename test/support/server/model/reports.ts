@@ -1,8 +1,8 @@
-import type { RedisReport, Seen, SentinelReport, ServerReport } from '../../../../src/model/cluster.ts'
-import { PROTOCOL_VERSION } from '../../../../src/model/protocol.ts'
-import { reasons } from '../../../../src/model/reason.ts'
-import { unreachable } from '../../../../src/model/unreachable.ts'
-import type { View } from '../../../../src/server/control/decision.ts'
+import type { RedisReport, Seen, SentinelReport, ServerReport } from '../../../../src/model/cluster/report.ts'
+import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { unreachable } from '../../../../src/model/messages/unreachable.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
+import type { View } from '../../../../src/server/control/decide/types.ts'
 
 export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
 export const ORDER: readonly string[] = [A, B, C]

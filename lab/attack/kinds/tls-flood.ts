@@ -1,0 +1,39 @@
+import { once } from 'node:events'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
+import { setTimeout as pause } from 'node:timers/promises'
+import { connect } from 'node:tls'
+import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
+import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../../src/store/client/constants.ts'
+import type { Sockets, Target } from './sockets.ts'
+
+const AT_ONCE = 20
+
+/** The first words of a TLS client: they cost it nothing, and the server a signature. */
+async function clientHello(): Promise<Buffer> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const client = connect({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
+  client.on('error', () => {})
+  const [socket] = (await once(server, 'connection')) as [Socket]
+  const [hello] = (await once(socket, 'data')) as [Buffer]
+  client.destroy()
+  socket.destroy()
+  server.close()
+  return hello
+}
+
+/** Handshakes that are begun and left, one after the other, on every port of the master that speaks TLS. */
+export async function handshakes(sockets: Sockets, { servers }: Target): Promise<void> {
+  const [host = ''] = servers
+  const hello = await clientHello()
+  const ports = [PEER_PORT, tlsPortBeside(REDIS_PORT), tlsPortBeside(SENTINEL_PORT)]
+  while (!sockets.over) {
+    for (const port of ports)
+      for (let i = 0; i < AT_ONCE; i++)
+        sockets.open(host, port, true, (socket) => {
+          socket.write(hello)
+          socket.once('data', () => socket.destroy())
+        })
+    await pause(20)
+  }
+}

@@ -1,0 +1,137 @@
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { sentenceOf } from '../../src/platform/log.ts'
+import { LabCluster } from '../cluster/cluster.ts'
+import { formCluster } from '../cluster/form.ts'
+import { portsInUse } from '../cluster/preflight.ts'
+import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../cluster/synthetic-agent.ts'
+import { Progress } from '../demo/progress.ts'
+import { each, removeFolder } from '../util/cleanup.ts'
+import { until } from '../util/until.ts'
+import { signalled } from '../util/wait-signal.ts'
+import { History } from '../verify/recorder.ts'
+import { type AttackName, attackNames } from './kinds/index.ts'
+import { attackOnce, type Finding, isHarmless } from './trial.ts'
+
+const ADDRESSES = ['127.0.66.5', '127.0.66.6', '127.0.66.7']
+/** Where the rogue host is; the agents are at 127.0.0.1. */
+const ROGUE = '127.0.66.9'
+const AGENTS = 5
+const CHANGES_PER_SECOND = 40
+/** How long each attack lasts, in milliseconds. */
+const ATTACK_MS = 15_000
+/** This file is bundled as dist/attack.js. */
+const programs = import.meta.dirname
+
+const usage = `Usage: npm run lab -- attack [name...]
+  attacks three servers on this machine as a host on their network may, while ${AGENTS} agents push
+  names: ${attackNames.join(', ')} (all, one after the other)
+`
+
+/**
+ * @returns the exit status: 0 if every acknowledged change is there once, and no attack did harm
+ */
+async function main(words: readonly string[]): Promise<number> {
+  const names = attackNames.filter((name) => words.length === 0 || words.includes(name))
+  if (words.some((word) => !attackNames.includes(word as AttackName))) {
+    process.stderr.write(usage)
+    return 2
+  }
+  const taken = await portsInUse(ADDRESSES)
+  if (taken.length > 0) {
+    process.stderr.write(
+      `lab: it needs ports that are taken; nothing was started.\n  ${taken.join('\n  ')}\n`,
+    )
+    return 1
+  }
+  const folder = mkdtempSync(join(tmpdir(), 'a-'))
+  const cluster = new LabCluster(folder, ADDRESSES, join(programs, 'netq.cjs'))
+  const history = new History()
+  const agents: SyntheticAgent[] = []
+  const interrupted = signalled()
+  try {
+    return await Promise.race([attacked(cluster, history, agents, names), interrupted.then(() => 130)])
+  } catch (error) {
+    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    return 1
+  } finally {
+    await each(
+      () => Promise.all(agents.map(({ agent }) => agent.stop())),
+      () => cluster.stop(),
+      () => removeFolder(folder),
+    )
+  }
+}
+
+async function attacked(
+  cluster: LabCluster,
+  history: History,
+  agents: SyntheticAgent[],
+  names: readonly AttackName[],
+): Promise<number> {
+  const progress = new Progress(process.stdout)
+  await progress.step('three telemetry servers start', () => cluster.start())
+  await formCluster(cluster, progress)
+  for (let i = 1; i <= AGENTS; i++) {
+    const host = `honest${i}`
+    const root = join(cluster.folder, 'agents', host)
+    const servers = cluster.addresses
+    agents.push(
+      syntheticAgent({ ...CLOSELY, host, root, servers, changesPerSecond: CHANGES_PER_SECOND, history }),
+    )
+  }
+  for (const { agent } of agents) agent.start()
+  await until('changes are acknowledged', () => history.acknowledged() > 100 * AGENTS)
+  const findings: Finding[] = []
+  for (const name of names) {
+    await progress.step(name, async () => {
+      findings.push(await attackOnce(programs, cluster, history, name, { from: ROGUE, ms: ATTACK_MS }))
+    })
+    process.stdout.write(`${attackLine(findings.at(-1)!)}\n`)
+  }
+  for (const { quiet } of agents) quiet()
+  await until('everything is acknowledged', () => history.complete())
+  let wrong = 0
+  for (const server of cluster.servers) {
+    // Some of them have the log shortened; what it has is held against what was made.
+    await until(`${server.name} holds everything`, async () => (await history.check(server, true)).lost === 0)
+    const { acknowledged, lost, duplicated, faults } = await history.check(server, true)
+    process.stdout.write(
+      `${server.name}: acknowledged ${acknowledged}, lost ${lost}, doubled ${duplicated}, other faults ${faults.length}\n`,
+    )
+    wrong += lost + duplicated + faults.length
+  }
+  return wrong === 0 && findings.every(isHarmless) ? 0 : 1
+}
+
+function attackLine({
+  gapMs,
+  refusedMs,
+  changes,
+  redisBytes,
+  sentinelBytes,
+  recoveredMs,
+  said,
+  told,
+  hosts,
+  logMs,
+}: Finding): string {
+  const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
+  return [
+    `      longest gap ${gapMs} ms, for newcomers ${refusedMs} ms; master: ${changes.join(', ') || 'the same'}`,
+    `connections of Redis took ${mebibytes(redisBytes)}, of Sentinel ${mebibytes(sentinelBytes)}`,
+    `${told.opened} were opened, ${told.ended} of them ended`,
+    `in order ${recoveredMs} ms after its end`,
+    `${hosts} hosts are known, the log reached back ${Math.round(logMs / 1000)} s`,
+    `check said: ${said.join(' | ')}`,
+  ].join('; ')
+}
+
+main(process.argv.slice(2)).then(
+  (status) => process.exit(status),
+  (error: unknown) => {
+    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    process.exit(1)
+  },
+)

@@ -1,0 +1,46 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { endChild } from '../util/child.ts'
+import type { AttackName } from './kinds/index.ts'
+import type { Target } from './kinds/sockets.ts'
+
+/** What an attacker says of itself at its end. */
+export interface Told {
+  readonly opened: number
+  readonly ended: number
+}
+
+export interface Attacker {
+  /** Resolves when it has ended by itself. Rejects if it could not do what it is for. */
+  readonly over: Promise<Told>
+  /** Ends it now. */
+  stop(): Promise<void>
+}
+
+/**
+ * Starts an attack as a process of its own, which ends by itself after the target's time.
+ * @param programs the folder of the bundled programs
+ * @param inside what enters its network namespace and becomes the command behind it
+ */
+export function startAttack(
+  programs: string,
+  name: AttackName,
+  target: Target,
+  inside: readonly string[] = [],
+): Attacker {
+  const program = join(programs, 'attacker.js')
+  const [command = '', ...argv] = [...inside, process.execPath, program, name, JSON.stringify(target)]
+  const child = spawn(command, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+  let told: Told | undefined
+  child.once('message', (message) => {
+    told = message as Told
+  })
+  const over = once(child, 'exit').then(([status]) => {
+    if (told === undefined) throw new Error(`the attacker ${name} ended with ${status}`)
+    return told
+  })
+  // Who stops it does not wait for it.
+  over.catch(() => {})
+  return { over, stop: () => endChild(child) }
+}

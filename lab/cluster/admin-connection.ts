@@ -1,0 +1,16 @@
+import type { Redis } from 'ioredis'
+import { readSecrets } from '../../src/config/secrets.ts'
+import { openAsAdmin } from '../../src/store/client/admin-connection.ts'
+import type { LabServer } from './server.ts'
+
+/** The product gives up within a second. A busy machine is later than that, and no test is about it. */
+export const PATIENT = { connectMs: 30_000, commandMs: 60_000 }
+
+/** A connection to the Redis or the Sentinel of a server as its administrator; the caller disconnects it. */
+export function asAdmin(
+  { paths, address }: LabServer,
+  service: 'redis' | 'sentinel' = 'redis',
+  limits: Partial<typeof PATIENT> = PATIENT,
+): Promise<Redis> {
+  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
+}

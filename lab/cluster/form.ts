@@ -1,0 +1,40 @@
+import type { Progress } from '../demo/progress.ts'
+import { until } from '../util/until.ts'
+import type { LabCluster } from './cluster.ts'
+
+/**
+ * The page's own command, on each of the three that is in no cluster. Servers that have a list keep it, in
+ * the order that an operator gave it: to type the first order again would change the master.
+ */
+export async function formCluster(cluster: LabCluster, progress: Progress): Promise<void> {
+  const lists = await Promise.all(
+    cluster.servers.map(async ({ name }) => {
+      let list = ''
+      await until(`cts-auth on ${name} answers`, async () => {
+        list = await cluster.listOf(name)
+        return true
+      })
+      return list
+    }),
+  )
+  const whole = (list: string) => list.split(' ').length === cluster.servers.length
+  const stored = lists.find(whole)
+  const order = stored ?? cluster.addresses.join(' ')
+  const what = stored
+    ? `the servers have their list: ${order}`
+    : `netq config ts add server ${order}, on each of them`
+  await progress.step(what, async () => {
+    for (const [i, { name }] of cluster.servers.entries()) {
+      if (!whole(lists[i]!))
+        await ok(cluster.netq(name, 'config', 'ts', 'add', 'server', ...order.split(' ')))
+    }
+    await until('all three servers are ok', () => cluster.allOk(cluster.servers[0]!))
+  })
+}
+
+/** Resolves to the command's output. Rejects with its message if it failed. */
+export async function ok(answer: ReturnType<LabCluster['netq']>): Promise<string> {
+  const { out, err, status } = await answer
+  if (status !== 0) throw new Error((err || out).trim())
+  return out
+}

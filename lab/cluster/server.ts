@@ -1,0 +1,140 @@
+import { existsSync, mkdirSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import {
+  childServices,
+  type ServiceName,
+  type Services,
+  startedServices,
+} from '../../src/platform/daemon/supervisor.ts'
+import { replaceFile } from '../../src/platform/files.ts'
+import { ask } from '../../src/platform/net/rpc-client.ts'
+import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import { serverServicesToStop, servicesWhere } from '../../src/platform/service-catalog.ts'
+import { influxConfig } from '../../src/stats/influx/config.ts'
+import { endAllIn } from '../util/cleanup.ts'
+import { until } from '../util/until.ts'
+import { transcript } from './transcript.ts'
+
+/** One telemetry server of several on this machine: its own address and its own root folder. */
+export class LabServer {
+  readonly name: string
+  readonly address: string
+  readonly paths: Paths
+  readonly services: Services
+  /** What is started with the server beyond what it cannot be without, in this order. */
+  extras: readonly ServiceName[] = []
+  /**
+   * Whether netqd runs only once something is asked of it (`answersQuestions`). Most tests of a cluster never
+   * ask; three starts of it were a sixth of what such a test costs.
+   */
+  netqdWhenAsked = false
+  private netqdStarts: Promise<void> | undefined
+
+  /**
+   * @param inside see childServices
+   * @param environment of its processes, on top of that of this one
+   */
+  constructor(
+    name: string,
+    address: string,
+    root: string,
+    inside: readonly string[] = [],
+    environment: NodeJS.ProcessEnv = {},
+  ) {
+    this.name = name
+    this.address = address
+    this.paths = pathsUnder(root)
+    this.services = childServices(
+      this.paths,
+      { ...process.env, ...environment, NETQ_ADDRESS: address },
+      inside,
+    )
+  }
+
+  async start(): Promise<void> {
+    mkdirSync(this.paths.root, { recursive: true })
+    transcript.runs(this.name, this.paths.logs['cts-auth'])
+    await this.services.start('cts-auth')
+    if (!this.netqdWhenAsked) await this.services.start('netqd')
+    if (this.extras.includes('netq-influxdb'))
+      replaceFile(this.paths.influxConfig, influxConfig(this.paths, this.address))
+    if (this.extras.includes('netq-gui')) this.letAccountsIn()
+    for (const name of this.extras) await this.services.start(name)
+  }
+
+  /** As the package has it: this machine's accounts, by its own rules. What is there already stays. */
+  private letAccountsIn(): void {
+    const file = join(this.paths.pam, 'netq')
+    if (existsSync(file)) return
+    const lines = ['auth', 'account'].map((what) => `${what} include /etc/pam.d/common-${what}\n`)
+    replaceFile(file, lines.join(''))
+  }
+
+  /**
+   * Gives a service that runs another share of the processor, as `CPUWeight` in its unit does: each has a
+   * session, among which Linux shares first (sched(7), "autogroup"). Ten steps are ten times as much.
+   * @param nice -20 to 19; below 0 it takes root
+   * @returns whether the kernel took it
+   */
+  async weigh(name: ServiceName, nice: number): Promise<boolean> {
+    const running = await this.services.running(name)
+    if (!running) return false
+    return writeFile(`/proc/${running.pid}/autogroup`, String(nice)).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** Has netqd run, if it has been waiting for that. */
+  async answersQuestions(): Promise<void> {
+    if (!this.netqdWhenAsked || (!this.netqdStarts && (await this.services.running('netqd')))) return
+    this.netqdStarts ??= this.startNetqd().finally(() => {
+      this.netqdStarts = undefined
+    })
+    await this.netqdStarts
+  }
+
+  private async startNetqd(): Promise<void> {
+    await this.services.start('netqd')
+    await until(`netqd answers on ${this.name}`, async () => {
+      await ask(this.paths.netqdSocket, '/v1/alive')
+      return true
+    })
+  }
+
+  /**
+   * What was started with it before and is dead by now runs again: after `kill`, or whatever else ended it.
+   */
+  async startAgain(): Promise<void> {
+    const before = startedServices(this.paths)
+    // Of what `kill` has ended nothing is written down any more.
+    const ran = (name: ServiceName) => before.includes(name) || this.extras.includes(name)
+    this.extras = servicesWhere(({ optional }) => optional === true).filter(ran)
+    await this.start()
+  }
+
+  /** What a power loss would end: everything of this server at once. */
+  async kill(): Promise<void> {
+    await Promise.all(this.started().map((name) => this.services.kill(name)))
+    await endAllIn(this.paths.root)
+  }
+
+  /** In order: first what would start the others again, the store last. */
+  async stop(): Promise<void> {
+    for (const name of serverServicesToStop()) await this.services.stop(name, 8000)
+    await endAllIn(this.paths.root)
+    transcript.stopped(this.paths.logs['cts-auth'])
+  }
+
+  private started(): ServiceName[] {
+    const names = startedServices(this.paths)
+    return [...names].sort((a, b) => Number(b === 'cts-auth') - Number(a === 'cts-auth'))
+  }
+}
+
+/** Stops them all; the control loops first, so that none reacts to the end of another. */
+export async function stopServers(servers: readonly LabServer[]): Promise<void> {
+  await Promise.all(servers.map((server) => server.services.stop('cts-auth')))
+  await Promise.all(servers.map((server) => server.stop()))
+}

@@ -1,0 +1,164 @@
+import { mkdirSync } from 'node:fs'
+import { Agent, type AgentOptions, type Readings } from '../../src/agent/agent.ts'
+import { type Level, makeLog } from '../../src/platform/log.ts'
+import { pathsUnder } from '../../src/platform/paths.ts'
+import { REDIS_PORT } from '../../src/store/client/constants.ts'
+import type { Row, Table } from '../../src/tables/core/table.ts'
+import { tableNamed } from '../../src/tables/index.ts'
+
+export interface Load {
+  readonly host: string
+  /** The folder of its files, which it makes. */
+  readonly root: string
+  readonly servers: readonly string[]
+  /** Changes a second that it makes up. */
+  readonly changesPerSecond: number
+  /**
+   * How often they are told, in milliseconds; 100 if left out. What agents and servers take of a processor
+   * goes by the batch. Who measures a time without writes needs them more often: `CLOSELY`.
+   */
+  readonly everyMs?: number
+  /** Is told what the agent makes and what is acknowledged. */
+  readonly history: { watch(host: string): NonNullable<AgentOptions['watch']> }
+  /** Where the MTUs go on from that an earlier agent of this node made up. */
+  readonly from?: number
+  /** Whether interfaces go and come back, too. */
+  readonly flapping?: boolean
+  /** How much the agent logs, on the standard error. */
+  readonly logLevel?: Level
+}
+
+export interface SyntheticAgent {
+  readonly agent: Agent
+  /** Ends the changes; what was made is still pushed. */
+  quiet(): void
+  /** Goes on with changes. */
+  resume(): void
+  /** What the node has now. */
+  rows(): readonly Row[]
+}
+
+const INTERFACES = 40
+export const CLOSELY = { everyMs: 20 }
+
+/**
+ * The real agent, spool and all, over a node that is made up: in this process, with its files below `root`.
+ */
+export function agentOver(
+  node: Pick<Load, 'host' | 'root' | 'servers' | 'logLevel'> &
+    Required<Pick<AgentOptions, 'heartbeatMs' | 'readings' | 'watch'>>,
+): Agent {
+  const { host, root, servers, logLevel = 'error', heartbeatMs, readings, watch } = node
+  mkdirSync(root, { recursive: true })
+  const log = makeLog(host, logLevel)
+  return new Agent({
+    paths: pathsUnder(root),
+    host,
+    servers,
+    port: REDIS_PORT,
+    heartbeatMs,
+    log,
+    readings,
+    watch,
+  })
+}
+
+/**
+ * The real agent over a node that is made up: interfaces whose MTU counts up, so that every change is one of
+ * its kind and can be looked for in the log.
+ */
+export function syntheticAgent({ host, root, servers, history, logLevel, ...node }: Load): SyntheticAgent {
+  let load: MadeUpInterfaces | undefined
+  const agent = agentOver({
+    host,
+    root,
+    servers,
+    heartbeatMs: 1000,
+    ...(logLevel === undefined ? {} : { logLevel }),
+    readings: (onRows) => {
+      load = new MadeUpInterfaces(node, onRows)
+      return load
+    },
+    watch: history.watch(host),
+  })
+  return {
+    agent,
+    quiet: () => load?.stop(),
+    resume: () => load?.start(),
+    rows: () => load?.rows() ?? [],
+  }
+}
+
+/** One in so many of the MTUs is not shown: the interface is gone until its next change. */
+const GONE_EVERY = 7
+
+class MadeUpInterfaces implements Readings {
+  private readonly perSecond: number
+  private readonly everyMs: number
+  private readonly flapping: boolean
+  private readonly onRows: (table: Table, rows: readonly Row[]) => void
+  private readonly table = tableNamed('link')!
+  private readonly blank: Row = Object.fromEntries(this.table.fields.map((field) => [field, null]))
+  private readonly mtus: number[]
+  private next: number
+  private timer: NodeJS.Timeout | undefined
+  private begun = 0
+  private made = 0
+
+  constructor(
+    {
+      changesPerSecond,
+      everyMs = 100,
+      from = 0,
+      flapping = false,
+    }: Pick<Load, 'changesPerSecond' | 'everyMs' | 'from' | 'flapping'>,
+    onRows: (table: Table, rows: readonly Row[]) => void,
+  ) {
+    this.perSecond = changesPerSecond
+    this.everyMs = everyMs
+    this.flapping = flapping
+    this.onRows = onRows
+    // The interface of an MTU follows from the MTU: a node that goes on has the rows that it had.
+    this.next = from + INTERFACES
+    this.mtus = Array.from(
+      { length: INTERFACES },
+      (_, i) => from + ((i - (from % INTERFACES) + INTERFACES) % INTERFACES),
+    )
+  }
+
+  start(): void {
+    this.begun = Date.now()
+    this.made = 0
+    this.readAll()
+    clearInterval(this.timer)
+    this.timer = setInterval(() => this.tick(), this.everyMs)
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.timer)
+  }
+
+  readAll(): void {
+    this.onRows(this.table, this.rows())
+  }
+
+  rows(): Row[] {
+    return this.mtus.flatMap((mtu, i) =>
+      this.flapping && mtu % GONE_EVERY === 0 ? [] : [this.row(`swp${i + 1}`, mtu)],
+    )
+  }
+
+  private tick(): void {
+    const due = Math.floor(((Date.now() - this.begun) / 1000) * this.perSecond)
+    if (due <= this.made) return
+    for (; this.made < due; this.made++) {
+      this.mtus[this.next % INTERFACES] = this.next
+      this.next++
+    }
+    this.readAll()
+  }
+
+  private row(name: string, mtu: number): Row {
+    return { ...this.blank, interface: name, type: 'swp', state: 'up', adminState: 'up', vrf: 'default', mtu }
+  }
+}

@@ -1,0 +1,26 @@
+/** Where the demo keeps its state. */
+import { createHash } from 'node:crypto'
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { belongsToAnotherUser, fitsDemoSockets } from '../../src/platform/installation.ts'
+import { sentenceOf } from '../../src/platform/log.ts'
+
+/** Where `--check` runs: below the demo's directory, unless that is too long for the sockets of a backup. */
+export function chooseCheckDirectory(demoDirectory: string): string {
+  if (fitsDemoSockets(demoDirectory)) return join(demoDirectory, 'check')
+  // The name is stable, so that the next run finds the processes of one that was killed.
+  const digest = createHash('sha256').update(`${process.getuid?.()}:${demoDirectory}`).digest('hex')
+  return `/tmp/netq-check-${digest.slice(0, 12)}`
+}
+
+/** Creates a directory that only this user can enter. Throws if that fails, or if another user owns it. */
+export function createPrivateDirectory(directory: string): void {
+  const advice =
+    'Nothing was started. Remove it, or set XDG_STATE_HOME to a short path that you can write to.'
+  try {
+    mkdirSync(directory, { recursive: true, mode: 0o700 })
+  } catch (error) {
+    throw new Error(`${directory} cannot be created (${sentenceOf(error)}). ${advice}`)
+  }
+  if (belongsToAnotherUser(directory)) throw new Error(`${directory} belongs to another user. ${advice}`)
+}

@@ -1,0 +1,99 @@
+import { type Log, sentenceOf } from '../platform/log.ts'
+import { canonicalHost } from '../text/net/hostname.ts'
+
+/** Names that say nothing: of a machine that DHCP or its administrator has not named yet. */
+const NO_NAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
+
+/** Whether others may be called so as well, until they are named. */
+export const isAnybodys = (name: string) => NO_NAMES.test(name)
+
+interface Work {
+  start(): void
+  stop(): Promise<void>
+}
+
+export interface NamedParts {
+  /** The name of this node as it is now; '' or '(none)' where it has none yet. */
+  readonly nameOf: () => string
+  readonly make: (name: string) => Work
+  readonly log: Log
+  /** Called every so often while there is no name: the process is alive, though it does nothing. */
+  readonly waiting?: () => void
+  readonly everyMs?: number
+}
+
+/**
+ * An agent under the name that its node has. A switch that is installed by ZTP is called `localhost` for a
+ * while: when the name changes, the agent goes on under the new one, with everything that it reads; without a
+ * name it waits for one.
+ */
+export class Named {
+  private readonly parts: NamedParts
+  private current: { readonly name: string; readonly work: Work | undefined } | undefined
+  private timer: NodeJS.Timeout | undefined
+  private changing: Promise<void> = Promise.resolve()
+  private stopped = false
+
+  constructor(parts: NamedParts) {
+    this.parts = parts
+  }
+
+  /** Throws one sentence if the agent cannot run here at all. */
+  start(): void {
+    this.use(canonicalHost(this.parts.nameOf()))
+    const { everyMs = 5_000 } = this.parts
+    this.timer = setInterval(() => this.look(), everyMs)
+  }
+
+  async stop(): Promise<void> {
+    this.stopped = true
+    clearInterval(this.timer)
+    await this.changing
+    await this.current?.work?.stop()
+  }
+
+  private look(): void {
+    const { nameOf, log, waiting } = this.parts
+    const name = canonicalHost(nameOf())
+    if (!isName(name)) waiting?.()
+    const before = this.current
+    if (!before || name === before.name) return
+    this.current = undefined
+    this.changing = this.changing
+      .then(() => before.work?.stop())
+      .then(() => {
+        if (this.stopped) return
+        if (isName(before.name) && isName(name))
+          log.warning(
+            `this node was called ${before.name} and is called ${name}: it is reported under that name now`,
+          )
+        this.use(name)
+      })
+      .catch((error: unknown) => {
+        log.error(`the agent cannot go on as ${name}: ${sentenceOf(error)}`)
+        this.current = { name: before.name, work: undefined }
+      })
+  }
+
+  private use(name: string): void {
+    const { make, log } = this.parts
+    if (!isName(name)) {
+      log.warning(
+        'this node has no host name yet: nothing is reported until it has one, or netq.yml has `hostname`',
+      )
+      this.current = { name, work: undefined }
+      return
+    }
+    if (isAnybodys(name))
+      log.warning(
+        `this node calls itself ${name}, as others may: of several of one name the servers take one; name it, or set \`hostname\` in netq.yml`,
+      )
+    const work = make(name)
+    work.start()
+    this.current = { name, work }
+  }
+}
+
+function isName(name: string): boolean {
+  return name !== '' && name !== '(none)'
+}

@@ -1,0 +1,51 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { namesIn, readIfThere } from '../../platform/files.ts'
+
+/**
+ * What the hardware, or the hypervisor, says of this machine alone; each may be missing, or the same on a
+ * whole series.
+ */
+const SERIALS = [
+  'sys/class/dmi/id/product_uuid',
+  'sys/class/dmi/id/product_serial',
+  'sys/class/dmi/id/board_serial',
+  'sys/firmware/devicetree/base/serial-number',
+]
+
+/**
+ * Tells this machine from others that were made from the same image: by its serial numbers and the address
+ * that is burnt into its first network card. '' where it has neither, as in a container. A digest, as they
+ * are nobody's business.
+ * @param root the folder in which /sys is
+ */
+export function machineOf(root = '/'): string {
+  const serials = SERIALS.map((file) => readIfThere(join(root, file))?.trim() ?? '')
+  const all = [...serials, firstCard(join(root, 'sys/class/net'))]
+  return all.every((one) => one === '') ? '' : digestOf(all.join(' '))
+}
+
+/**
+ * The same for this agent on this machine at every start, so that an agent that lost its files is still
+ * known.
+ * @param netqRoot the folder that this agent's paths begin with: several agents may run on one machine
+ */
+export function identityOf(netqRoot: string, machine: string, root = '/'): string {
+  const image = readIfThere(join(root, 'etc/machine-id'))?.trim()
+  return image || machine ? digestOf(`${image} ${netqRoot} ${machine}`) : randomUUID()
+}
+
+/** The address of the card that the kernel found first, if it is burnt in (addr_assign_type 0). */
+function firstCard(folder: string): string {
+  const read = (name: string, file: string) => readIfThere(join(folder, name, file))?.trim()
+  const cards = namesIn(folder).flatMap((name) => {
+    const [index, kind, address] = ['ifindex', 'addr_assign_type', 'address'].map((file) => read(name, file))
+    const isBurntIn = kind === '0' && address !== undefined && !/^(00:)*00$/.test(address)
+    return isBurntIn ? [{ index: Number(index), address }] : []
+  })
+  return cards.sort((a, b) => a.index - b.index)[0]?.address ?? ''
+}
+
+function digestOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 32)
+}

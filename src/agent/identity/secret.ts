@@ -1,0 +1,64 @@
+import { createHash, randomBytes } from 'node:crypto'
+import { readIfThere, replaceFile } from '../../platform/files.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import type { Credentials } from '../../store/ingest/session.ts'
+import { agentFingerprint } from '../../text/net/agent-fingerprint.ts'
+
+const FORM = /^[\w-]{43}$/
+const OWN_ONLY = 0o600
+
+/**
+ * What makes an agent the owner of its host name: 256 bits by chance, in a file that only root reads. It is
+ * presented with each hello, and the store keeps its SHA-1.
+ */
+export class AgentSecret {
+  private readonly paths: Pick<Paths, 'agentSecret' | 'agentToken'>
+  private readonly log: Log
+  private secret: string | undefined
+  private foreign = false
+
+  constructor(paths: Pick<Paths, 'agentSecret' | 'agentToken'>, log: Log) {
+    this.paths = paths
+    this.log = log
+  }
+
+  /** The one that is here came with the files of another machine: it is never presented, and replaced. */
+  mustBeAnother(): void {
+    this.foreign = true
+  }
+
+  /**
+   * To present now. Without a secret while the disk does not take one: the name would belong to one that is
+   * lost with this process.
+   */
+  credentials(): Credentials {
+    try {
+      if (!this.foreign) this.secret ??= this.kept()
+      this.secret ??= this.made()
+      return { secret: this.secret, token: readIfThere(this.paths.agentToken)?.trim() }
+    } catch (error) {
+      this.log.debug(`the secret of this agent cannot be kept: ${sentenceOf(error)}`)
+      return {}
+    }
+  }
+
+  /** By which an operator knows this agent, here and on the servers; undefined while it has no secret. */
+  get fingerprint(): string | undefined {
+    const { secret } = this
+    return secret && agentFingerprint(createHash('sha1').update(secret).digest('hex'))
+  }
+
+  private made(): string {
+    const fresh = randomBytes(32).toString('base64url')
+    replaceFile(this.paths.agentSecret, `${fresh}\n`, OWN_ONLY)
+    return fresh
+  }
+
+  private kept(): string | undefined {
+    const text = readIfThere(this.paths.agentSecret)?.trim()
+    if (text === undefined || FORM.test(text)) return text
+    this.log.warning(`${this.paths.agentSecret} is damaged; this agent has another secret from now on`)
+    return undefined
+  }
+}

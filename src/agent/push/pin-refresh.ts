@@ -1,0 +1,46 @@
+import type { KnownServers } from '../../http/known-servers.ts'
+import { type Standing, standingAt } from '../../store/ingest/cluster-info.ts'
+import type { Dial } from '../../store/ingest/dial.ts'
+
+interface Parts {
+  readonly certificates: Pick<KnownServers, 'knows' | 'refuses' | 'acquitted'>
+  readonly dial: Dial
+  /** Where the servers' Redis listens. */
+  readonly port: number
+  /** Throws if a server that says this is not of the agent's cluster. */
+  requireOwn(standing: Standing): void
+}
+
+/**
+ * Asks the servers that are known whether the cluster vouches for those that were refused by their
+ * certificate. The master tells the agents when a server was installed afresh. An agent that was away then,
+ * or whose master died before its next heartbeat, refused that server for good, also as the next master.
+ * Never rejects.
+ * @returns whether one that was refused is known now, so that it is worth to look for the master at once
+ */
+export async function lookForVouchers(
+  servers: readonly string[],
+  { certificates, dial, port, requireOwn }: Parts,
+): Promise<boolean> {
+  if (!certificates.refuses(servers)) return false
+  const answers = await Promise.all(
+    servers.map(async (host) => {
+      try {
+        if (!certificates.knows(host)) return undefined
+        const dialled = await dial({ host, port })
+        try {
+          const standing = await standingAt(dialled)
+          requireOwn(standing)
+          return standing
+        } finally {
+          dialled.redis.disconnect()
+        }
+      } catch {
+        return undefined
+      }
+    }),
+  )
+  // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
+  const [newest] = answers.filter((one) => one !== undefined).sort((a, b) => b.mark - a.mark)
+  return certificates.acquitted(newest?.certificates ?? new Map())
+}

@@ -1,0 +1,49 @@
+import { join } from 'node:path'
+import { namesIn, readIfThere } from '../../platform/files.ts'
+
+/** Where iproute2 has names for numbers; what a later folder says counts. */
+const FOLDERS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
+
+/** Names that `ip` knows without its files. */
+const protocols: readonly (readonly [number, string])[] = [
+  [1, 'redirect'],
+  [2, 'kernel'],
+  [3, 'boot'],
+  [4, 'static'],
+  [9, 'ra'],
+  [11, 'zebra'],
+  [12, 'bird'],
+  [16, 'dhcp'],
+  [186, 'bgp'],
+  [187, 'isis'],
+  [188, 'ospf'],
+  [189, 'rip'],
+  [192, 'eigrp'],
+]
+const tables: readonly (readonly [number, string])[] = [
+  [253, 'default'],
+  [254, 'main'],
+  [255, 'local'],
+]
+
+/** Names of routing protocols and tables by their numbers, as `ip` prints them on this machine. */
+export function routeNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
+  return {
+    protocols: new Map([...protocols, ...namesFrom(root, 'rt_protos')]),
+    tables: new Map([...tables, ...namesFrom(root, 'rt_tables')]),
+  }
+}
+
+function namesFrom(root: string, name: string): [number, string][] {
+  const files = FOLDERS.flatMap((folder) => {
+    const more = join(root, folder, `${name}.d`)
+    const parts = namesIn(more).filter((file) => file.endsWith('.conf'))
+    return [join(root, folder, name), ...parts.sort().map((file) => join(more, file))]
+  })
+  return files.flatMap((file) =>
+    (readIfThere(file) ?? '').split('\n').flatMap((line): [number, string][] => {
+      const [number, text] = line.trim().split(/\s+/)
+      return text === undefined || !/^(\d+|0x[\da-f]+)$/i.test(number!) ? [] : [[Number(number), text]]
+    }),
+  )
+}

@@ -1,0 +1,139 @@
+import type { Log } from '../../platform/log.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import {
+  interfaceNames,
+  listenToKernel,
+  type NetlinkEvents,
+  type NetlinkSocket,
+} from '../../platform/native/netlink.ts'
+import type { News, ObjectKind } from '../../tables/core/table.ts'
+import { routeNames } from './iproute-names.ts'
+import { saidIn } from './netlink-decode.ts'
+
+/**
+ * What the kernel tells of, by the names for `triggers`, and the groups of rtnetlink for it. Each list has a
+ * socket of its own: a flood of routes must not cost the news of a link.
+ */
+const sockets: readonly Readonly<Record<string, readonly number[]>>[] = [
+  { link: [1], address: [5, 9], rule: [8, 19], nexthop: [32] },
+  { route: [7, 11] },
+  // The kernel announces forwarding entries of a bridge as neighbours.
+  { neigh: [3], fdb: [3] },
+]
+
+/** Every name that a source may give as a trigger. */
+export const triggerNames: readonly string[] = sockets.flatMap((socket) => Object.keys(socket))
+
+/** The trigger that stands for all objects of a kind. */
+export const triggerOf: Readonly<Record<ObjectKind, string>> = {
+  'ipv4-route': 'route',
+  'ipv6-route': 'route',
+  neighbor: 'neigh',
+  fdb: 'fdb',
+}
+
+export interface KernelEvents {
+  /** Something of these kinds has changed; of single objects there are the news, in their order. */
+  said(triggers: ReadonlySet<string>, news: readonly News[]): void
+  /** Events of these kinds were missed, or not understood: what they concern should be read. */
+  missed(triggers: ReadonlySet<string>): void
+}
+
+/**
+ * Listens to what the kernel says of its network, from start() until stop(). What changes before start()
+ * resolved is not told. Where this system does not let us listen, a warning says so, and nothing is told.
+ */
+export class Kernel {
+  private readonly wanted: ReadonlySet<string>
+  private readonly events: KernelEvents
+  private readonly log: Log
+  private readonly keptBytes: number | undefined
+  private open: NetlinkSocket[] = []
+  private stopped = false
+
+  /** @param keptBytes see `CollectorOptions` */
+  constructor(wanted: ReadonlySet<string>, events: KernelEvents, log: Log, keptBytes?: number) {
+    this.wanted = wanted
+    this.events = events
+    this.log = log
+    this.keptBytes = keptBytes
+  }
+
+  /** Whether the kernel is heard. */
+  get listening(): boolean {
+    return this.open.length > 0
+  }
+
+  async start(): Promise<void> {
+    try {
+      const interfaces = await interfaceNames()
+      for (const socket of sockets) {
+        const names = Object.keys(socket).filter((name) => this.wanted.has(name))
+        if (names.length === 0) continue
+        const groups = new Set(names.flatMap((name) => socket[name]!))
+        const opened = await this.listen(new Set(names), [...groups], interfaces)
+        if (this.stopped) opened.close()
+        else this.open.push(opened)
+      }
+    } catch (error) {
+      this.stop()
+      this.log.warning(`${sentenceOf(error)}: changes are seen at the periodic reading only`)
+    }
+  }
+
+  /** Gives what the kernel has said until now. */
+  fetch(): void {
+    for (const socket of this.open) socket.fetch()
+  }
+
+  stop(): void {
+    this.stopped = true
+    for (const socket of this.open) socket.close()
+    this.open = []
+  }
+
+  private listen(
+    names: ReadonlySet<string>,
+    groups: readonly number[],
+    interfaces: Awaited<ReturnType<typeof interfaceNames>>,
+  ): Promise<NetlinkSocket> {
+    const files = routeNames()
+    const numbers = {
+      interface: (index: number) => interfaces.nameOf(index),
+      // `ip` has two names for 0.
+      protocol: (number: number) =>
+        number === 0 ? undefined : (files.protocols.get(number) ?? String(number)),
+      table: (number: number) => files.tables.get(number) ?? String(number),
+    }
+    let changed = new Set<string>()
+    let missed = new Set<string>()
+    let news: News[] = []
+    const events: NetlinkEvents = {
+      message: (bytes) => {
+        for (const said of saidIn(bytes, numbers)) {
+          if ('unclear' in said) missed.add(triggerOf[said.unclear])
+          else if ('changed' in said) {
+            if (said.changed === 'link') interfaces.forget()
+            changed.add(said.changed)
+          } else {
+            changed.add(triggerOf[said.kind])
+            news.push(said)
+          }
+        }
+      },
+      lost: () => {
+        this.log.debug(`the kernel had more to say of ${[...names].join(', ')} than it could keep`)
+        for (const name of names) missed.add(name)
+      },
+      pause: () => {
+        const [triggers, all, lost] = [changed, news, missed]
+        changed = new Set()
+        missed = new Set()
+        news = []
+        if (triggers.size > 0) this.events.said(triggers, all)
+        if (lost.size > 0) this.events.missed(lost)
+      },
+    }
+    return listenToKernel(groups, events, this.keptBytes)
+  }
+}

@@ -1,0 +1,241 @@
+import { existsSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { configFiles, type NetqConfig, readNetqConfig, vrfName } from '../../config/netq-yml.ts'
+import { type AgentServers, writeAgentServers } from '../../config/netq-yml-edit.ts'
+import { validateServers } from '../../config/servers.ts'
+import { EXIT, Refusal } from '../../model/messages/exit.ts'
+import { makeServices, type ServiceName } from '../../platform/daemon/supervisor.ts'
+import { publishFile, replaceFile } from '../../platform/files.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import { ago } from '../../text/format/duration.ts'
+import { jsonText } from '../../text/format/safe-json.ts'
+import { textTable } from '../../text/format/table.ts'
+import type { Context } from '../core/command.ts'
+import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
+import { agentJson, readAgent, remarks, serverStatus } from './agent-status.ts'
+
+/** The mode of a file that holds a secret. */
+const OWN_ONLY = 0o600
+
+/** `netq config add server ...` */
+export async function addServers(args: Arguments, context: Context): Promise<number> {
+  const checked = validateServers(String(args.server).split(' '), 'agent')
+  if ('problem' in checked) throw new Refusal(checked.problem)
+  const port = args.port === true ? Number(args['1025-65535']) : undefined
+  if (port !== undefined && checked.addresses.length > 1) {
+    throw new Refusal(
+      'the three servers of a cluster are always on port 6379. Nothing was changed. Leave out the port.',
+    )
+  }
+  const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
+  if (vrf !== undefined && !vrfName.test(vrf)) {
+    throw new Refusal(`${JSON.stringify(vrf)} cannot be the name of a VRF. Nothing was changed.`)
+  }
+  const token = typeof args.token === 'string' ? args.token : undefined
+  if (token !== undefined && !/^[\w-]{1,128}$/.test(token)) {
+    throw new Refusal(
+      'that is no enrolment token. Nothing was changed. To make one, on a telemetry server: netq config ts add enrolment-token <name>',
+    )
+  }
+  const words = [
+    ...checked.addresses,
+    ...(port === undefined ? [] : ['port', port]),
+    ...(vrf === undefined ? [] : ['vrf', vrf]),
+    ...(token === undefined ? [] : ['token', token]),
+  ]
+  const wanted = {
+    servers: checked.addresses,
+    ...(port === undefined ? {} : { port }),
+    ...(vrf === undefined ? {} : { vrf }),
+  }
+  return change(context, `config add server ${words.join(' ')}`, wanted, token)
+}
+
+/** `netq config del server` */
+export function deleteServers(_args: Arguments, context: Context): Promise<number> {
+  return change(context, 'config del server', {})
+}
+
+async function change(
+  context: Context,
+  command: string,
+  wanted: AgentServers,
+  token?: string,
+): Promise<number> {
+  const { io } = context
+  const paths = pathsOf(context)
+  mustBeRoot(paths, command)
+  let changed: boolean
+  // All that a full disk prevents comes first: the token takes its place once the servers are written.
+  const fresh = `${paths.agentToken}.new`
+  try {
+    if (token !== undefined) replaceFile(fresh, `${token}\n`, OWN_ONLY)
+    changed = await writeAgentServers(paths, wanted)
+  } catch (error) {
+    rmSync(fresh, { force: true })
+    await io.err(`${refusalOf(error, paths)}\n`)
+    return EXIT.no
+  }
+  if (token !== undefined) publishFile(fresh, paths.agentToken)
+  if (wanted.servers === undefined) {
+    rmSync(paths.agentToken, { force: true })
+    if (!changed) await io.out(`${paths.netqConfig} names no server: nothing was changed.\n`)
+  }
+  const services = makeServices(paths)
+  // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
+  const answers = (await services.running('netqd')) !== undefined
+  const status = answers ? await perform(io, 'Restarting netqd', () => services.restart('netqd')) : EXIT.done
+  return status | (await tellWhatIsUsed(paths, wanted, { brief: answers, changed }, context))
+}
+
+/**
+ * What the agent will read, which is not what was written where another file has the last word.
+ * @param said `brief`: nothing is said if it is: the restart of netqd is then all that there is to say, as on
+ * the page; `changed`: whether anything was written
+ */
+async function tellWhatIsUsed(
+  paths: Paths,
+  wanted: AgentServers,
+  { brief, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
+  { io }: Context,
+): Promise<number> {
+  let agent: NetqConfig['agent']
+  try {
+    agent = (await readNetqConfig(paths)).agent
+  } catch (error) {
+    const said = changed ? 'That is written, but netq-agent' : 'netq-agent'
+    await io.err(`${said} will refuse its configuration:\n${sentencesOf(error)}\n`)
+    return EXIT.no
+  }
+  const asWanted =
+    agent.servers.join() === (wanted.servers ?? ['127.0.0.1']).join() &&
+    agent.port === (wanted.port ?? 6379) &&
+    agent.vrf === (wanted.vrf ?? 'default')
+  if (asWanted && brief) return EXIT.done
+  const port = agent.port === 6379 ? '' : ` port ${agent.port}`
+  const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
+  await io.out(
+    `netq-agent will use ${agent.servers.join(', ')}${port}${vrf} after: netq config restart agent\n`,
+  )
+  if (agent.vrf !== 'default' && !existsSync(join('/sys/class/net', agent.vrf)))
+    await io.err(
+      `This node has no VRF called ${agent.vrf}: netq-agent and netqd reach no server until it has.\n`,
+    )
+  if (asWanted) return EXIT.done
+  const others = configFiles(paths).slice(1).join(', ')
+  await io.err(`That is not what ${paths.netqConfig} says: ${others} overrides it. Change it there.\n`)
+  return EXIT.no
+}
+
+/** `netq config show server [json]` */
+export async function showServers(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  const paths = pathsOf(context)
+  let agent: NetqConfig['agent']
+  try {
+    agent = await configuredAgent(paths, 'config show server')
+  } catch (error) {
+    return unusable(error, args, io)
+  }
+  const view = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
+  const { port, vrf } = agent
+  const servers = agent.servers.map((server) => ({ server, port, vrf, ...serverStatus(view, server) }))
+  if (args.json) {
+    const seconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
+    const json = {
+      servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: seconds(lastTried) })),
+      agent: agentJson(view),
+    }
+    await io.out(`${jsonText(json, 4)}\n`)
+    return EXIT.done
+  }
+  const now = Date.now()
+  const tried = (at: number | undefined) => (at === undefined ? '-' : `${ago(now - at)} ago`)
+  const rows = servers.map((row) => [row.server, String(row.port), row.vrf, row.status, tried(row.lastTried)])
+  const lines = remarks(view, agent.servers, now).map((line) => `${line}\n`)
+  await io.out(textTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
+  return EXIT.done
+}
+
+/** `netq config (start|stop|status|restart) agent` */
+export async function controlAgent(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  const paths = pathsOf(context)
+  const services = makeServices(paths)
+  const name: ServiceName = 'netq-agent'
+  const verb = (['start', 'stop', 'restart'] as const).find((word) => args[word] === true)
+  if (verb !== undefined) mustBeRoot(paths, `config ${verb} agent`)
+  const running = await services.running(name)
+  if (args.restart) return launch(paths, io, 'Restarting', () => services.restart(name))
+  if (args.start) {
+    if (!running) return launch(paths, io, 'Starting', () => services.start(name))
+    await io.out(`netq-agent is running already (pid ${running.pid}).\n`)
+    return EXIT.done
+  }
+  if (args.stop) {
+    if (running) return perform(io, 'Stopping netq-agent', () => services.stop(name))
+    await io.out('netq-agent is not running.\n')
+    return EXIT.done
+  }
+  if (!running) {
+    await io.out('netq-agent is not running. To start it: netq config start agent\n')
+    return EXIT.no
+  }
+  const { status } = readAgent(paths, running.pid)
+  const since = status ? `: ${status.sentence} (for ${ago(Date.now() - status.since)})` : ''
+  const lines = [`netq-agent is running (pid ${running.pid})${since}`]
+  if (status) lines.push(...remarks({ status }, status.servers, Date.now()))
+  await io.out(`${lines.join('\n')}\n`)
+  return EXIT.done
+}
+
+/**
+ * Starts the agent, and believes it only once the agent has spoken or has lived for a while. With a
+ * configuration that the agent would refuse nothing is done, so that a running one goes on.
+ */
+async function launch(
+  paths: Paths,
+  io: Context['io'],
+  doing: string,
+  action: () => Promise<void>,
+): Promise<number> {
+  try {
+    await readNetqConfig(paths)
+  } catch (error) {
+    await io.err(`${sentencesOf(error)}\nNothing was started or stopped. Correct the configuration first.\n`)
+    return EXIT.no
+  }
+  return perform(io, `${doing} netq-agent`, async () => {
+    await action()
+    const services = makeServices(paths)
+    for (const end = Date.now() + settledMs; Date.now() < end; ) {
+      const running = await services.running('netq-agent')
+      if (!running)
+        throw new Error(`netq-agent ended at once. Why is at the end of ${paths.logs['netq-agent']}`)
+      if (readAgent(paths, running.pid).status) return
+      await new Promise((resolve) => setTimeout(resolve, 20))
+    }
+  })
+}
+
+/**
+ * An agent speaks as soon as it has got over all that it checks at its start. One that lives for so long and
+ * is silent is believed, too: with 1 s, one that was about to end was a success on a busy machine.
+ */
+const settledMs = 10_000
+
+/** Says what it does before it does it, and how it went on the same line. */
+async function perform(io: Context['io'], what: string, action: () => Promise<void>): Promise<number> {
+  await io.out(`${what}... `)
+  try {
+    await action()
+  } catch (error) {
+    await io.out('Failed!\n')
+    await io.err(`netq: ${sentenceOf(error)}\n`)
+    return EXIT.no
+  }
+  await io.out('Success!\n')
+  return EXIT.done
+}

@@ -1,0 +1,58 @@
+import { type NetqConfig, readNetqConfig } from '../../config/netq-yml.ts'
+import { ConfigMistakes } from '../../config/yml-file.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import { type Paths, pathsUnder } from '../../platform/paths.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import type { Context } from '../core/command.ts'
+import type { Io } from '../core/io.ts'
+import { refuse } from '../core/report-error.ts'
+import { NeedsRoot } from '../core/sudo.ts'
+import { placeNamed } from '../core/targets.ts'
+
+/** The files of the node that a command is for. */
+export const pathsOf = ({ places, on }: Context) =>
+  pathsUnder((on === undefined ? places.node : placeNamed(places, on)).root)
+
+/**
+ * Throws a sentence if this user may not change this node. Where the node is the machine (its root folder is
+ * `/`) only root may; elsewhere the file system decides.
+ * @param command what was typed, without `netq`
+ */
+export function mustBeRoot(paths: Paths, command: string): void {
+  if (paths.root !== '/' || process.getuid?.() === 0) return
+  throw new NeedsRoot(`that needs root, and nothing was changed. Type: sudo netq ${command}`)
+}
+
+/**
+ * What the agent is configured to. On a telemetry server the file may hold keys of receivers, and is then not
+ * for everybody.
+ * @param command what was typed, without `netq`
+ */
+export async function configuredAgent(paths: Paths, command: string): Promise<NetqConfig['agent']> {
+  try {
+    return (await readNetqConfig(paths)).agent
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error
+    throw new NeedsRoot(`${paths.netqConfig} is not for everybody here. Type: sudo netq ${command}`)
+  }
+}
+
+/** Why netq.yml was not written, in a sentence. */
+export function refusalOf(error: unknown, paths: Paths): string {
+  if (error instanceof ConfigMistakes) return `${error.message}\nNothing was changed. Correct the file first.`
+  const { code } = error as NodeJS.ErrnoException
+  const advice = code === 'EACCES' || code === 'EPERM' ? ' Try it with sudo.' : ''
+  return `netq: ${paths.netqConfig} cannot be written (${sentenceOf(error)}). Nothing was changed.${advice}`
+}
+
+/** What is wrong with a configuration; one line a mistake. */
+export const sentencesOf = (error: unknown) =>
+  error instanceof ConfigMistakes ? error.message : sentenceOf(error)
+
+/** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
+export async function unusable(error: unknown, args: Arguments, io: Io): Promise<number> {
+  if (error instanceof NeedsRoot) throw error
+  const sentence = `netq-agent cannot use its configuration:\n${sentencesOf(error)}`
+  return refuse(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.no)
+}

@@ -1,0 +1,123 @@
+import { type NetqConfig, readNetqConfig } from '../../config/netq-yml.ts'
+import { writeAgentLogLevel, writeAgentStats } from '../../config/netq-yml-edit.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { makeServices } from '../../platform/daemon/supervisor.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import { jsonText } from '../../text/format/safe-json.ts'
+import { textTable } from '../../text/format/table.ts'
+import type { Context } from '../core/command.ts'
+import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
+import { readAgent } from './agent-status.ts'
+
+/** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
+export async function showSettings(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  let agent: NetqConfig['agent']
+  try {
+    agent = await configuredAgent(pathsOf(context), 'config show agent')
+  } catch (error) {
+    return unusable(error, args, io)
+  }
+  const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
+  const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
+  const always = 'Sensors and containers need no setting: they are collected where there are any.'
+  await io.out(`${args.json ? jsonText({ agent }, 4) : textTable(['Setting', 'Value'], rows) + always}\n`)
+  return EXIT.done
+}
+
+/** `netq config (add|del) [agent] stats` */
+export async function setStats(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  const paths = pathsOf(context)
+  const on = args.add === true
+  mustBeRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
+  if (
+    !(await written(
+      context,
+      () => writeAgentStats(paths, on),
+      ({ stats }) => stats === on,
+    ))
+  )
+    return EXIT.no
+  await io.out(
+    `Interface statistics will be ${on ? 'collected' : 'left out'} after: netq config restart agent\n`,
+  )
+  return EXIT.done
+}
+
+/** `netq config (add|del) agent loglevel ...` */
+export async function setLogLevel(args: Arguments, context: Context): Promise<number> {
+  const paths = pathsOf(context)
+  const level = LEVELS.find((one) => args[one])
+  const wanted = level ?? DEFAULT
+  mustBeRoot(paths, `config add agent loglevel ${wanted}`)
+  const write = () => writeAgentLogLevel(paths, level)
+  if (!(await written(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.no
+  await context.io.out(`netq-agent logs from ${wanted} on; one that runs does so within 2 s\n`)
+  return EXIT.done
+}
+
+/** `netq config show agent loglevel [json]` */
+export async function showLogLevel(args: Arguments, context: Context): Promise<number> {
+  const { logLevel } = await configuredAgent(pathsOf(context), 'config show agent loglevel')
+  const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
+  await context.io.out(`${text}\n`)
+  return EXIT.done
+}
+
+const LEVELS = ['debug', 'info', 'warning', 'error'] as const
+const DEFAULT = 'info'
+
+/** Changes netq.yml; false, and said why, where that fails or is not what the agent reads then. */
+async function written(
+  context: Context,
+  write: () => Promise<boolean>,
+  isSo: (agent: NetqConfig['agent']) => boolean,
+): Promise<boolean> {
+  const { io } = context
+  const paths = pathsOf(context)
+  try {
+    await write()
+  } catch (error) {
+    await io.err(`${refusalOf(error, paths)}\n`)
+    return false
+  }
+  try {
+    if (isSo((await readNetqConfig(paths)).agent)) return true
+  } catch (error) {
+    await io.err(`That is written, but netq-agent will refuse its configuration:\n${sentencesOf(error)}\n`)
+    return false
+  }
+  await io.err(
+    `That is not what netq-agent will do: a file in ${paths.netqConfigFolder} overrides ${paths.netqConfig}. Change it there.\n`,
+  )
+  return false
+}
+
+/** `netq config show agent stats [json]` */
+export async function showStats(args: Arguments, context: Context): Promise<number> {
+  const { io } = context
+  const paths = pathsOf(context)
+  let configured: NetqConfig['agent']['stats']
+  try {
+    configured = (await configuredAgent(paths, 'config show agent stats')).stats
+  } catch (error) {
+    return unusable(error, args, io)
+  }
+  const { status } = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
+  const collecting = status?.stats === true
+  if (args.json) {
+    await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)
+    return EXIT.done
+  }
+  await io.out(`Interface statistics: ${sentence(configured, collecting)}\n`)
+  return EXIT.done
+}
+
+function sentence(configured: boolean, collecting: boolean): string {
+  if (configured && collecting) return 'collected every 15 s'
+  if (configured) return 'configured, and not collected before: netq config restart agent'
+  return collecting
+    ? 'collected until: netq config restart agent'
+    : 'off; to turn them on: netq config add stats'
+}

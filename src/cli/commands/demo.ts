@@ -1,0 +1,28 @@
+/**
+ * `netq demo` as far as the CLI knows it. `bin/netq` runs the demo itself, so that it works before anything
+ * is built. It is kept out of the grammar, where it would shadow a host named `demo`.
+ */
+import { installation } from '../../platform/installation.ts'
+import type { Command } from '../core/command.ts'
+
+/** The Debian packages have no demo: it would compete with their services for the ports. */
+export const hasDemo = installation !== 'debian'
+
+export const demoCommand: Command = {
+  usage: 'demo',
+  shown: ['demo [--check|--fabric|--fresh]', 'demo --start <server>'],
+  summary: 'Run three telemetry servers and an agent on this machine; --check tests failover and restore',
+  where: 'here',
+  async run() {
+    throw new Error(
+      hasDemo
+        ? '`demo` must be the first word, and takes only its own options. Nothing was started. To list them: netq demo --help'
+        : 'the Debian packages do not include the demo. Nothing was started. Run it from a checkout (npm run demo) or from the npm package (netq demo).',
+    )
+  },
+}
+
+/** Whether these words, without the CLI's own options, mean the demo rather than a host named `demo`. */
+export function isDemoCommand([first, second]: readonly string[]): boolean {
+  return first === 'demo' && (second === undefined || second.startsWith('-'))
+}

@@ -1,0 +1,80 @@
+import { closeSync, lstatSync, openSync, readSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { EXIT, Refusal } from '../../model/messages/exit.ts'
+import type { ColumnType, QueryColumn } from '../../model/queries/sql-column.ts'
+import { replaceFile } from '../../platform/files.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import { count } from '../../text/format/plural.ts'
+import type { Context } from '../core/command.ts'
+import { askJson } from '../core/request-json.ts'
+
+interface Answer {
+  readonly columns: readonly QueryColumn[]
+  readonly query: readonly Readonly<Record<string, unknown>>[]
+  readonly truncatedResult: boolean
+}
+
+/** With what every file of Parquet begins (parquet.apache.org/docs/file-format). */
+const MAGIC = 'PAR1'
+
+/** What each type is in Parquet, and how a value of JSON becomes one of it. */
+const IN_PARQUET = {
+  text: { type: 'STRING', of: String },
+  integer: { type: 'INT64', of: (value) => BigInt(value as number) },
+  real: { type: 'DOUBLE', of: Number },
+  boolean: { type: 'BOOLEAN', of: Boolean },
+  list: { type: 'JSON', of: (value) => value },
+  time: { type: 'TIMESTAMP', of: (value) => new Date(value as string) },
+} as const satisfies Record<ColumnType, { type: string; of(value: unknown): unknown }>
+
+/**
+ * `netq query <sql> parquet <file>`: writes the answer as one file, whole or not at all, with its notes under
+ * the key `netq.notes`. Rejects with a sentence where the answer is cut, as no reader of the file would know,
+ * and where something else than a file of Parquet has that name.
+ */
+export async function writeParquet(
+  { file, parquet: _, ...args }: Arguments,
+  context: Context,
+): Promise<number> {
+  const path = String(file)
+  const refused = (why: string, what: string) => new Refusal(`${why}, so nothing was written. ${what}`)
+  const writing = <T>(write: () => T): T => {
+    try {
+      return write()
+    } catch (error) {
+      throw refused(`${path} cannot be written (${sentenceOf(error)})`, 'Name another file.')
+    }
+  }
+  if (!writing(() => isFree(path)))
+    throw refused(`${path} is there, and is no file of Parquet`, 'Name another file.')
+  const answer = await askJson<Answer>('query', args, context)
+  if (typeof answer === 'number') return answer
+  const { columns, query: rows, truncatedResult, notes = [] } = answer
+  if (truncatedResult) throw refused('The answer is not complete', 'Name hosts, fields or a shorter time.')
+  const { parquetWriteBuffer } = await import('hyparquet-writer')
+  const bytes = parquetWriteBuffer({
+    columnData: columns.map(({ name, type }) => ({
+      name,
+      type: IN_PARQUET[type].type,
+      data: rows.map((row) => (row[name] === null ? null : IN_PARQUET[type].of(row[name]))),
+    })),
+    kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
+  })
+  writing(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
+  await context.io.out(`${path} has ${count(rows.length, 'row')}.\n`)
+  return EXIT.done
+}
+
+/** Whether nothing is lost but an earlier answer. Throws where its folder is not there. */
+function isFree(path: string): boolean {
+  lstatSync(dirname(path))
+  const there = lstatSync(path, { throwIfNoEntry: false })
+  if (!there?.isFile()) return !there
+  const [file, first] = [openSync(path, 'r'), Buffer.alloc(MAGIC.length)]
+  try {
+    return readSync(file, first) === 0 || first.toString() === MAGIC
+  } finally {
+    closeSync(file)
+  }
+}

@@ -1,0 +1,60 @@
+import { coloured } from '../../text/format/color.ts'
+import { Fitter } from '../../text/format/wrap.ts'
+
+/**
+ * Where a command writes. Text is written as it is, but for a terminal, which it is made to fit: a line ends
+ * with its own `\n`.
+ */
+export interface Io {
+  /** @param goesOn the text is a part, wherever it ends, and more of it comes */
+  out(text: string | Uint8Array, goesOn?: boolean): Promise<void>
+  err(text: string): Promise<void>
+  /** Asks whoever sits at the terminal; undefined where nobody does. */
+  confirm(question: string): Promise<boolean | undefined>
+}
+
+/** This process's own outputs. */
+export function processIo(): Io {
+  const { stdout, stderr } = process
+  return {
+    out: stdout.isTTY ? terminal(stdout, (text) => written(stdout, text)) : (text) => written(stdout, text),
+    err: stderr.isTTY ? terminal(stderr, (text) => written(stderr, text)) : (text) => written(stderr, text),
+    confirm: async (question) => {
+      if (!process.stdin.isTTY) return undefined
+      await written(stdout, `${question} [y/N] `)
+      const answer = await new Promise<string>((resolve) => {
+        process.stdin.once('data', (data) => resolve(String(data)))
+        process.stdin.once('end', () => resolve(''))
+      })
+      process.stdin.pause()
+      return /^y(es)?\s*$/i.test(answer)
+    },
+  }
+}
+
+/**
+ * Resolves once it is written. Whoever reads it may go away (`netq ... | head`): then there is nothing more
+ * to do and nothing to say, and the process ends as other programs do, with the status of a broken pipe.
+ */
+export function written(stream: NodeJS.WriteStream, text: string | Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    if (stream.listenerCount('error') === 0) stream.on('error', () => {})
+    stream.write(text, (error) => {
+      if (!error) resolve()
+      else if ((error as NodeJS.ErrnoException).code === 'EPIPE') process.exit(141)
+      else reject(new Error(`the output cannot be written (${error.message})`))
+    })
+  })
+}
+
+/** Text made to fit this terminal, in colours where it has some and NO_COLOR does not refuse them. */
+export function terminal(stream: NodeJS.WriteStream, write: (text: string) => Promise<void>): Io['out'] {
+  // 0 where the terminal does not tell how wide it is.
+  const fitter = new Fitter(stream.columns)
+  const decoder = new TextDecoder()
+  return async (text, goesOn = false) => {
+    const decoded = typeof text === 'string' ? text : decoder.decode(text, { stream: goesOn })
+    const fit = fitter.push(decoded) + (goesOn ? '' : fitter.end())
+    if (fit !== '') await write(stream.hasColors() ? coloured(fit) : fit)
+  }
+}

@@ -1,0 +1,280 @@
+import { EXIT } from '../../model/messages/exit.ts'
+import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../../model/protocol/local-api.ts'
+import { formatDemoCommand } from '../../platform/installation.ts'
+import { pathsUnder } from '../../platform/paths.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import { ended } from '../../text/format/punctuate.ts'
+import { type Refused, refusedIn } from '../../text/parse/problem.ts'
+import type { Command, Context } from './command.ts'
+import { Said } from './dedupe-output.ts'
+import { type Answer, BrokenOff, NoAnswer, post } from './http-client.ts'
+import { notSure, refuse } from './report-error.ts'
+import { type Place, placeNamed, titleOf } from './targets.ts'
+
+type RemoteCommand = Extract<Command, { where: 'netqd' | 'cts-auth' }>
+
+/** How long a daemon may take to begin its answer. */
+const firstByteMs = 5000
+const NEWLINE = 10
+
+/** How long a daemon may take to be there again when it says that it restarts. */
+const startsAnewMs = 15_000
+
+/** Why a server gave no answer. */
+interface Failure {
+  readonly place: Place
+  /** In one sentence without a full stop. */
+  readonly why: string
+  /** Whether there was nobody who could have been asked. */
+  readonly idle: boolean
+}
+
+/**
+ * Asks the servers in order until one answers, and shows its answer as it comes. Resolves to the exit status.
+ * A server that cannot be reached, or that says that it cannot answer (5xx), is passed over, and that is
+ * said; a command that changes something goes to the first server only.
+ */
+export async function ask(command: RemoteCommand, args: Arguments, context: Context): Promise<number> {
+  if (!command.confirms || args.yes) return askOnce(command, args, context)
+  const { io } = context
+  if (args.json) {
+    // A program is not asked: it says `yes`, or learns what would be done.
+    const status = await askOnce(command, args, context)
+    return status === NEEDS_YES ? refuse(io, args, notSure, EXIT.no) : status
+  }
+  const said = new Said(io)
+  const status = await askOnce(command, args, { ...context, io: { ...io, out: said.before } })
+  if (status !== NEEDS_YES) return status
+  const sure = await io.confirm('Go on?')
+  if (sure) return askOnce(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.after } })
+  if (sure === undefined) return refuse(io, args, notSure, EXIT.no)
+  await io.err('Nothing was changed.\n')
+  return EXIT.no
+}
+
+async function askOnce(command: RemoteCommand, args: Arguments, context: Context): Promise<number> {
+  const { io, places, on } = context
+  const session = command.changes ? context.session : undefined
+  const candidates = on === undefined ? places.servers : [placeNamed(places, on)]
+  const servers = command.changes ? candidates.slice(0, 1) : candidates
+  const { path, body } = command.request(args)
+  const failures: Failure[] = []
+  for (const place of servers) {
+    const paths = pathsUnder(place.root)
+    const own = command.where === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
+    // Who asks by the console has the rights of the session, and not those of this process.
+    const sockets = command.changes && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
+    let answer: Answer
+    try {
+      answer = await postAgain(sockets, (to) =>
+        post(to, path, body, command.withinMs ?? firstByteMs, session),
+      )
+    } catch (error) {
+      if (!(error instanceof NoAnswer)) throw error
+      failures.push({ place, why: error.message, idle: error.idle })
+      continue
+    }
+    if (answer.status < 400) {
+      if (failures.length > 0) await io.err(failures.map((failure) => noteOf(failure, place)).join(''))
+      if (answer.note !== undefined) await io.err(`${answer.note}\n`)
+      return show(answer, context, command, titleOf(place))
+    }
+    const refusal = await refusalOf(answer)
+    if (!command.unanswered && (answer.status < 500 || servers.length === 1))
+      return refuse(
+        io,
+        args,
+        { ...refusal, sentence: ended(refusal.sentence) },
+        answer.exit ?? (answer.status < 500 ? EXIT.no : EXIT.failed),
+      )
+    failures.push({ place, why: refusal.sentence, idle: false })
+  }
+  const problem = whyOf(command, failures)
+  const unknown = command.unanswered?.(problem, args)
+  if (unknown) {
+    await io.out(unknown.text)
+    return unknown.status
+  }
+  const sentence = summaryOf(command, failures, context)
+  const exit = mayHaveChanged(command, failures) ? EXIT.unjudged : EXIT.failed
+  return refuse(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
+}
+
+/** Asks the daemon that listens there. Throws NoAnswer. */
+type Send = (socket: string) => Promise<Answer>
+
+/** A daemon that restarts with what it was told is asked again; nobody else has to know. */
+async function postAgain(sockets: readonly string[], send: Send): Promise<Answer> {
+  let answer = await postToFirst(sockets, send)
+  for (
+    const end = performance.now() + startsAnewMs;
+    answer.status === ASK_AGAIN && performance.now() < end;
+  ) {
+    for await (const _ of answer.body);
+    answer = await untilThere(end, () => postToFirst(sockets, send))
+  }
+  return answer
+}
+
+/** The status of an answer to who may not change anything. */
+const REFUSED = 403
+
+/**
+ * On the first socket that is for this user. Who may not use the one for administrators is refused on the
+ * other, in cts-auth's words and with a line in its log; a cts-auth of build f0105f5 has only the other.
+ */
+async function postToFirst([socket = '', ...others]: readonly string[], send: Send): Promise<Answer> {
+  try {
+    return await send(socket)
+  } catch (error) {
+    if (!(error instanceof NoAnswer) || !error.closed || others.length === 0) throw error
+    const answer = await postToFirst(others, send)
+    if (answer.status !== REFUSED || !error.idle) return answer
+    // A cts-auth that starts opens one after the other: root was refused where it asked in between.
+    const again = await send(socket).catch(() => undefined)
+    if (!again) return answer
+    for await (const _ of answer.body);
+    return again
+  }
+}
+
+/**
+ * The first answer that there is until `end`, the time in milliseconds; then it throws what the last attempt
+ * threw.
+ */
+async function untilThere(end: number, attempt: () => Promise<Answer>): Promise<Answer> {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, 100))
+    try {
+      return await attempt()
+    } catch (error) {
+      if (!(error instanceof NoAnswer) || performance.now() > end) throw error
+    }
+  }
+}
+
+function noteOf(failure: Failure, answered: Place): string {
+  return `${failure.place.name} does not answer (${failure.why}); this is ${answered.name}'s answer.\n`
+}
+
+/** Why there is no answer, in one sentence without a full stop. */
+function whyOf(command: RemoteCommand, failures: readonly Failure[]): string {
+  const each = failures.map(
+    ({ place, why }) => `${command.where} on ${titleOf(place)} does not answer (${why})`,
+  )
+  return each.join(', ')
+}
+
+/** Whether a change may have been made by a daemon that did not live to say so. */
+function mayHaveChanged(command: RemoteCommand, failures: readonly Failure[]): boolean {
+  return command.changes === true && !failures.every(({ idle }) => idle)
+}
+
+/** How what hosts several servers is started, or one of them that was killed. */
+function startOf(place: Place | undefined): string {
+  const start = `To start the demo: ${formatDemoCommand(process.env)}`
+  if (place?.address === undefined) return start
+  return `To start it again in the demo: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
+}
+
+/** What shows whether these have changed anything; of the others it has the same name (shownBy). */
+const SHOWN: Readonly<Record<string, string>> = {
+  decommission: 'show agents',
+  'check all save': 'config ts show moment',
+  'config ts accept agent': 'config ts show enrolment',
+  'config ts add enrolment-token': 'config ts show enrolment',
+  'config ts del enrolment-token': 'config ts show enrolment',
+  'config ts restore': 'config ts show backups',
+  // (start|stop ...) notifier
+  'config ts': 'config ts show notifier',
+}
+
+/** `config ts show limits` for `config ts set limit`; what has no screen of its own is about the servers. */
+function shownBy({ usage }: RemoteCommand, commands: readonly Command[]): string {
+  const fixed = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
+  const [, , third, fourth] = fixed(usage).split(' ')
+  const screens = commands.map((command) => fixed(command.usage))
+  const called = [fourth, third].flatMap((name) => {
+    const beginning = `config ts show ${name}`
+    return screens.find((screen) => screen === beginning || screen === `${beginning}s`) ?? []
+  })
+  return SHOWN[fixed(usage)] ?? called[0] ?? 'config ts show server'
+}
+
+/** Why there is no answer, and what to do. */
+function summaryOf(command: RemoteCommand, failures: readonly Failure[], context: Context): string {
+  const { commands } = context
+  const { named, demo } = context.places
+  const daemon = command.where
+  const only = failures.length === 1 ? failures[0] : undefined
+  const lines = only
+    ? [`${daemon} on ${titleOf(only.place)} does not answer (${only.why}).`]
+    : [
+        `${daemon} does not answer on any server:`,
+        ...failures.map((failure) => `  ${titleOf(failure.place)}: ${failure.why}`),
+      ]
+  const idle = failures.every(({ idle }) => idle)
+  if (mayHaveChanged(command, failures)) {
+    lines.push(`Whether anything was changed is not known. To see it: netq ${shownBy(command, commands)}`)
+  } else if (command.changes) lines.push('Nothing was changed.')
+  // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
+  if (!idle && only) lines.push(`Its log may say why: ${pathsUnder(only.place.root).logs[daemon]}`)
+  if (idle && named) lines.push(startOf(only?.place))
+  else if (idle && demo)
+    lines.push(`Type it on a telemetry server, or start a demo here: ${formatDemoCommand(process.env)}`)
+  else if (idle) lines.push(`Type it on a telemetry server, or start it here: systemctl start ${daemon}`)
+  return lines.join('\n')
+}
+
+async function refusalOf(answer: Answer): Promise<Refused> {
+  const parts: Buffer[] = []
+  try {
+    for await (const part of answer.body) parts.push(part)
+  } catch {
+    // What has come of the sentence is better than nothing.
+  }
+  const refused = refusedIn(Buffer.concat(parts).toString())
+  const nothing = `The answer was refused with status ${answer.status}, without a reason.`
+  return { ...refused, sentence: refused.sentence || nothing }
+}
+
+/**
+ * Shows an answer but for the mark at its end; the exit status is the mark's, or 0 for an answer without one.
+ */
+async function show(
+  answer: Answer,
+  context: Context,
+  command: RemoteCommand,
+  title: string,
+): Promise<number> {
+  const { io } = context
+  const start = Buffer.from(EXIT_MARK)
+  let held: Buffer = Buffer.alloc(0)
+  let why = ''
+  let last: number | undefined
+  try {
+    for await (const part of answer.body) {
+      const bytes = held.length === 0 ? part : Buffer.concat([held, part])
+      const at = bytes.indexOf(start[0]!)
+      const end = at < 0 ? bytes.length : at
+      if (end > 0) {
+        await io.out(bytes.subarray(0, end), true)
+        last = bytes[end - 1]
+      }
+      held = bytes.subarray(end)
+    }
+  } catch (error) {
+    if (!(error instanceof BrokenOff)) throw error
+    why = error.message
+  }
+  // JSON comes as fastify sends it, without the end of its line: the shell's prompt would stand behind it.
+  await io.out(answer.type.includes('json') && last !== NEWLINE ? '\n' : '')
+  const mark = held.subarray(0, start.length).equals(start)
+    ? held.subarray(start.length).toString()
+    : undefined
+  const status = /^(\d{1,3})\s*$/.exec(mark ?? '')?.[1]
+  if (status !== undefined) return Number(status)
+  if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.done
+  await io.err(`netq: ${why || 'the answer broke off'}: what ${title} has said above is not all of it.\n`)
+  return command.changes ? EXIT.unjudged : EXIT.failed
+}

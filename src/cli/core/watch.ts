@@ -1,0 +1,121 @@
+import { EXIT } from '../../model/messages/exit.ts'
+import { coloured } from '../../text/format/color.ts'
+import { ago } from '../../text/format/duration.ts'
+import { fitted } from '../../text/format/wrap.ts'
+import { isoSecond } from '../../text/parse/time.ts'
+import type { Io } from './io.ts'
+
+/** An answer that has not come within this is said to be late, in milliseconds. */
+const LATE_MS = 2000
+/** Another screen than the one that the shell is on, without a cursor; and back. */
+const ENTER = '\x1b[?1049h\x1b[?25l'
+const LEAVE = '\x1b[?25h\x1b[?1049l'
+const [HOME, CLEAR_LINE, CLEAR_BELOW] = ['\x1b[H', '\x1b[K', '\x1b[J']
+
+interface Answered {
+  readonly text: string
+  readonly status: number
+  /** performance.now() */
+  readonly at: number
+}
+
+/**
+ * Runs a command again and again until Ctrl-C, and shows its last answer: on a terminal in place, elsewhere
+ * one after the other. A round that fails leaves the last answer on the screen, and says above it how old
+ * that is and why.
+ * @param everyMs from the end of one round to the begin of the next
+ * @returns the exit status of the last round
+ */
+export async function watch(
+  title: string,
+  everyMs: number,
+  round: (io: Io) => Promise<number>,
+  io: Io,
+): Promise<number> {
+  const { stdout } = process
+  const drawn = stdout.isTTY === true
+  let [stopped, wake] = [false, () => {}]
+  const stop = () => {
+    stopped = true
+    wake()
+  }
+  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+  for (const signal of signals) process.on(signal, stop)
+  const ended = new Promise<void>((resolve) => {
+    wake = resolve
+  })
+  let good: Answered | undefined
+  let last: Answered = { text: '', status: EXIT.done, at: performance.now() }
+  let begun = 0
+  const draw = () => {
+    if (drawn && !stopped) stdout.write(screenOf({ title, good, last, begun }, stdout))
+  }
+  const ticking = setInterval(() => {
+    if (begun > 0 && performance.now() - begun > LATE_MS) draw()
+  }, 1000)
+  if (drawn) stdout.write(ENTER)
+  try {
+    while (!stopped) {
+      begun = performance.now()
+      const answer = await Promise.race([oneRound(round), ended])
+      begun = 0
+      if (!answer) break
+      last = answer
+      if (answer.status !== EXIT.failed) good = answer
+      if (drawn) draw()
+      else await io.out(answer.text)
+      let timer: NodeJS.Timeout | undefined
+      const pause = new Promise((resolve) => {
+        timer = setTimeout(resolve, everyMs)
+      })
+      await Promise.race([pause, ended])
+      clearTimeout(timer)
+    }
+  } finally {
+    clearInterval(ticking)
+    if (drawn) stdout.write(LEAVE)
+    for (const signal of signals) process.off(signal, stop)
+  }
+  // A round that still waits for its answer would keep the process.
+  setImmediate(() => process.exit())
+  return last.status
+}
+
+async function oneRound(round: (io: Io) => Promise<number>): Promise<Answered> {
+  const parts: (string | Uint8Array)[] = []
+  const take = async (text: string | Uint8Array) => {
+    parts.push(text)
+  }
+  const status = await round({ out: take, err: take, confirm: async () => undefined })
+  return {
+    text: Buffer.concat(parts.map((part) => Buffer.from(part))).toString(),
+    status,
+    at: performance.now(),
+  }
+}
+
+interface Seen {
+  readonly title: string
+  readonly good: Answered | undefined
+  readonly last: Answered
+  /** When the round began that is under way; 0: none is. */
+  readonly begun: number
+}
+
+/** What is drawn: never more lines than the terminal has, and how many are left out is said. */
+function screenOf({ title, good, last, begun }: Seen, terminal: NodeJS.WriteStream): string {
+  const { columns, rows } = terminal
+  const now = performance.now()
+  const failed = last.status === EXIT.failed
+  const late = begun > 0 && now - begun > LATE_MS ? `no answer yet for ${ago(now - begun)}` : undefined
+  const why = late ?? (failed ? last.text.trim() : undefined)
+  const old =
+    good && why !== undefined ? `OLD: this was answered ${ago(now - good.at)} ago; now: ${why}\n` : ''
+  const shown = good ? old + good.text : last.text || `${why ?? ''}\n`
+  const head = `${title}    ${isoSecond(Date.now())}    Ctrl-C ends\n\n`
+  const text = fitted(head + shown, columns).trimEnd()
+  const lines = (terminal.hasColors() ? coloured(text) : text).split('\n')
+  const left = lines.length - rows
+  const visible = left > 0 ? [...lines.slice(0, rows - 1), `... and ${left + 1} lines more`] : lines
+  return `${HOME}${visible.map((line) => `${line}${CLEAR_LINE}`).join('\n')}${CLEAR_BELOW}`
+}

@@ -1,0 +1,171 @@
+import type { Names, ShowRequest } from '../../model/protocol/local-api.ts'
+import { MOMENT, NAMES } from '../../model/queries/specs.ts'
+import { pathsUnder } from '../../platform/paths.ts'
+import { printable } from '../../text/format/table.ts'
+import { type Command, grammarOf, valueIn } from '../core/command.ts'
+import { namesOf, type Place, type Places, placeNamed } from '../core/targets.ts'
+import { begunBy } from './match.ts'
+
+/** The word by which the scripts below ask the program itself, which knows the grammar. */
+export const completionWord = '__complete'
+
+/** What `netq completion bash` and `netq completion zsh` print. */
+export const scripts = {
+  bash: `# Completion of netq for bash. To use it: source <(netq completion bash)
+_netq() {
+  local word last= name begun rest=$COMP_LINE words=() IFS=$'\\n'
+  # bash ends a word at a colon, too, and addresses have them: what no space parts is one word.
+  for word in "\${COMP_WORDS[@]:0:COMP_CWORD + 1}"; do
+    if [[ $rest != [[:space:]]* && ($word == :* || $last == *:) ]]; then words[-1]+=$word; else words+=("$word"); fi
+    rest=\${rest#*"$word"} last=$word
+  done
+  begun=\${words[-1]%"\${words[-1]##*:}"}
+  COMPREPLY=()
+  # Within quotes, as SQL is, bash replaces all after the first, and as it is.
+  if [[ \${words[-1]} == [\\'\\"]* ]]; then
+    mapfile -t COMPREPLY < <("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null)
+    return
+  fi
+  for name in $("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null); do
+    COMPREPLY+=("$(printf %q "\${name#"$begun"}")")
+  done
+}
+complete -F _netq netq
+`,
+  zsh: `#compdef netq
+# Completion of netq for zsh. To use it, after compinit: source <(netq completion zsh)
+_netq() {
+  local -a names
+  names=("\${(@f)$("\${words[1]}" ${completionWord} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+  compadd -- "\${(@)names:#}"
+}
+if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
+`,
+}
+
+/**
+ * Nobody waits longer at a prompt, in milliseconds; without the names the keywords are offered all the same.
+ */
+const NAMES_MS = 1000
+
+/**
+ * What the last of the words may become; it may be empty. The words are those after `netq`, as bash splits
+ * them: `--on=ts02` comes as three. Keywords come from the grammar; names from the daemons, if they answer.
+ */
+export async function complete(
+  commands: readonly Command[],
+  words: readonly string[],
+  places: Places,
+): Promise<string[]> {
+  const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
+  if (quote && typed.includes(quote)) return []
+  const before: string[] = []
+  let [naming, on] = [false, '']
+  for (const word of words.slice(0, -1)) {
+    if (word === '--on') naming = true
+    else if (naming && word === '=') continue
+    else if (naming) [naming, on] = [false, word]
+    else if (word.startsWith('--on=')) on = word.slice('--on='.length)
+    else before.push(word)
+  }
+  const starting = (candidates: readonly string[], start: string) =>
+    [...new Set(candidates)].filter(
+      // What cannot be printed cannot be typed either, and would drive the terminal.
+      (candidate) => candidate.startsWith(start) && printable(candidate) === candidate,
+    )
+  if (naming) return starting(namesOf(places), typed === '=' ? '' : typed)
+  if (typed.startsWith('-')) return starting([...(places.named ? ['--on'] : []), '--help', '--watch'], typed)
+  const place = on === '' ? places.servers[0]! : placeNamed(places, on)
+  const begun = begunBy(commands, before, ({ outcome }) => outcome.words.length + outcome.values.length > 0)
+  const keywords = begun.flatMap(({ outcome }) => outcome.words).sort()
+  const questions = new Map<string, Promise<readonly string[]>>()
+  for (const { command, outcome } of begun) {
+    for (const value of outcome.values) {
+      const name = value.slice(1, -1)
+      const { choices, isList } = valueIn(command, name) ?? {}
+      const others = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : ''
+      const last = typed.slice(others.length)
+      const question = choices ? undefined : questionOf({ command, name, before, typed: last })
+      const key = question ? others + JSON.stringify(question) : value
+      if (questions.has(key)) continue
+      const answered = question ? answerTo(question, place) : Promise.resolve(choices ?? [])
+      questions.set(
+        key,
+        answered.then((names) => names.map((one) => others + one)),
+      )
+    }
+  }
+  const names = (await Promise.all(questions.values())).flat()
+  // Within quotes bash takes them as they are, and any host may name an interface so that it ends the quote.
+  const isSafe = (name: string) => !quote || !/['"\\$`!]/.test(name.slice(typed.length))
+  return starting([...keywords, ...names.filter(isSafe)], typed)
+}
+
+type Question =
+  | { readonly daemon: 'netqd'; readonly body: ShowRequest }
+  | { readonly daemon: 'cts-auth'; readonly path: string; readonly of: string }
+
+interface Asked {
+  readonly command: Command
+  readonly name: string
+  readonly before: readonly string[]
+  readonly typed: string
+}
+
+/** What is to be asked for the names that a value may be; undefined: nothing. */
+function questionOf({ command, name, before, typed }: Asked): Question | undefined {
+  const names = valueIn(command, name)?.names
+  if (names === 'hosts') return netqd({ prefix: typed })
+  const kept = [
+    'servers',
+    'backups',
+    'tokens',
+    'suppressions',
+    'validations',
+    'enrolmentTokens',
+    'asking',
+  ] as const
+  // These are wherever times are asked, so also on nodes, where there is no cts-auth.
+  if (names === 'moments') return netqd({ prefix: typed, argument: MOMENT })
+  const ofServers = kept.find((one) => one === names)
+  if (ofServers) return { daemon: 'cts-auth', path: '/v1/names', of: ofServers }
+  const path = '/v1/notifier/names'
+  if (names === 'chosen') return { daemon: 'cts-auth', path, of: before.at(-1)! }
+  if (names) return { daemon: 'cts-auth', path, of: names }
+  if (!('question' in command) || command.question === undefined) return undefined
+  const { takesHostname, beginnings } = grammarOf(command)
+  const [first = ''] = before
+  const hostname = takesHostname && !beginnings[0]!.startsWith(first) ? first : undefined
+  return netqd({ prefix: typed, of: command.question, argument: name }, hostname)
+}
+
+function netqd(args: ShowRequest['args'], hostname?: string): Question {
+  return {
+    daemon: 'netqd',
+    body: { question: NAMES, args, ...(hostname === undefined ? {} : { hostname }) },
+  }
+}
+
+/** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
+async function answerTo(question: Question, place: Place): Promise<readonly string[]> {
+  const { post } = await import('../core/http-client.ts')
+  const paths = pathsUnder(place.root)
+  try {
+    const fromNetqd = question.daemon === 'netqd'
+    const answer = fromNetqd
+      ? await post(paths.netqdSocket, '/v1/show', question.body, NAMES_MS)
+      : await post(paths.ctsAuthSocket, question.path, {}, NAMES_MS)
+    const parts: Buffer[] = []
+    for await (const part of answer.body) parts.push(part)
+    if (answer.status !== 200) return []
+    const value = JSON.parse(Buffer.concat(parts).toString()) as readonly string[] | Names
+    return (fromNetqd ? (value as readonly string[]) : (value as Names)[question.of]) ?? []
+  } catch {
+    return []
+  }
+}
+
+/** Whether a host of this name has reported to the servers, as far as the one at this place answers. */
+export async function isHost(name: string, place: Place): Promise<boolean> {
+  return (await answerTo(netqd({ prefix: name }), place)).includes(name)
+}

@@ -1,0 +1,109 @@
+import { EXIT } from '../../model/messages/exit.ts'
+import type { Arguments } from '../../tables/core/table.ts'
+import { demoCommand, hasDemo } from '../commands/demo.ts'
+import { type Command, type Context, grammarOf, usageLinesOf, valueIn } from '../core/command.ts'
+import { either, expectedAfter, explainProblem, find, quoted } from './match.ts'
+
+const DEMO_LINE = '  netq demo                           three servers and an agent on this machine\n'
+
+const formatIntro = (
+  withDemo: boolean,
+) => `netq shows what the network is, as the agents on its nodes report it.
+
+  netq show agents                    the agents, and whether each is heard of
+  netq 'leaf*' show interfaces        of the hosts whose name begins with leaf
+  netq show interfaces --watch 2      the same screen again, every 2 seconds
+  netq config ts show server          the telemetry servers and their roles
+${withDemo ? DEMO_LINE : ''}
+  netq help list                      every command
+  netq help verbose                   every command, what it does, its limits
+  netq help <keywords>                the commands that have these words
+  netq show interfaces --help         what may follow these words
+  netq --version                      the version
+
+Words in [ ] may be left out, one of (a|b) is chosen, <name> is a value. Words
+may be cut short where that leaves no doubt. A pattern is as in a shell: *, ?,
+[1-4]; put it in quotes.
+
+The exit status is 0 if it was done or answered; 1 if the answer is no: refused,
+not found, not in order; 2 if it cannot be judged or taken now: no writes; 3 if
+it was not understood, or nobody answers.
+`
+
+/** The console has only the commands that the daemons answer: none of the node's, and no demo. */
+const offersDemo = (commands: readonly Command[]) => hasDemo && commands.some(({ where }) => where === 'node')
+
+const listDocumented = (commands: readonly Command[]) =>
+  offersDemo(commands) ? [...commands, demoCommand] : commands
+
+/** `netq help [<keywords>...]` */
+export async function help(args: Arguments, { io, commands }: Context): Promise<number> {
+  if (typeof args.keywords !== 'string') {
+    await io.out(formatIntro(offersDemo(commands)))
+    return EXIT.done
+  }
+  const keywords = args.keywords.toLowerCase().split(' ')
+  const having = (textOf: (command: Command) => string) =>
+    listDocumented(commands).filter((command) => {
+      const text = textOf(command).toLowerCase()
+      return keywords.every((keyword) => text.includes(keyword))
+    })
+  const named = having((command) => usageLinesOf(command).join(' '))
+  // Who does not know what a command is called says what it is for.
+  const found = named.length > 0 ? named : having(({ summary }) => summary)
+  if (found.length > 0) return show(found, io)
+  await io.err(`netq: no command has ${JSON.stringify(args.keywords)} in it. All commands: netq help list\n`)
+  return EXIT.no
+}
+
+/** `netq help list` */
+export async function helpList(_args: Arguments, { io, commands }: Context): Promise<number> {
+  await io.out(`${listDocumented(commands).flatMap(usageLinesOf).join('\n')}\n`)
+  return EXIT.done
+}
+
+/** `netq help verbose` */
+export function helpVerbose(_args: Arguments, { io, commands }: Context): Promise<number> {
+  return show(listDocumented(commands), io)
+}
+
+/** `netq <words> --help`: what the words are the beginning of, and what may follow them. */
+export async function helpAfter(
+  words: readonly string[],
+  { io, commands }: Pick<Context, 'io' | 'commands'>,
+): Promise<number> {
+  if (words.length === 0) {
+    await io.out(formatIntro(offersDemo(commands)))
+    return EXIT.done
+  }
+  const { begun, next } = expectedAfter(commands, words)
+  if (begun.length === 0) {
+    await io.err(explainProblem(find(commands, words)))
+    return EXIT.failed
+  }
+  await show(begun, io)
+  const line =
+    next.length > 0 ? `After ${quoted(words)} may follow ${either(next)}.` : `${quoted(words)} is complete.`
+  await io.out(`\n${line}\n`)
+  return EXIT.done
+}
+
+async function show(commands: readonly Command[], io: Context['io']): Promise<number> {
+  await io.out(commands.map(describe).join(''))
+  return EXIT.done
+}
+
+function describe(command: Command): string {
+  const values = grammarOf(command).values.flatMap((name) => {
+    const about = valueIn(command, name)?.about
+    return about === undefined ? [] : [[`<${name}>`, about] as const]
+  })
+  const width = Math.max(...values.map(([name]) => name.length))
+  const lines = [
+    ...usageLinesOf(command),
+    `    ${command.summary}`,
+    ...values.map(([name, about]) => `    ${name.padEnd(width)}  ${about}`),
+    ...(command.examples ?? []).map((example) => `    e.g. ${example}`),
+  ]
+  return lines.map((line) => `${line}\n`).join('')
+}

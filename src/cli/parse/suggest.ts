@@ -1,0 +1,97 @@
+import { type Command, grammarOf } from '../core/command.ts'
+
+/* How near what was typed is to what there is. */
+
+/** What stands beside any command (cli/parse/options.ts) and is typed as if it were a word of it. */
+const BESIDE = ['--help', '--version', '--watch']
+
+/**
+ * The word that was meant; undefined where none is near to what was typed.
+ * @param part of a word that counts
+ */
+export function meantBy(
+  typed: string,
+  words: readonly string[],
+  part = (word: string) => word,
+): string | undefined {
+  // Elsewhere it is `--json`, and `version`.
+  const plain = (word: string) => part(word).replace(/^--?/, '')
+  const near = nearest(typed.replace(/^--?/, ''), [...words, ...BESIDE], plain)
+  if (!near) return undefined
+  const most = Math.max(1, Math.min(typed.length, plain(near.word).length) / 3)
+  return near.distance <= most ? near.word : undefined
+}
+
+/** The word that is the fewest slips away from what was typed, by the part of it that counts. */
+export function nearest(
+  typed: string,
+  words: readonly string[],
+  part = (word: string) => word,
+): { readonly word: string; readonly distance: number } | undefined {
+  const [first] = words
+    .map((word) => ({ word, distance: edits(typed, part(word)) }))
+    .sort((a, b) => a.distance - b.distance)
+  return first
+}
+
+/**
+ * How far the words are from a command's fixed words, in letters; a word that is merely missing costs little.
+ */
+export function distance(command: Command, words: readonly string[], hostnameCost: number): number {
+  const { beginnings: all, takesHostname } = grammarOf(command)
+  const longest = Math.max(...all.map((text) => text.split(' ').length))
+  const costs = all
+    .map((text) => text.split(' '))
+    .filter((path) => path.length === longest)
+    .flatMap((path) =>
+      (takesHostname ? [0, 1] : [0]).map((skip) => along(path, words.slice(skip)) + skip * hostnameCost),
+    )
+  return Math.min(...costs)
+}
+
+function along(path: readonly string[], words: readonly string[]): number {
+  return path.reduce((sum, word, index) => {
+    const typed = words[index]
+    if (typed === undefined) return sum + 0.1
+    if (word.startsWith(typed) && typed !== '') return sum + (word === typed ? 0 : 0.1)
+    // Beyond a slip or two one wrong word is as wrong as another.
+    return sum + Math.min(2, edits(typed, word))
+  }, 0)
+}
+
+/** Insertions, deletions, replacements and swaps of neighbours that make one word of the other. */
+function edits(from: string, to: string): number {
+  const rows: number[][] = [Array.from({ length: to.length + 1 }, (_, column) => column)]
+  for (let i = 1; i <= from.length; i++) {
+    const row = [i]
+    for (let j = 1; j <= to.length; j++) {
+      const same = from[i - 1] === to[j - 1] ? 0 : 1
+      let least = Math.min(rows[i - 1]![j]! + 1, row[j - 1]! + 1, rows[i - 1]![j - 1]! + same)
+      if (i > 1 && j > 1 && from[i - 1] === to[j - 2] && from[i - 2] === to[j - 1])
+        least = Math.min(least, rows[i - 2]![j - 2]! + 1)
+      row.push(least)
+    }
+    rows.push(row)
+  }
+  return rows[from.length]![to.length]!
+}
+
+/** How many words of a command may have been left out. */
+const LEFT_OUT = 2
+
+/**
+ * The beginnings of commands of which some words were typed, in their order, and others left out: `show ip
+ * routes` of `show routes`. The fewest left out come first. A last word may be cut short.
+ */
+export function fuller(commands: readonly Command[], words: readonly string[]): string[] {
+  const [first = '', second = ''] = words
+  if (second.length < 3) return []
+  const found = new Map<string, number>()
+  for (const beginning of commands.flatMap((command) => grammarOf(command).beginnings)) {
+    const path = beginning.split(' ')
+    const leftOut = path.length - 2
+    const fits = path.slice(0, -1).includes(first) && path.at(-1)!.startsWith(second)
+    if (fits && leftOut > 0 && leftOut <= LEFT_OUT) found.set(beginning, leftOut)
+  }
+  return [...found].sort(([, a], [, b]) => a - b).map(([beginning]) => beginning)
+}

@@ -1,0 +1,38 @@
+import { type IncomingMessage, request, type ServerResponse } from 'node:http'
+import { pipeline } from 'node:stream/promises'
+import { EXIT_HEADER } from '../model/protocol/local-api.ts'
+import type { Paths } from '../platform/paths.ts'
+
+/** As long as netqd may work on an answer about the past, in milliseconds. */
+const ANSWER_MS = 60_000
+/** What a browser is told of an answer; the rest is between netqd and this process. */
+const HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
+
+/**
+ * Has this server's netqd answer a question of the REST API, on its socket, and hands the answer on as it
+ * comes. Rejects with a sentence if it does not answer, or not to the end.
+ * @param user whose turn it is; netqd takes the word of who asks there
+ */
+export async function answerFrom(
+  paths: Paths,
+  user: string,
+  call: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const headers = { authorization: `Bearer ${encodeURIComponent(user)}` }
+  const answer = await new Promise<IncomingMessage>((resolve, reject) => {
+    const to = { socketPath: paths.netqdSocket, path: call.url ?? '/', agent: false, timeout: ANSWER_MS }
+    const asked = request({ ...to, headers }, resolve)
+    asked.on('timeout', () => asked.destroy())
+    asked.on('error', () => reject(new Error('netqd does not answer on this server: ask another')))
+    // Who asked has hung up: nobody works on it for nothing.
+    response.once('close', () => asked.destroy())
+    asked.end()
+  })
+  for (const name of HEADERS) {
+    const value = answer.headers[name]
+    if (value !== undefined) response.setHeader(name, value)
+  }
+  response.statusCode = answer.statusCode ?? 502
+  await pipeline(answer, response)
+}

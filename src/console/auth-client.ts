@@ -1,0 +1,16 @@
+import { ask } from '../platform/net/rpc-client.ts'
+import type { Paths } from '../platform/paths.ts'
+
+/**
+ * What this server's cts-auth answers, by its socket for everybody. Rejects with a sentence.
+ * @param ms how long it may take
+ */
+export async function askCtsAuth<T>(paths: Paths, path: string, body: object, ms?: number): Promise<T> {
+  try {
+    return await ask<T>(paths.ctsAuthSocket, path, body, ms)
+  } catch (error) {
+    // The system's own words name a file, which helps nobody in a browser.
+    const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
+    throw syscall === undefined ? error : new Error('cts-auth does not run on this server: ask another')
+  }
+}

@@ -1,0 +1,136 @@
+import { DatabaseSync, type StatementSync } from 'node:sqlite'
+import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
+
+/** What is left in the log of the database after it was written into the file, in bytes. */
+const LOG_BYTES = 64 * 2 ** 20
+/** Of a new file. What is kept is some 6 kB at a time: in larger pages a tenth more would stay empty. */
+const PAGE_BYTES = 2048
+
+interface Form {
+  readonly readOnly: boolean
+  /** Makes the tables of a new file. */
+  readonly schema: string
+}
+
+/** A file of SQLite that one process writes, while others read. */
+export class Database {
+  private readonly path: string
+  private readonly database: DatabaseSync
+  private readonly statements = new Map<string, StatementSync>()
+
+  /** Throws if the file cannot be opened, is not a database, or has another format version. */
+  constructor(path: string, { readOnly, schema }: Form) {
+    // Closing a writable connection checkpoints the WAL, which would modify a file that is refused.
+    if (!readOnly) requireSupportedVersion('history', path, probeFormatVersion(path) ?? 0)
+    this.path = path
+    this.database = new DatabaseSync(path, { readOnly })
+    try {
+      this.database.exec('pragma busy_timeout = 5000')
+      const isNew = !readOnly && this.pragma('user_version') === 0
+      if (!isNew) this.requireCurrentFormat()
+      this.database.exec('pragma cache_size = -8000')
+      if (readOnly) this.database.exec('pragma query_only = 1')
+      else {
+        this.database.exec(
+          `pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
+           pragma journal_size_limit = ${LOG_BYTES}`,
+        )
+        if (isNew)
+          this.database.exec(`begin; ${schema} pragma user_version = ${FORMAT_VERSIONS.history}; commit`)
+      }
+    } catch (error) {
+      this.database.close()
+      throw error
+    }
+  }
+
+  /** Throws NewerFormatError or OlderFormatError unless the file has the current format version. */
+  requireCurrentFormat(): void {
+    const version = this.pragma('user_version')
+    requireSupportedVersion('history', this.path, version)
+    if (version !== FORMAT_VERSIONS.history) throw new OlderFormatError(this.path, version)
+  }
+
+  close(): void {
+    this.database.close()
+  }
+
+  /** What `read` reads is of one moment, whatever another process writes meanwhile. */
+  atOnce<T>(read: () => T): T {
+    this.database.exec('begin')
+    try {
+      return read()
+    } finally {
+      this.database.exec('commit')
+    }
+  }
+
+  /** All of what `write` does, or nothing of it. */
+  atomically(write: () => void): void {
+    this.database.exec('begin immediate')
+    try {
+      write()
+      this.database.exec('commit')
+    } catch (error) {
+      if (this.database.isTransaction) this.database.exec('rollback')
+      throw error
+    }
+  }
+
+  /** A number that SQLite itself knows. */
+  pragma(name: 'user_version' | 'page_count' | 'page_size' | 'freelist_count'): number {
+    return Number(this.all(`pragma ${name}`)[0]?.[name] ?? 0)
+  }
+
+  /** Gives so many free pages back to the disk. */
+  shrink(pages: number): void {
+    this.database.exec(`pragma incremental_vacuum(${pages})`)
+  }
+
+  all(sql: string, ...values: readonly (string | number)[]): Record<string, unknown>[] {
+    return this.statement(sql).all(...values) as Record<string, unknown>[]
+  }
+
+  /** The same one by one, for who needs the first of many. */
+  each(sql: string, ...values: readonly (string | number)[]): Iterable<Record<string, unknown>> {
+    return this.statement(sql).iterate(...values) as Iterable<Record<string, unknown>>
+  }
+
+  /** @returns how many rows were changed */
+  run(sql: string, ...values: readonly (string | number | Uint8Array)[]): number {
+    return Number(this.statement(sql).run(...values).changes)
+  }
+
+  private statement(sql: string): StatementSync {
+    const known = this.statements.get(sql) ?? this.database.prepare(sql)
+    this.statements.set(sql, known)
+    return known
+  }
+}
+
+/**
+ * Reads the format version without modifying the file. Returns undefined if the file is missing or
+ * unreadable: opening it for use then reports why.
+ */
+export function probeFormatVersion(path: string): number | undefined {
+  let database: DatabaseSync | undefined
+  try {
+    database = new DatabaseSync(path, { readOnly: true })
+    database.exec('pragma busy_timeout = 5000')
+    return Number(database.prepare('pragma user_version').get()?.user_version)
+  } catch {
+    return undefined
+  } finally {
+    database?.close()
+  }
+}
+
+/** The file has not been migrated yet (migration.ts). Version 0 is a file whose tables do not exist yet. */
+export class OlderFormatError extends Error {
+  readonly found: number
+
+  constructor(path: string, found: number) {
+    super(`${path} has format version ${found} and has not been migrated to ${FORMAT_VERSIONS.history}`)
+    this.found = found
+  }
+}

@@ -1,0 +1,121 @@
+import type { IncomingMessage } from 'node:http'
+import { Agent, request } from 'node:https'
+import type { Socket } from 'node:net'
+import { PROBLEM_TYPE } from '../model/messages/problem.ts'
+import { textWithin } from '../platform/net/body.ts'
+import { fingerprintOn, type SecureWay, secured } from '../platform/net/tls-connect.ts'
+import { amount } from '../text/format/units.ts'
+
+/** How the connections are made. */
+export interface Way extends SecureWay {
+  /** How many connections to a server are kept for further questions; 0: each question has its own. */
+  readonly kept: number
+}
+
+export interface PinnedQuestion {
+  readonly host: string
+  readonly port: number
+  readonly path: string
+  /** JSON; it is a POST then, and a GET without. */
+  readonly body?: string | undefined
+  /**
+   * Certificates are self-made: who asks says whether this one (its SHA-256) is the server's. Throws a
+   * sentence if not; nothing is sent then.
+   */
+  readonly judge: (fingerprint: string | undefined, socket: Socket) => void
+  /** The certificate was taken, and the question is being sent. */
+  readonly onConnected?: () => void
+  /**
+   * The server says that it is at work on the answer (102). Called once: one that says so for ever holds up
+   * nobody.
+   */
+  readonly onAtWork?: () => void
+}
+
+export interface PinnedAnswer {
+  /** Settles with the head of the answer; what its body ends with is the reader's. */
+  readonly response: Promise<IncomingMessage>
+  /** Ends it all with this, also while the body comes. */
+  readonly giveUp: (why: Error) => void
+}
+
+/** Asks servers over HTTPS that are known by their certificates (see `judge`), and by nothing else. */
+export class PinnedHttps {
+  private readonly agent: Agent
+
+  constructor(way: Way) {
+    this.agent = new SecuredAgent(way)
+  }
+
+  ask({ host, port, path, body, judge, onConnected, onAtWork }: PinnedQuestion): PinnedAnswer {
+    const content = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body ?? '') }
+    const headers = { accept: PROBLEM_TYPE, ...(body === undefined ? {} : content) }
+    const options = { host, port, path, agent: this.agent, headers }
+    const call = request({ ...options, method: body === undefined ? 'GET' : 'POST' })
+    const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()
+    const giveUp = (why: Error) => {
+      // Here too: a call that has no connection yet tells of its end only once it gets one.
+      reject(why)
+      head?.destroy(why)
+      call.destroy(why)
+    }
+    let head: IncomingMessage | undefined
+    call.on('error', reject)
+    call.once('socket', (socket) => {
+      try {
+        judge(fingerprintOn(socket), socket)
+      } catch (error) {
+        return giveUp(error as Error)
+      }
+      onConnected?.()
+    })
+    call.once('information', () => onAtWork?.())
+    call.on('response', (response) => {
+      head = response
+      resolve(response)
+    })
+    call.end(body)
+    return { response: promise, giveUp }
+  }
+
+  close(): void {
+    this.agent.destroy()
+  }
+}
+
+/**
+ * All of an answer. Rejects with one sentence, which begins with `who`, if it is larger than so many bytes.
+ */
+export async function bodyOf(response: IncomingMessage, bytes: number, who: string): Promise<string> {
+  const text = await textWithin(response, bytes)
+  if (text === undefined) throw new Error(`${who} more than ${amount(bytes, 'B')}`)
+  return text
+}
+
+/**
+ * Gives out only connections whose handshake is over, so that the certificate is judged before anything is
+ * sent.
+ */
+class SecuredAgent extends Agent {
+  private readonly way: Way
+
+  constructor(way: Way) {
+    // No TLS resumption: a resumed session would not show the certificate again.
+    super({
+      keepAlive: way.kept > 0,
+      maxCachedSessions: 0,
+      ...(way.kept > 0 ? { maxSockets: way.kept } : {}),
+    })
+    this.way = way
+  }
+
+  override createConnection(
+    { host, port }: { host?: string | null; port?: number | string | null },
+    done?: (error: Error | null, socket: Socket) => void,
+  ): undefined {
+    secured({ host: host!, port: Number(port) }, this.way).then(
+      (socket) => done?.(null, socket),
+      (error: Error) => done?.(error, undefined as never),
+    )
+  }
+}

@@ -1,0 +1,64 @@
+import { z } from 'zod'
+import { statusIn } from '../messages/server-status.ts'
+import type { ClusterView } from '../protocol/local-api.ts'
+import { MOST_HELD } from './connections.ts'
+
+const bytes = z.number()
+const word = z.string().max(2000)
+const time = z.number()
+
+/** What a server tells of its backups, also to the others. */
+export const backupsSchema = z.object({
+  every: z.number(),
+  since: time,
+  last: z.exactOptional(time),
+  history: z.exactOptional(z.object({ last: z.exactOptional(time) })),
+  onMaster: z.exactOptional(z.boolean()),
+})
+
+/** Below this share of free room, of the memory or of the disk, a server is short of it. */
+export const LOW_ROOM = 0.1
+
+/** Which share of them is free. */
+export function freeIn(room: NonNullable<ClusterView['servers'][number]['room']>) {
+  return { memory: 1 - room.memoryUsed / room.memoryMax, disk: room.diskFree / room.diskTotal }
+}
+
+/**
+ * The servers as the other daemons are told of them by their cts-auth, which may be of another version: what
+ * is unknown is left out.
+ */
+export const clusterViewSchema = z.object({
+  self: word,
+  formed: z.boolean(),
+  servers: z
+    .array(
+      z
+        .object({
+          server: word,
+          role: word,
+          status: word,
+          state: z.unknown().optional(),
+          room: z.exactOptional(
+            z.object({ memoryUsed: bytes, memoryMax: bytes, diskFree: bytes, diskTotal: bytes }),
+          ),
+          clock: z.exactOptional(time),
+          certificateEnd: z.exactOptional(time),
+          backups: z.exactOptional(backupsSchema),
+          held: z.exactOptional(z.array(word).max(MOST_HELD)),
+          notifierSilentSeconds: z.exactOptional(z.number()),
+        })
+        .transform(({ status, state, ...rest }) => ({ ...rest, status: statusIn({ status, state }) })),
+    )
+    .max(10),
+  lastChange: z.exactOptional(
+    z.object({
+      time: z.number(),
+      to: word,
+      why: word,
+      gap: z.exactOptional(z.number()),
+      exact: z.exactOptional(z.boolean()),
+      stopped: z.exactOptional(z.boolean()),
+    }),
+  ),
+}) satisfies z.ZodType<ClusterView>

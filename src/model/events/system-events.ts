@@ -1,0 +1,293 @@
+import { changed, clipped, teller, told } from '../../tables/core/event-builder.ts'
+import type { Change, Happening, Row } from '../../tables/core/table.ts'
+import { ago } from '../../text/format/duration.ts'
+import { writeGapText } from '../../text/format/write-gap.ts'
+import { causeOf } from '../messages/failover-causes.ts'
+import { codeIn, gradeOf } from '../messages/server-status.ts'
+import { happeningOfValidation, VALIDATION } from './validation-events.ts'
+
+/*
+ * What it means when the servers write of the agents and of themselves, in two tables that no agent collects.
+ * Only a change from something known is told, but for the master. Pure; rows may have fields missing or of
+ * wrong types.
+ */
+
+export interface KeyedChange extends Change {
+  /** The row's key in the store; the row need not repeat it. */
+  readonly key: string
+}
+
+/** The two tables. */
+export const OBSERVED: readonly string[] = ['agent', 'cluster']
+
+/**
+ * Whether an entry of the log may say something of a table: only the servers write of agents and of
+ * themselves. What somebody on the network sends under these names is nothing.
+ * @param seq the number of its batch; 0: the servers wrote it
+ */
+export const mayWrite = (table: string, seq: number) => OBSERVED.includes(table) === (seq === 0)
+
+/**
+ * What the key of a row begins with that is about a table which an agent cannot read; the name of the table
+ * follows.
+ */
+export const UNREADABLE = 'unreadable '
+
+/** The key of the row that says whether a host has reached one of its limits. No host has such a name. */
+export const LIMIT = 'limit reached'
+
+/**
+ * A change of an agent's row.
+ *
+ * | key | row |
+ * |---|---|
+ * | the host name | {status: 'Fresh', 'Rotten' or 'Waiting', reason} |
+ * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
+ * | `limit reached` | {state: 'limited' or 'free', why} |
+ */
+export function happeningOfAgent(change: KeyedChange): Happening | undefined {
+  if (change.key.startsWith(UNREADABLE)) return happeningOfReading(change)
+  if (change.key === LIMIT) return happeningOfLimit(change)
+  const name = clipped(change.key)
+  const tell = teller('Agent', `AGENT: ${name}`, name)
+  const was = told(change.before, 'status')
+  if (was !== undefined && !change.after)
+    return tell('INFO', `is not watched any more; it was ${was}`, was === 'Rotten')
+  const status = changed(change, 'status')
+  if (!status) return undefined
+  const reason = told(change.after, 'reason')
+  const what = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
+  if (status.to === 'Fresh') return tell('INFO', what, true)
+  if (status.to === 'Rotten') return tell('ERROR', `${what}; what is shown of this host is from before`)
+  return tell('INFO', `${what}; nothing is wrong with the agent as far as is known`)
+}
+
+function happeningOfLimit({ hostname, before, after }: KeyedChange): Happening | undefined {
+  const tell = teller('Agent', `AGENT: ${clipped(hostname)}`, 'limit')
+  const was = told(before, 'state') === 'limited'
+  const is = told(after, 'state') === 'limited'
+  if (was === is) return undefined
+  if (!is) return tell('INFO', 'is below its limits again; what it kept is sent', true)
+  const why = told(after, 'why')
+  return tell('ERROR', `nothing more is taken of it${why ? `: ${why}` : ''}; its agent keeps what changes`)
+}
+
+function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happening | undefined {
+  const table = clipped(key.slice(UNREADABLE.length))
+  const tell = teller('Agent', `AGENT: ${clipped(hostname)}`, table)
+  const was = told(before, 'state') === 'unreadable'
+  const is = told(after, 'state') === 'unreadable'
+  if (was === is) return undefined
+  if (is) {
+    const why = told(after, 'why')
+    return tell(
+      'ERROR',
+      `${table} cannot be read${why ? `: ${why}` : ''}; what is shown of it is from before`,
+    )
+  }
+  if (!after) return tell('INFO', `whether ${table} can be read is not watched any more`, true)
+  return tell('INFO', `${table} can be read again`, true)
+}
+
+/**
+ * A change of one of the cluster's rows.
+ *
+ * | key | row |
+ * |---|---|
+ * | `master` | {master, why, gapMs: milliseconds without a write, or null, exact, stopped: as in
+ * text/format/write-gap.ts} |
+ * | `server <ip>` | {status: as `show server` has it, code: of that status (model/messages/server-status.ts), role} |
+ * | `writes` | {taken: boolean, reason, since: ms since the epoch} |
+ * | `names`, `enrolment` | {state: 'asked' or 'quiet', detail: hosts}: agents ask for the names of known, of
+ * new hosts |
+ * | `memory <ip>`, `disk <ip>` | {state: 'ok' or 'low', detail} |
+ * | `held <ip>` | {state: 'held' or 'quiet', detail: the addresses that this server slows down} |
+ * | `validation <name>` | ValidationResult (validation.ts) |
+ */
+export function happeningOfCluster(change: KeyedChange): Happening | undefined {
+  if (change.key.startsWith(VALIDATION)) return happeningOfValidation(change.key, change)
+  const key = clipped(change.key)
+  const [kind = '', ip = ''] = key.split(' ')
+  const tell = () => {
+    switch (kind) {
+      case 'master':
+        return masterTold(change)
+      case 'server':
+        return serverTold(ip, change)
+      case 'writes':
+        return writesTold(change)
+      case 'memory':
+      case 'disk':
+        return roomTold(kind, ip, change)
+      case 'held':
+        return heldTold(ip, change)
+      case 'names':
+      case 'enrolment':
+        return askedTold(kind, change)
+      default:
+        return undefined
+    }
+  }
+  const what = tell()
+  if (!what) return undefined
+  return teller('Cluster', 'CLUSTER', key)(what.severity, what.text, what.recovers)
+}
+
+interface Told {
+  readonly severity: Happening['severity']
+  readonly text: string
+  readonly recovers?: boolean
+}
+
+function masterTold(change: Change): Told | undefined {
+  const { before, after } = change
+  const to = told(after, 'master')
+  if (to === undefined) return undefined
+  const from = told(before, 'master')
+  const why = told(after, 'why')
+  // The gap is known a little after the change: that alone is no news.
+  if (from === to && (why === undefined || why === told(before, 'why'))) return undefined
+  const lost = gapTold(after)
+  const because = why ? ` (${why})` : ''
+  if (from === undefined) return { severity: 'INFO', text: `${to} is the master${because}` }
+  if (causeOf(why) === 'switchover')
+    return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${lost}` }
+  const kept = 'agents send again what was not acknowledged'
+  const ask = causeOf(why) === 'failover' ? `; see why ${from} was lost` : ''
+  if (from === to) return { severity: 'WARNING', text: `${to} is the master again${because}${lost}; ${kept}` }
+  return {
+    severity: 'WARNING',
+    text: `the master changed from ${from} to ${to}${because}${lost}; ${kept}${ask}`,
+  }
+}
+
+function gapTold(after: Row | undefined): string {
+  const gap = after?.gapMs
+  if (typeof gap !== 'number' || gap < 0) return ''
+  // A row of before it was told apart is an upper bound.
+  const text = writeGapText({ gap, exact: after?.exact === true, stopped: false })
+  return after?.stopped === true
+    ? `; writes had stopped before, for ${text}`
+    : `; no write was taken for ${text}`
+}
+
+/** How bad a row says that it is (model/messages/server-status.ts); undefined: nothing is known. */
+function gradeIn(row: Row | undefined): ReturnType<typeof gradeOf> {
+  const status = told(row, 'status')
+  return status === undefined ? undefined : gradeOf(codeIn({ status, code: row?.code }))
+}
+
+function serverTold(ip: string, { before, after }: Change): Told | undefined {
+  const from = told(before, 'status')
+  const to = told(after, 'status')
+  const [was, is] = [gradeIn(before), gradeIn(after)]
+  if (was === undefined) return undefined
+  // What happens to a server happens to it in the role that it had; what it is after that is of interest once
+  // it is well.
+  const role = told(is === 0 ? after : before, 'role') ?? 'unknown'
+  const server = `${role === 'unknown' ? 'server' : role} ${ip}`
+  if (!after)
+    return { severity: 'INFO', text: `${server} left the cluster; it was ${from}`, recovers: was > 0 }
+  if (is === 0) {
+    return was === 0
+      ? undefined
+      : { severity: 'INFO', text: `${server}: status changed from ${from} to ok`, recovers: true }
+  }
+  // How it is in trouble may change many times, as a percentage does: told is what makes it worse.
+  if (is === undefined || is <= was) return undefined
+  const text = `${server}: status changed from ${from} to ${to}`
+  if (is === 1) return { severity: 'WARNING', text }
+  if (to !== undefined && codeIn({ status: to, code: after.code }) === 'no-quorum')
+    return {
+      severity: 'CRITICAL',
+      text: `${text}: its Sentinel reaches no majority, so a lost master may not be replaced until it does`,
+    }
+  if (to !== undefined && codeIn({ status: to, code: after.code }) === 'no-writes-memory')
+    return {
+      severity: 'CRITICAL',
+      text: `${text}: agents keep what changes and send it later; what fills it: netq config ts show server`,
+    }
+  return { severity: 'ERROR', text: `${text}; ${meaningOf(role, told(after, 'role'))}` }
+}
+
+/**
+ * What the loss of a server means, by the role that it had and the one that it has now: no more than follows
+ * from it.
+ */
+function meaningOf(role: string, now: string | undefined): string {
+  if (role === 'master' && now === 'replica') return 'another server is the master now'
+  if (role === 'master')
+    return 'a replica takes over if two servers are left, and agents keep their data until then'
+  return 'one copy less is kept current, and writes go on only while a replica is left'
+}
+
+function writesTold({ before, after }: Change): Told | undefined {
+  if (typeof before?.taken !== 'boolean' || typeof after?.taken !== 'boolean' || before.taken === after.taken)
+    return undefined
+  const reason = told(after, 'reason')
+  if (!after.taken) {
+    const because = reason ? `: ${reason}` : ''
+    return {
+      severity: 'CRITICAL',
+      text: `writes have stopped${because}; agents keep their data and send it when writes are taken again`,
+    }
+  }
+  const stopped = lengthOf(before, after)
+  return {
+    severity: 'INFO',
+    text: `writes are taken again${stopped ? ` after ${stopped} without` : ''}; agents send what they kept`,
+    recovers: true,
+  }
+}
+
+/** From the beginning of one state to that of the next, as `1m:5s`. */
+function lengthOf(before: Row, after: Row): string | undefined {
+  const [begin, end] = [before.since, after.since]
+  if (typeof begin !== 'number' || typeof end !== 'number' || begin <= 0 || end < begin) return undefined
+  return end - begin < 1000 ? `${Math.round(end - begin)} ms` : ago(end - begin)
+}
+
+function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefined {
+  const state = changed(change, 'state')
+  if (!state) return undefined
+  const known = kind === 'names'
+  if (state.to !== 'asked')
+    return {
+      severity: 'INFO',
+      text: known ? 'no agent asks for the name of another any more' : 'no new host waits any more',
+      recovers: true,
+    }
+  const detail = told(change.after, 'detail') ?? 'some'
+  const see = 'see: netq config ts show enrolment'
+  if (known)
+    return {
+      severity: 'WARNING',
+      text: `other agents ask for the names of hosts that are known: ${detail}; nothing of them is taken; ${see}`,
+    }
+  return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
+}
+
+function heldTold(ip: string, { before, after }: Change): Told | undefined {
+  const [was, is] = [before, after].map((row) => told(row, 'state') === 'held')
+  if (was === is) return undefined
+  if (!is) return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
+  const who = told(after, 'detail') ?? 'some'
+  return {
+    severity: 'WARNING',
+    text: `server ${ip} holds back what sends too much: ${who}; the others go on`,
+  }
+}
+
+const shortOf = {
+  memory: 'when it is full, no write is taken; until then only the history is shortened',
+  disk: 'when it is full, no write is taken: free some, or add to it',
+}
+
+function roomTold(kind: 'memory' | 'disk', ip: string, change: Change): Told | undefined {
+  const state = changed(change, 'state')
+  if (!state) return undefined
+  const detail = told(change.after, 'detail')
+  const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
+  if (state.to === 'ok') return { severity: 'INFO', text, recovers: true }
+  return { severity: kind === 'disk' ? 'ERROR' : 'WARNING', text: `${text}; ${shortOf[kind]}` }
+}

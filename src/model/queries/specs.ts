@@ -1,0 +1,150 @@
+import { EVENT_TYPES, type Lane, type QuestionLine, type Table } from '../../tables/core/table.ts'
+import { shownNames } from '../../tables/index.ts'
+import { SEVERITIES } from '../events/notifications.ts'
+import type { ShowRequest } from '../protocol/local-api.ts'
+import { checkLines } from './check-specs.ts'
+
+/** As they are typed. */
+const levels = SEVERITIES.map((severity) => severity.toLowerCase())
+const eventTypes = EVENT_TYPES.map((type) => type.toLowerCase())
+
+/**
+ * The questions that are not about the rows of one table. Those that are stand in their tables' `shows`; what
+ * answers each is in query/service/registry.ts. The command line, which may not know of a store, has its grammar
+ * from here.
+ */
+export const ownLines = {
+  agents: {
+    name: 'agents',
+    usage: 'show agents [around <text-time>] [count] [json]',
+    summary: 'The agents, and whether each is heard of',
+  },
+  changes: {
+    name: 'changes',
+    usage: `show changes [between <text-time> and <text-endtime>] [${shownNames.join('|')}] [count] [json]`,
+    summary: 'What changed, in all tables or one, the newest first; of the last hour',
+    lane: 'past',
+  },
+  events: {
+    name: 'events',
+    usage: `show events [level (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [count] [json]`,
+    summary: 'What happened, as the notifier tells it, of this level or worse; of the last hour',
+    lane: 'past',
+  },
+  'mac-history': {
+    name: 'mac-history',
+    usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
+    summary: 'Where a MAC address was learned, where it moved and when it was gone; of the last day',
+    lane: 'past',
+  },
+  'address-history': {
+    name: 'address-history',
+    usage: 'show address-history <ip> [between <text-time> and <text-endtime>] [json]',
+    summary: 'Who had an IP address, and by which MAC address others knew it; of the last day',
+    lane: 'past',
+  },
+  notifications: {
+    name: 'notifications',
+    usage: 'show notifications [count] [json]',
+    summary: 'What the notifier told whom, and when',
+  },
+  validation: {
+    name: 'validation',
+    usage: 'show validation [<name>] [around <text-time>] [count] [json]',
+    summary: 'What came of the scheduled checks: the last verdicts, and how much was judged',
+  },
+  'validation-history': {
+    name: 'validation-history',
+    usage: 'show validation-history [<name>] [between <text-time> and <text-endtime>] [count] [json]',
+    summary: 'What came of the scheduled checks each time, the newest first; of the last day',
+    lane: 'past',
+  },
+  'interface-stats': {
+    name: 'interface-stats',
+    usage: 'show interface-stats [<interface>] [errors] [between <text-time> and <text-endtime>] [json]',
+    summary: 'What the interfaces counted, and their rates; of the last 5 minutes',
+  },
+  diff: {
+    name: 'diff',
+    usage: `diff <text-time> <text-endtime> [<hostname>] [${shownNames.join('|')}] [json]`,
+    summary: 'What is different at the later of two moments; the exit status is 1 if anything is',
+    lane: 'past',
+  },
+  past: {
+    name: 'past',
+    usage: 'show past [json]',
+    summary: 'Since when this server keeps the past, how much that is, and of which hosts',
+    lane: 'past',
+  },
+  retention: {
+    name: 'retention',
+    usage: 'show retention [json]',
+    summary: 'How much of the past is kept of each table, and how much it grows',
+    lane: 'past',
+  },
+  trace: {
+    name: 'trace',
+    usage:
+      'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
+    summary:
+      'By which nodes packets go from a host to an address, and where they are dropped; bidir: and back',
+    lane: 'compared',
+  },
+  resolve: {
+    name: 'resolve',
+    usage: 'resolve <addresses> [vrf <vrf>|vlan <1-4096>] [around <text-time>] [json]',
+    summary: 'Whose addresses these are: hosts and interfaces',
+  },
+  query: {
+    name: 'query',
+    usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv]',
+    summary: 'Any question, in SQL, of how all tables are, or were, and of what changed; of the last hour',
+    lane: 'queried',
+  },
+  'query-tables': {
+    name: 'query-tables',
+    usage: 'query show tables [json]',
+    summary: 'The tables that a query can name',
+  },
+  'query-fields': {
+    name: 'query-fields',
+    usage: 'query show fields <table> [json]',
+    summary: 'The fields of one of them',
+  },
+} as const satisfies Readonly<Record<string, QuestionLine>>
+
+/** The lines of all questions that can be typed, in the order of the help. */
+export function questionLines(tables: readonly Table[]): readonly QuestionLine[] {
+  const { agents, diff, trace, resolve, ...others } = ownLines
+  return [
+    agents,
+    ...tables.flatMap(({ shows }) => shows),
+    ...Object.values(others),
+    diff,
+    ...Object.values(checkLines),
+    trace,
+    resolve,
+  ]
+}
+
+const lanes = new Map(
+  [...Object.values<QuestionLine>(ownLines), ...Object.values(checkLines)].map(({ name, lane }) => [
+    name,
+    lane,
+  ]),
+)
+
+/** In which lane a question waits. */
+export function laneOf({ question, args }: ShowRequest): Lane {
+  const lane = lanes.get(question) ?? 'now'
+  const isOfPast = [args.around, args.changes, args.explain, args.against].includes(true)
+  return isOfPast && lane !== 'queried' ? 'past' : lane
+}
+
+/**
+ * The question, which no line asks, of the completion at a prompt: for the names that begin with `prefix`, of
+ * hosts, or of what `argument` of the question `of` names. The answer is a JSON list of at most 200.
+ */
+export const NAMES = 'names'
+/** The `argument` that asks for the moments that have a name. */
+export const MOMENT = 'moment'

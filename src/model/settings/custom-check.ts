@@ -1,0 +1,26 @@
+/** A check that operators have written: a file in checks.d, as the store keeps it. */
+export type OwnCheck = TableCheck | QueryCheck
+
+interface Written {
+  /** That of its file. */
+  readonly name: string
+  /** What an operator is told of a failure. */
+  readonly message: string
+}
+
+export interface QueryCheck extends Written {
+  /** SQL that selects what is wrong, with a column `hostname`. */
+  readonly query: string
+}
+
+export interface TableCheck extends Written {
+  /** The table in the store. */
+  readonly table: string
+  /** A host, or a pattern. */
+  readonly hosts: string
+  /** Which rows it judges, and what must be so: conditions by field (text/parse/condition.ts). One has to fit. */
+  readonly where: Readonly<Record<string, readonly string[]>>
+  readonly must: Readonly<Record<string, readonly string[]>>
+  /** Each of the hosts must have so many of these rows. */
+  readonly atLeast: number
+}

@@ -1,0 +1,92 @@
+import { shownNames } from '../../tables/index.ts'
+
+/**
+ * What one host may have, and all together: netq config ts set limit <name> <amount>. Generous: they are
+ * there for what is broken, or made to harm.
+ */
+export const LIMITS = {
+  /**
+   * To delete a table at once, as an empty reading does, takes the master 4 us a row, in which it does
+   * nothing else.
+   */
+  rows: { amount: 250_000, of: 'a host', unit: '' },
+  tables: { amount: 64, of: 'a host', unit: '' },
+  /** What its rows take in the memory of Redis. */
+  mebibytes: { amount: 256, of: 'a host', unit: '' },
+  /** A minute of them at once; a row longer than 1 KiB counts as one for each. */
+  changes: { amount: 10_000, of: 'a host', unit: 'a second' },
+  hosts: { amount: 5000, of: 'all', unit: '' },
+  'new-hosts': { amount: 200, of: 'all', unit: 'a minute' },
+  /** So far back the log reaches, as long as there is any room. */
+  'log-minutes': { amount: 30, of: 'all', unit: '' },
+  /** For so long the past is kept on each server, as far as its disk has room. */
+  'past-days': { amount: 30, of: 'all', unit: '' },
+  /** So much of its disk it takes; a third of that is the most, and less than this on nearly every server. */
+  'past-gigabytes': { amount: 3000, of: 'all', unit: '' },
+} as const
+
+export type LimitName = keyof typeof LIMITS
+export const limitNames = Object.keys(LIMITS) as readonly LimitName[]
+export const MOST_OF_A_LIMIT = 1_000_000_000
+
+/** What stands behind its amount. */
+export const unitOf = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
+
+/** Of whom each is, for the help. */
+export const LIMITED = (['a host', 'all'] as const)
+  .map((of) => {
+    const names = limitNames.filter((name) => LIMITS[name].of === of)
+    return `of ${of}: ${names.map((name) => name + unitOf(name)).join(', ')}`
+  })
+  .join('; ')
+
+/** The tables, as operators call them. */
+export const pastTables = shownNames
+
+/** Those that a table can have for itself. */
+export const limitsOfTables = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
+
+/**
+ * What the master is asked for; without an amount the limit is that of the software again, or of a table that
+ * of all.
+ */
+export interface LimitEdit {
+  readonly name: LimitName
+  readonly amount?: number
+  /** As operators call it. */
+  readonly table?: string
+}
+
+/** Under which name the store has a limit. */
+export const fieldOf = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
+  table === undefined ? name : `${name}:${table}`
+
+/** The limits of single tables that are set. */
+export function tableLimitsIn(set: Limits): { name: LimitName; table: string; amount: number }[] {
+  return Object.entries(set).flatMap(([field, amount]) => {
+    const [, name, table] = /^([\w-]+):(.+)$/.exec(field) ?? []
+    const known = limitNames.find((one) => one === name)
+    return known && table !== undefined ? [{ name: known, table, amount: Number(amount) }] : []
+  })
+}
+
+/** The limits that are set, by their names in the store. */
+export type Limits = Readonly<Record<string, string>>
+
+/** For so long the past of a table is kept, in days. */
+export const pastDays = (set: Limits, table: string) =>
+  Number(set[fieldOf({ name: 'past-days', table })] ?? limitsOf(set)['past-days'])
+
+/** So much of it is kept, in bytes; undefined: as much as there is room. */
+export function pastBytes(set: Limits, table: string): number | undefined {
+  const gigabytes = set[fieldOf({ name: 'past-gigabytes', table })]
+  return gigabytes === undefined ? undefined : Number(gigabytes) * GB
+}
+
+export const GB = 1e9
+
+/** The limits as they are, each by its name. @param set as the store has it: what an operator has set */
+export function limitsOf(set: Limits): Readonly<Record<LimitName, number>> {
+  const of = (name: LimitName) => Number(set[name] ?? LIMITS[name].amount)
+  return Object.fromEntries(limitNames.map((name) => [name, of(name)])) as Record<LimitName, number>
+}

@@ -1,0 +1,173 @@
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { type Done, done } from '../../model/messages/results.ts'
+import type { NotifierEdit } from '../../model/protocol/local-api.ts'
+
+/** The notifier's sections of netq.yml as plain values, not validated. */
+export interface Sections {
+  'netq-notifier'?: Record<string, unknown> | null
+  'notifier-integrations'?: Item[] | null
+  'notifier-filters'?: Item[] | null
+  'notifier-silences'?: Item[] | null
+}
+
+type Item = { name: string } & Record<string, unknown>
+
+/**
+ * What is in force where no filter is configured; it must be written down before another one is put before
+ * it.
+ */
+const DEFAULT: Item = { name: 'default', rule: null, output: ['ALL'] }
+
+/**
+ * Carries out one command on the sections. Whether the outcome makes sense is for the schema to judge.
+ * @returns what was done; the sections are changed in place
+ * @throws Declined if it cannot be done
+ */
+export function applyEdit(sections: Sections, edit: NotifierEdit, now: number): Done {
+  switch (edit.do) {
+    case 'add-integration':
+      return addIntegration(sections, edit)
+    case 'add-filter':
+      return addFilter(sections, edit)
+    case 'add-silence':
+      return addSilence(sections, edit, now)
+    case 'set-loglevel':
+      setKey(sections, 'log_level', edit.level)
+      return done.of('log-level-set', { level: edit.level })
+    case 'del-loglevel':
+      return setKey(sections, 'log_level', undefined) ? done.of('log-level-deleted') : nothing('no-log-level')
+    case 'set-syslog':
+      setKey(sections, 'syslog_server', edit.server)
+      return done.of('syslog-set', { server: edit.server })
+    case 'del-syslog':
+      return setKey(sections, 'syslog_server', undefined)
+        ? done.of('syslog-deleted')
+        : nothing('no-syslog-server')
+    case 'del':
+      return remove(sections, edit)
+  }
+}
+
+/** Of what is to be taken away and is not there. */
+function nothing(code: 'no-log-level' | 'no-syslog-server'): never {
+  throw new Declined(refusals.of(code))
+}
+
+/** Sets a key of the notifier's own section, or takes it out. Returns whether there was one. */
+function setKey(sections: Sections, key: string, value: string | undefined): boolean {
+  const { [key]: known, ...rest } = sections['netq-notifier'] ?? {}
+  const section = value === undefined ? rest : { ...rest, [key]: value }
+  if (Object.keys(section).length > 0) sections['netq-notifier'] = section
+  else delete sections['netq-notifier']
+  return known !== undefined
+}
+
+type Of<What extends NotifierEdit['do']> = Extract<NotifierEdit, { do: What }>
+
+/** Added again under the same name, an integration takes the new keys whole. */
+function addIntegration(sections: Sections, { type, name, keys }: Of<'add-integration'>): Done {
+  const items = sections['notifier-integrations'] ?? []
+  sections['notifier-integrations'] = items
+  const at = items.findIndex((item) => item.name === name)
+  const item = { name, type, ...keys }
+  if (at < 0) {
+    items.push(item)
+    return done.of('item-added', { what: 'integration', name })
+  }
+  if (items[at]!.type !== type)
+    throw new Declined(refusals.of('of-another-type', { name, type: String(items[at]!.type) }))
+  items[at] = item
+  return done.of('item-changed', { what: 'integration', name })
+}
+
+/** Added again under the same name, a filter takes a further rule, a further output, or another place. */
+function addFilter(sections: Sections, edit: Of<'add-filter'>): Done {
+  const items = sections['notifier-filters'] ?? []
+  sections['notifier-filters'] = items
+  if (items.length === 0 && edit.name !== DEFAULT.name) items.push({ ...DEFAULT })
+  const at = items.findIndex(({ name }) => name === edit.name)
+  const item: Item = at < 0 ? { name: edit.name } : items[at]!
+  if (edit.rule) item.rule = { ...(item.rule as object | null), [edit.rule[0]]: edit.rule[1] }
+  else if (at < 0) item.rule = null
+  if (edit.output !== undefined) item.output = outputs(item.output, edit.output)
+  const anchor = edit.before ?? edit.after
+  const said = done.of(at < 0 ? 'item-added' : 'item-changed', { what: 'filter', name: edit.name })
+  if (at >= 0 && anchor === undefined) return said
+  const others = items.filter((other) => other !== item)
+  others.splice(placeOf(others, edit), 0, item)
+  sections['notifier-filters'] = others
+  return said
+}
+
+/** Where no place is named, before the default filter: behind it nothing would ever match. */
+function placeOf(others: readonly Item[], { before, after }: Of<'add-filter'>): number {
+  const anchor = before ?? after ?? DEFAULT.name
+  const at = others.findIndex(({ name }) => name === anchor)
+  if (at >= 0) return after === undefined ? at : at + 1
+  if (before === undefined && after === undefined) return others.length
+  throw new Declined(refusals.of('no-filter', { name: anchor, known: namesOf(others) }))
+}
+
+function outputs(known: unknown, output: string): string[] {
+  const words = output.split(',').filter((word) => word !== '')
+  // None and ALL say it all; a name is added to other names.
+  if (words.some(saysItAll)) return words
+  const names = (Array.isArray(known) ? known : []).filter((name) => !saysItAll(name))
+  return [...new Set([...names, ...words])]
+}
+
+const saysItAll = (word: unknown) => /^(none|all)$/i.test(String(word))
+
+/** The longest silence, in milliseconds. What is to be silent for ever is a filter's. */
+const SILENCE_MS = 366 * 24 * 3600 * 1000
+
+function addSilence(
+  sections: Sections,
+  { rule: [key, value], until: end, forMs = 0 }: Of<'add-silence'>,
+  now: number,
+): Done {
+  const at = end ?? now + forMs
+  if (at <= now) throw new Declined(refusals.of('silence-past'))
+  if (at - now > SILENCE_MS) throw new Declined(refusals.of('silence-long'))
+  const until = new Date(at).toISOString().replace(/\.\d+Z$/, 'Z')
+  const items = (sections['notifier-silences'] ?? []).filter((item) => Date.parse(String(item.until)) > now)
+  const used = new Set(items.map(({ name }) => name))
+  let n = 1
+  while (used.has(`silence-${n}`)) n += 1
+  const name = `silence-${n}`
+  items.push({ name, rule: { [key]: value }, until })
+  sections['notifier-silences'] = items
+  return done.of('silence-added', { name, key, value, until })
+}
+
+const places = {
+  filter: 'notifier-filters',
+  silence: 'notifier-silences',
+} as const satisfies Record<string, keyof Sections>
+
+function remove(sections: Sections, { what, name }: Of<'del'>): Done {
+  const place = what === 'filter' || what === 'silence' ? places[what] : 'notifier-integrations'
+  const items = sections[place] ?? []
+  const fits = (item: Item) => item.name === name && (place !== 'notifier-integrations' || item.type === what)
+  if (!items.some(fits)) {
+    const known = namesOf(
+      place === 'notifier-integrations' ? items.filter(({ type }) => type === what) : items,
+    )
+    throw new Declined(refusals.of('nothing-called', { what, name, known }))
+  }
+  const users = place === 'notifier-integrations' ? usersOf(sections, name) : []
+  if (users.length > 0) throw new Declined(refusals.of('in-use', { name, filters: users }))
+  sections[place] = items.filter((item) => !fits(item))
+  return done.of('item-deleted', { what, name })
+}
+
+/** The filters that have an integration among their outputs. */
+function usersOf(sections: Sections, integration: string): string[] {
+  return (sections['notifier-filters'] ?? [])
+    .filter(({ output }) => Array.isArray(output) && output.includes(integration))
+    .map(({ name }) => name)
+}
+
+function namesOf(items: readonly Item[]): string[] {
+  return items.map(({ name }) => name)
+}

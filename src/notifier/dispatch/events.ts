@@ -1,0 +1,26 @@
+import { eventIn } from '../../model/events/events.ts'
+import { mayWrite } from '../../model/events/system-events.ts'
+import { changeIn, type LogEntry, linesOf } from '../../model/protocol/batch.ts'
+import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import type { Event } from '../channels/types.ts'
+
+/** An event, and the line of its entry: what a cursor points at. */
+export interface Placed {
+  readonly event: Event
+  readonly line: number
+}
+
+/**
+ * The events that an entry of the log means to an operator, in its order. Pure; what makes no sense means
+ * nothing.
+ */
+export function eventsOf(entry: LogEntry): Placed[] {
+  return linesOf(entry.text).flatMap((text, line) => {
+    const change = changeIn(text)
+    if ((change?.op !== 'P' && change?.op !== 'D') || !mayWrite(change.table, entry.seq)) return []
+    const { table, key } = change
+    const rows = { before: entry.before[line], after: change.op === 'P' ? change.row : undefined }
+    const event = eventIn({ hostname: entry.host, table, key, ...rows }, timeOfEntry(entry.id))
+    return event ? [{ event: { id: `${entry.id}.${line}`, ...event }, line }] : []
+  })
+}

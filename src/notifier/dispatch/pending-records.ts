@@ -1,0 +1,67 @@
+import type { SentRecord } from '../../model/events/notifications.ts'
+import { RECORDS_AT_ONCE } from '../../model/protocol/peer.ts'
+import { readIfThere, replaceFile } from '../../platform/files.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+
+/** Records that are kept at most: a stop of writes makes one an integration, its end another. */
+const KEPT = 1000
+
+/**
+ * What was sent while the store took no writes. The worst events are among it, so it is kept on this server's
+ * disk until the master can write it down; from then on `show notifications` has it.
+ */
+export class Unrecorded {
+  private readonly path: string
+  private readonly log: Log
+  private records: readonly SentRecord[] = []
+
+  constructor(path: string, log: Log) {
+    this.path = path
+    this.log = log
+  }
+
+  /** Takes up what the process before has kept. */
+  load(): void {
+    this.records = kept(this.path)
+  }
+
+  add(records: readonly SentRecord[]): void {
+    this.keep([...this.records, ...records].slice(-KEPT))
+  }
+
+  /**
+   * Has the master write them down, if there are any. One that is written down and not forgotten here,
+   * because this process ends in between, is not written down a second time. Never rejects: they are kept for
+   * the next attempt.
+   * @param record has the master write down these, which are RECORDS_AT_ONCE at most
+   */
+  async settle(record: (records: readonly SentRecord[]) => Promise<unknown>): Promise<void> {
+    try {
+      while (this.records.length > 0) {
+        const some = this.records.slice(0, RECORDS_AT_ONCE)
+        await record(some)
+        this.keep(this.records.filter((one) => !some.includes(one)))
+      }
+    } catch (error) {
+      this.log.info(`what was sent while nothing could be written is not recorded yet: ${sentenceOf(error)}`)
+    }
+  }
+
+  /** A full disk must not keep the notifier from sending. */
+  private keep(records: readonly SentRecord[]): void {
+    this.records = records
+    try {
+      replaceFile(this.path, JSON.stringify(records))
+    } catch (error) {
+      this.log.warning(`what was sent and is not recorded yet is kept in memory only: ${sentenceOf(error)}`)
+    }
+  }
+}
+
+function kept(path: string): SentRecord[] {
+  try {
+    return JSON.parse(readIfThere(path) ?? '[]') as SentRecord[]
+  } catch {
+    return []
+  }
+}

@@ -1,0 +1,116 @@
+import { ago } from '../text/format/duration.ts'
+import { inSeconds } from '../text/format/json-times.ts'
+import { textTable } from '../text/format/table.ts'
+import { receiversOf, shownOf } from './channels/index.ts'
+import { syslogUrl } from './channels/syslog/target.ts'
+import type { NotifierSettings, Rule } from './config/parse.ts'
+import type { LaneStatus } from './dispatch/receiver-queue.ts'
+import type { NotifierStatus } from './status.ts'
+
+/** It says how it is every 2 s; what is older than this, in milliseconds, is told with its age. */
+const BELIEVED_MS = 10_000
+
+/** A receiver is behind by so much now and then although all is well, in milliseconds. */
+const BEHIND_MS = 30_000
+
+export interface NotifierShown {
+  readonly running: boolean
+  /** Whether this server is the master, whose notifier is the one that sends. */
+  readonly master: boolean
+  /** For how long the notifier of another server that is the master has said nothing; absent: it speaks. */
+  readonly masterSilentSeconds?: number | undefined
+  readonly status: NotifierStatus | undefined
+  readonly settings: NotifierSettings
+  /** By the name of the receiver: how much of the log it has still to be told of. */
+  readonly behind: Readonly<Record<string, { readonly behindMs?: number | undefined }>>
+  /** What is wrong with netq.yml here, a line each. */
+  readonly mistakes: readonly string[]
+}
+
+/** `netq config ts show notifier json`: what may be shown to everybody. */
+export function withoutSecrets({ settings, ...rest }: NotifierShown): object {
+  const shown = {
+    ...rest,
+    // Build f0105f5 has `mistakes` inside `status`.
+    status: rest.status && { ...rest.status, mistakes: rest.mistakes },
+    settings: { ...settings, integrations: settings.integrations.map(shownOf) },
+  }
+  return inSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
+}
+
+/** `netq config ts show notifier`. */
+export function settingsText(shown: NotifierShown, logFile: string, now: number): string {
+  const { running, master, masterSilentSeconds, status, settings, behind, mistakes } = shown
+  const sends = !master && masterSilentSeconds === undefined
+  const { filters, silences, logLevel } = settings
+  const receivers = receiversOf(settings).map((receiver) => {
+    const shown: Record<string, string> =
+      receiver.type === 'syslog'
+        ? { file: logFile }
+        : receiver.type === 'syslog-server'
+          ? { server: syslogUrl(receiver.server) }
+          : shownOf(receiver)
+    const { name, type, severity, ...rest } = shown
+    const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
+    const lane = status?.sends
+      ? laneText(status.lanes[receiver.name], now)
+      : toldText(behind[receiver.name]?.behindMs, sends)
+    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), lane]
+  })
+  const parts = [
+    `${doing(shown)}\nLog level: ${logLevel}\n`,
+    ...(running && status && now - status.updated > BELIEVED_MS
+      ? [`It said this ${ago(now - status.updated)} ago, and nothing since: it may hang.\n`]
+      : []),
+    ...mistakes.map((mistake) => `${mistake}\n`),
+    `\n${textTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
+    `\n${textTable(
+      ['Filter', 'Rule', 'Output'],
+      filters.map(({ name, rule, output, terminateOnMatch }) => [
+        name,
+        ruleText(rule),
+        `${typeof output === 'string' ? output : output.join(', ') || 'syslog only'}${terminateOnMatch ? '' : ', and on'}`,
+      ]),
+    )}`,
+  ]
+  const active = silences.filter(({ until }) => until > now)
+  if (active.length > 0) {
+    const rows = active.map(({ name, rule, until }) => [name, ruleText(rule), ago(until - now)])
+    parts.push(`\n${textTable(['Silence', 'Rule', 'Ends In'], rows)}`)
+  }
+  return parts.join('')
+}
+
+function doing({ running, master, masterSilentSeconds: silent, status }: NotifierShown): string {
+  if (!running) {
+    const matters = master ? ', which is the master: nobody is told of anything' : ''
+    return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
+  }
+  if (silent !== undefined)
+    return `netq-notifier is running; that of the master has been silent for ${ago(silent * 1000)}: nobody is told of anything.`
+  if (status?.sends) return 'netq-notifier is running; this server is the master and sends.'
+  return master
+    ? 'netq-notifier is running; this server is the master, and does not send yet.'
+    : 'netq-notifier is running; the master sends, this server would if it became the master.'
+}
+
+function laneText(lane: LaneStatus | undefined, now: number): string {
+  if (!lane) return '-'
+  if (lane.trouble) return `not taken for ${ago(now - lane.trouble.since)}: ${lane.trouble.problem}`
+  const { refused } = lane
+  if (refused && (lane.lastSent ?? 0) <= refused.time)
+    return `the last one refused ${ago(now - refused.time)} ago: ${refused.problem}`
+  return lane.lastSent === undefined ? 'nothing sent yet' : `ok, last sent ${ago(now - lane.lastSent)} ago`
+}
+
+/** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
+function toldText(behindMs: number | undefined, sends: boolean): string {
+  if (behindMs === undefined) return '-'
+  if (behindMs < BEHIND_MS) return sends ? 'told by the master' : 'not told now'
+  return `not told of the last ${ago(behindMs)}${sends ? ": see the master's" : ''}`
+}
+
+function ruleText(rule: Rule): string {
+  const parts = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
+  return parts.join(', ') || '(everything)'
+}

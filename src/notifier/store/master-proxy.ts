@@ -1,0 +1,51 @@
+import type { NotifierAnswer, NotifierQuestion } from '../../model/protocol/peer.ts'
+import { integrationsIn } from './settings-sync.ts'
+import { type MasterStore, type NotifierStore, type SharedSettings, Stale } from './store.ts'
+
+/** The store of this server, the master. */
+export function ownMasterStore(store: NotifierStore): MasterStore {
+  return {
+    settings: () => store.settings(),
+    publish: async (version, text) => store.publish(version, text, await integrationsIn(text)),
+    record: (records) => store.record(records),
+  }
+}
+
+/** The store of another server, whose cts-auth is asked. Rejects with its sentence. */
+export function otherMasterStore(ask: (question: NotifierQuestion) => Promise<NotifierAnswer>): MasterStore {
+  const settingsBy = async (question: NotifierQuestion): Promise<SharedSettings> => {
+    const answer = await ask(question)
+    if ('stale' in answer) throw new Stale(answer.stale)
+    if (!('version' in answer)) throw new Error('the master has answered without the settings')
+    return answer
+  }
+  return {
+    settings: () => settingsBy({ do: 'settings' }),
+    publish: async (version, text) => (await settingsBy({ do: 'publish', version, text })).version,
+    record: async (records) => {
+      await ask({ do: 'record', records: [...records] })
+    },
+  }
+}
+
+/** The part of the master: does what another member asks with the store of otherMasterStore. */
+export async function answerNotifier(
+  question: NotifierQuestion,
+  store: MasterStore,
+): Promise<NotifierAnswer> {
+  switch (question.do) {
+    case 'settings':
+      return store.settings()
+    case 'publish':
+      try {
+        const { text } = question
+        return { version: await store.publish(question.version, text), text }
+      } catch (error) {
+        if (error instanceof Stale) return { stale: error.message }
+        throw error
+      }
+    case 'record':
+      await store.record(question.records)
+      return { recorded: true }
+  }
+}

@@ -1,0 +1,85 @@
+import { eventOf } from '../model/events/events.ts'
+import { happeningOfCluster } from '../model/events/system-events.ts'
+import { isSilent, statuses, takesNoWrites } from '../model/messages/server-status.ts'
+import type { ClusterView } from '../model/protocol/local-api.ts'
+import type { Event } from './channels/types.ts'
+import { CLUSTER } from './observer.ts'
+
+/** Since when nothing could be written, ms since the epoch, and why. */
+export interface Stop {
+  readonly since: number
+  readonly reason: string
+}
+
+/** How long a trouble must last before it is told, in milliseconds: a failover is over sooner. */
+const PATIENCE_MS = 8000
+
+/**
+ * The one trouble that cannot go through the store: that the store takes no writes. The master tells of it
+ * when nothing confirms its writes; any other server when no server is the master. It is told at once, by
+ * this server, once; the id is made from the last mark of the master that this server saw: a restart tells of
+ * the same stop under the same id, and those of several servers lie within seconds of each other (netq_record
+ * reckons with that).
+ */
+export class Alarm {
+  /** The stop that was told, and whose end is to be told. */
+  told: Stop | undefined
+  private since: number | undefined
+  /** The last mark when the trouble was first seen: a later look may have one of after its end already. */
+  private mark = 0
+
+  /** @param told by an earlier life of this process */
+  constructor(told?: Stop) {
+    this.told = told
+  }
+
+  /**
+   * @param reason why nothing can be written, or undefined if it can
+   * @param lastMark when the master last proved that it can be written to, ms since the epoch
+   * @returns an event to be told at once, if there is one
+   */
+  judge(reason: string | undefined, lastMark: number, now: number): Event | undefined {
+    if (reason === undefined) {
+      const { told } = this
+      this.since = undefined
+      this.mark = 0
+      this.told = undefined
+      return (
+        told &&
+        writesEvent({ taken: false, ...told }, { taken: true, reason: null, since: now }, told.since, now)
+      )
+    }
+    this.since ??= now
+    this.mark ||= lastMark
+    if (this.told || now - this.since < PATIENCE_MS) return undefined
+    const since = this.mark || this.since
+    this.told = { since, reason }
+    return writesEvent({ taken: true, reason: null, since: 0 }, { taken: false, reason, since }, since, now)
+  }
+}
+
+/** The server that is the master and, as this view has it, answers. */
+export function answeringMaster({
+  servers,
+  formed,
+  self,
+}: ClusterView): ClusterView['servers'][number] | undefined {
+  // Until the cluster is formed, or with HA off, this server is the one that its agents write to.
+  const members = formed ? servers : servers.filter(({ server }) => server === self)
+  return members.find(({ role, status }) => role === 'master' && !isSilent(status))
+}
+
+/** Why no write is possible as this view has it; undefined if some server is a master that takes them. */
+export function whyNoWrites(view: ClusterView): string | undefined {
+  const master = answeringMaster(view)
+  if (!master) return 'no server is the master, or it does not answer'
+  return takesNoWrites(master.status) ? `${master.server}: ${statuses.words(master.status)}` : undefined
+}
+
+type Writes = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
+
+function writesEvent(before: Writes, after: Writes, since: number, now: number): Event {
+  const change = { hostname: CLUSTER, key: 'writes', before, after }
+  const id = `writes-${since}${after.taken ? '-end' : ''}`
+  return { id, ...eventOf(CLUSTER, now, happeningOfCluster(change)!) }
+}

@@ -1,0 +1,143 @@
+import { koffi, library } from './ffi.ts'
+
+/** From the headers of Linux that x86-64 and arm64 share. */
+const AF_NETLINK = 16
+const SOCK_RAW = 3
+const SOCK_NONBLOCK = 0o4000
+const SOCK_CLOEXEC = 0o2000000
+const SOL_SOCKET = 1
+const SO_RCVBUF = 8
+const SO_RCVBUFFORCE = 33
+const MSG_TRUNC = 0x20
+const ENOBUFS = 105
+const EINTR = 4
+
+/**
+ * What the kernel may keep for us until it is fetched, in bytes: some 25,000 changes of routes. It takes the
+ * memory only while they wait.
+ */
+const KEPT_BYTES = 32 << 20
+/** More than the kernel puts into one message. */
+const MESSAGE_BYTES = 256 << 10
+/**
+ * Messages are fetched this long after the first of them, in milliseconds: 250 wakes for 60,000 routes
+ * instead of 33,000, and a third of the processor time (measured).
+ */
+const GATHER_MS = 20
+/** Others have their turn after so many messages. */
+const AT_ONCE = 2_000
+
+export interface NetlinkEvents {
+  /** One message or several, each with its length in front. The bytes are used again after this returns. */
+  message(bytes: Buffer): void
+  /** All messages that were there have been given. */
+  pause(): void
+  /** The kernel had more to say than it could keep: what it said since the last message is lost. */
+  lost(): void
+}
+
+/** A socket on which the kernel tells of its network: links, addresses, routes, neighbours. */
+export interface NetlinkSocket {
+  /** Gives what has been said until now. */
+  fetch(): void
+  close(): void
+}
+
+/**
+ * Listens to these groups of rtnetlink (RTNLGRP_* of linux/rtnetlink.h, 1 to 32) in the network namespace of
+ * this process. What changes after it resolved is told, whenever it is fetched. Rejects with one sentence if
+ * this system does not let us listen.
+ */
+export async function listenToKernel(
+  groups: readonly number[],
+  events: NetlinkEvents,
+  keptBytes = KEPT_BYTES,
+): Promise<NetlinkSocket> {
+  const [ffi, c] = await Promise.all([koffi(), library('libc.so.6')])
+  const open = c.func('int socket(int domain, int type, int protocol)')
+  const bind = c.func('int bind(int fd, const void *address, uint32_t length)')
+  const receive = c.func('long recv(int fd, void *buffer, size_t length, int flags)')
+  const close = c.func('int close(int fd)')
+  const setOption = c.func(
+    'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
+  )
+  const fd = open(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
+  if (fd < 0) throw new Error(`no netlink socket can be had (errno ${ffi.errno()})`)
+  const size = new Int32Array([keptBytes])
+  // Without the right to administer the network, what the system allows everybody.
+  if (setOption(fd, SOL_SOCKET, SO_RCVBUFFORCE, size, 4) !== 0) setOption(fd, SOL_SOCKET, SO_RCVBUF, size, 4)
+  const address = Buffer.alloc(12)
+  address.writeUInt16LE(AF_NETLINK, 0)
+  address.writeUInt32LE(
+    groups.reduce((mask, group) => (mask | (1 << (group - 1))) >>> 0, 0),
+    8,
+  )
+  if (bind(fd, address, address.length) !== 0) {
+    const errno = ffi.errno()
+    close(fd)
+    throw new Error(`the kernel's news cannot be listened to (errno ${errno})`)
+  }
+
+  const buffer = Buffer.alloc(MESSAGE_BYTES)
+  let timer: NodeJS.Timeout | undefined
+  let closed = false
+  /** Whether more may wait. */
+  const fetch = (most: number): boolean => {
+    for (let n = 0; n < most && !closed; n++) {
+      const length = Number(receive(fd, buffer, buffer.length, MSG_TRUNC))
+      if (length > buffer.length) events.lost()
+      else if (length > 0) events.message(buffer.subarray(0, length))
+      else if (length < 0 && ffi.errno() === ENOBUFS) events.lost()
+      else if (length === 0 || ffi.errno() !== EINTR) {
+        events.pause()
+        return false
+      }
+    }
+    return !closed
+  }
+  const gather = () => {
+    if (fetch(AT_ONCE)) timer = setTimeout(gather, 0)
+    else if (!closed) watch.start({ readable: true }, wake)
+  }
+  const wake = () => {
+    watch.stop()
+    timer = setTimeout(gather, GATHER_MS)
+  }
+  const watch = ffi.node.poll(fd, { readable: true }, wake)
+  return {
+    fetch: () => void fetch(Number.POSITIVE_INFINITY),
+    close: () => {
+      if (closed) return
+      closed = true
+      clearTimeout(timer)
+      watch.close()
+      close(fd)
+    },
+  }
+}
+
+/** The names of this network namespace's interfaces by their indexes. */
+export interface InterfaceNames {
+  /** Undefined: there is none with this index. */
+  nameOf(index: number): string | undefined
+  /** An interface changed: it may have another name. */
+  forget(): void
+}
+
+/** Asks the C library, and each interface once. Rejects where that cannot be loaded. */
+export async function interfaceNames(): Promise<InterfaceNames> {
+  const nameOf = (await library('libc.so.6')).func('void *if_indextoname(uint32_t index, void *name)')
+  const known = new Map<number, string>()
+  const buffer = Buffer.alloc(16)
+  return {
+    forget: () => known.clear(),
+    nameOf: (index) => {
+      const before = known.get(index)
+      if (before !== undefined) return before
+      if (nameOf(index, buffer) === null) return undefined
+      const name = buffer.toString('utf8', 0, buffer.indexOf(0))
+      known.set(index, name)
+      return name
+    },
+  }
+}

@@ -1,0 +1,144 @@
+import { once } from 'node:events'
+import { accessSync, constants } from 'node:fs'
+import { Socket } from 'node:net'
+import { constants as system } from 'node:os'
+import { join } from 'node:path'
+import { getSystemErrorMessage } from 'node:util'
+import { koffi, library } from './ffi.ts'
+
+/** From the headers of the C library that x86-64 and arm64 share. */
+const POSIX_SPAWN_SETSIGDEF = 0x04
+const POSIX_SPAWN_SETSIGMASK = 0x08
+const POSIX_SPAWN_SETSID = 0x80
+const O_RDONLY = 0
+const O_CLOEXEC = 0o2000000
+const WNOHANG = 1
+/** More than a set of signals has, and what attributes or actions of a start have. */
+const STRUCT_BYTES = 512
+
+/** How a program ended: with a status, or by a signal of this name. */
+interface Ending {
+  readonly status: number
+  readonly killedBy: string | undefined
+}
+
+/** A program that was started, in a session of its own. */
+export interface Program {
+  readonly pid: number
+  readonly stdout: Socket
+  readonly stderr: Socket
+  /** Resolves once it has ended, and all that it started has closed its outputs. */
+  readonly ended: Promise<Ending>
+}
+
+/**
+ * Starts a program that has nothing to read. That costs a quarter of what Node's `spawn` does (measured):
+ * Node forks, after which each page of memory that it touches is copied once; the C library lends its memory
+ * to the new process instead, until that has its own. Rejects if it cannot be run.
+ * @returns undefined if there is no such program
+ */
+export async function startProgram(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<Program | undefined> {
+  starting ??= starter()
+  const start = await starting
+  const path = whereIs(argv[0] ?? '', env)
+  return path === undefined ? undefined : start(path, argv, env)
+}
+
+/** Where a program is by the folders of this environment; undefined: in none. */
+export function whereIs(program: string, env: NodeJS.ProcessEnv): string | undefined {
+  if (program.includes('/')) return program
+  const folders = (env.PATH ?? '').split(':').filter(Boolean)
+  return folders.map((folder) => join(folder, program)).find(isExecutable)
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK)
+    return true
+  } catch {
+    return false
+  }
+}
+
+type Start = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => Program | undefined
+let starting: Promise<Start> | undefined
+
+async function starter(): Promise<Start> {
+  const [ffi, c] = await Promise.all([koffi(), library('libc.so.6')])
+  const pipe = c.func('int pipe2(void *ends, int flags)')
+  const close = c.func('int close(int fd)')
+  const spawn = c.func(
+    'int posix_spawn(void *pid, const char *path, void *actions, void *how, const char **argv, const char **env)',
+  )
+  const begin = c.func('int posix_spawn_file_actions_init(void *actions)')
+  const destroy = c.func('int posix_spawn_file_actions_destroy(void *actions)')
+  const open = c.func(
+    'int posix_spawn_file_actions_addopen(void *actions, int fd, const char *path, int flags, uint32_t mode)',
+  )
+  const duplicate = c.func('int posix_spawn_file_actions_adddup2(void *actions, int fd, int as)')
+  const wait = c.func('int waitpid(int pid, void *status, int options)')
+
+  const attributes = Buffer.alloc(STRUCT_BYTES)
+  c.func('int posix_spawnattr_init(void *attributes)')(attributes)
+  // Node ignores SIGPIPE, and a program would inherit that.
+  c.func('int posix_spawnattr_setsigdefault(void *attributes, const void *signals)')(
+    attributes,
+    Buffer.alloc(STRUCT_BYTES, 0xff),
+  )
+  c.func('int posix_spawnattr_setflags(void *attributes, short flags)')(
+    attributes,
+    POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID,
+  )
+
+  /** Who waits for the end of which process. */
+  const waiting = new Map<number, (ending: Ending) => void>()
+  process.on('SIGCHLD', () => {
+    const status = new Int32Array(1)
+    for (const [pid, tell] of waiting) {
+      if (wait(pid, status, WNOHANG) !== pid) continue
+      waiting.delete(pid)
+      tell(endingOf(status[0]!))
+    }
+  })
+
+  const failure = (errno: number) => new Error(getSystemErrorMessage(-errno))
+  return (path, argv, env) => {
+    const [output, complaint] = [new Int32Array(2), new Int32Array(2)]
+    if (pipe(output, O_CLOEXEC) !== 0 || pipe(complaint, O_CLOEXEC) !== 0) {
+      const errno = ffi.errno()
+      for (const fd of output) if (fd !== 0) close(fd)
+      throw failure(errno)
+    }
+    const pid = new Int32Array(1)
+    const actions = Buffer.alloc(STRUCT_BYTES)
+    begin(actions)
+    open(actions, 0, '/dev/null', O_RDONLY, 0)
+    duplicate(actions, output[1], 1)
+    duplicate(actions, complaint[1], 2)
+    const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`)
+    const errno = spawn(pid, path, actions, attributes, [...argv, null], [...variables, null]) as number
+    destroy(actions)
+    close(output[1])
+    close(complaint[1])
+    const stdout = new Socket({ fd: output[0]!, readable: true })
+    const stderr = new Socket({ fd: complaint[0]!, readable: true })
+    if (errno !== 0) {
+      stdout.destroy()
+      stderr.destroy()
+      if (errno === system.errno.ENOENT) return undefined
+      throw failure(errno)
+    }
+    const gone = new Promise<Ending>((resolve) => waiting.set(pid[0]!, resolve))
+    const closed = [stdout, stderr].map((stream) => once(stream, 'close'))
+    return { pid: pid[0]!, stdout, stderr, ended: Promise.all(closed).then(() => gone) }
+  }
+}
+
+function endingOf(status: number): Ending {
+  const signal = status & 0x7f
+  const name = Object.entries(system.signals).find(([, number]) => number === signal)?.[0]
+  return { status: (status >> 8) & 0xff, killedBy: signal === 0 ? undefined : (name ?? `signal ${signal}`) }
+}

@@ -1,0 +1,74 @@
+import { type IncomingMessage, request } from 'node:http'
+import { amount } from '../../text/format/units.ts'
+import { refusedIn } from '../../text/parse/problem.ts'
+import { textWithin } from './body.ts'
+
+/** How long a daemon of this server may take, in milliseconds: cts-auth asks the other servers first. */
+const ANSWER_MS = 5000
+/** The most that an answer may have, in bytes: what a support archive collects has some 100 kB. */
+const ANSWER_BYTES = 16_000_000
+
+/** What is taken for an answer. */
+interface Expected<T> {
+  /** The most that it may have, in bytes. */
+  readonly bytes?: number
+  /**
+   * What it must be; without it the caller takes whatever is JSON. Another version of the daemon may answer.
+   */
+  readonly as?: { parse(value: unknown): T }
+}
+
+/**
+ * Asks a daemon on its unix socket, by POST; resolves to its JSON. Rejects with a sentence if it does not
+ * answer well.
+ * @param ms how long it may take
+ */
+export function ask<T>(
+  socketPath: string,
+  path: string,
+  body: object = {},
+  ms = ANSWER_MS,
+  { bytes = ANSWER_BYTES, as }: Expected<T> = {},
+): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const headers = { 'content-type': 'application/json' }
+    // A connection of its own: one that was kept could end at the moment of the question, and would not show
+    // whether the daemon still takes new ones.
+    const options = { socketPath, path, method: 'POST', timeout: ms, headers, agent: false }
+    const call = request(options, (reply) => {
+      answerIn(reply, socketPath, path, { bytes, as }).then(resolve, reject)
+    })
+    call.on('timeout', () => call.destroy(new Error(`${socketPath} did not answer within ${ms / 1000} s`)))
+    call.on('error', (error) => reject(inWords(error, socketPath)))
+    call.end(JSON.stringify(body))
+  })
+}
+
+/** Who is told of it knows what a socket is, and not what ECONNRESET is. */
+function inWords(error: Error & { code?: string }, socketPath: string): Error {
+  const why = { ENOENT: 'is not there', ECONNREFUSED: 'has nobody who listens', ECONNRESET: 'hung up' }
+  const known = Object.entries(why).find(([code]) => code === error.code)?.[1]
+  return known === undefined ? error : new Error(`${socketPath} ${known}`, { cause: error })
+}
+
+async function answerIn<T>(
+  reply: IncomingMessage,
+  socketPath: string,
+  path: string,
+  { bytes, as }: { bytes: number; as: Expected<T>['as'] },
+): Promise<T> {
+  const text = await textWithin(reply, bytes)
+  if (text === undefined) throw new Error(`${socketPath} answered more than ${amount(bytes, 'B')}`)
+  if (reply.statusCode !== 200) throw new Error(refusedIn(text).sentence || `status ${reply.statusCode}`)
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch {
+    throw new Error(`${socketPath} answered what is not JSON`)
+  }
+  try {
+    return as ? as.parse(value) : (value as T)
+  } catch {
+    throw new Error(`${socketPath} answered something else than what ${path} is`)
+  }
+}

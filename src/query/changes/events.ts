@@ -1,0 +1,61 @@
+import type { Transition } from '../../history/read/change-scan.ts'
+import { eventIn, type Told } from '../../model/events/events.ts'
+import { SEVERITIES } from '../../model/events/notifications.ts'
+import { OBSERVED } from '../../model/events/system-events.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import { EVENT_TYPES } from '../../tables/core/table.ts'
+import { tables } from '../../tables/index.ts'
+import { ago } from '../../text/format/duration.ts'
+import { type Asked, answerOf, type Question } from '../core/handler.ts'
+import { flag, oneOf, seconds, text } from '../core/json-schema.ts'
+import { foundBetween } from './range.ts'
+
+/** Of whose changes an operator is told. */
+const telling = tables.filter(({ happening }) => happening)
+
+/** What happened, by the same rules as the notifier tells it. */
+export const eventsQuestion: Question = {
+  name: ownLines.events.name,
+  command: {
+    line: ownLines.events,
+    records: {
+      name: 'events',
+      fields: {
+        time: seconds,
+        hostname: text,
+        type: oneOf(...EVENT_TYPES),
+        severity: oneOf(...SEVERITIES),
+        message: text,
+        subject: text,
+        recovers: flag,
+      },
+    },
+  },
+  async answer(asked, from, now) {
+    const take = asksOf(asked)
+    const { found, count, isCut, notes } = await foundBetween(telling, asked, from, now, take, OBSERVED)
+    const listing = {
+      name: 'events',
+      count,
+      isCut,
+      heads: ['When', 'Severity', 'Type', 'Message'],
+      cells: () =>
+        found.map(({ time, severity, type, message }) => [ago(now - time), severity, type, message]),
+      records: () => found.map((event) => ({ ...event, time: event.time / 1000 })),
+    }
+    return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+  },
+}
+
+/** The event of a change, if it is one that is asked for. */
+function asksOf({ args }: Asked): (change: Transition) => Told | undefined {
+  const isAsked = (word: string) => args[word.toLowerCase()] === true
+  const least = SEVERITIES.findIndex(isAsked)
+  const type = EVENT_TYPES.find(isAsked)
+  return (change) => {
+    // Whoever decommissioned a host knows that its links are gone.
+    const event = change.withHost ? undefined : eventIn(change, change.at)
+    if (!event || SEVERITIES.indexOf(event.severity) < least) return undefined
+    return type === undefined || event.type === type ? event : undefined
+  }
+}

@@ -1,0 +1,104 @@
+import { cellOf } from '../../tables/core/columns.ts'
+import type { Row, Table } from '../../tables/core/table.ts'
+import { shownAs } from '../../tables/index.ts'
+import { ago } from '../../text/format/duration.ts'
+import { clipped } from '../../text/format/table.ts'
+import { text } from '../core/json-schema.ts'
+import { differences } from './field-diff.ts'
+import type { Changed } from './range.ts'
+import { changeFields, changeRecord, dbState } from './table-changes.ts'
+
+/** Of a row that is new or gone, so much of what it says. */
+const SHORT = 50
+const [NEW, GONE] = ['new', 'gone']
+
+/** A change in a line that is understood by itself, whichever table it is of. */
+function summary({ table, before, after }: Pick<Changed, 'table' | 'before' | 'after'>): string {
+  if (before && after) return differences(before.row, after.row, table.fields).join(', ')
+  const about = after ? NEW : GONE
+  const said = sayingOf(table, (after ?? before)!.row)
+  return said === '' ? about : `${about}: ${said}`
+}
+
+/** What a row says besides what it is of. */
+function sayingOf(table: Table, row: Row): string {
+  const texts = table.fields
+    .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
+    .map((field) => cellOf(row[field]))
+    .filter((one) => one !== '' && one !== 'default')
+  return clipped(texts.join(', '), SHORT)
+}
+
+/** Changes that say the same, on the screen. */
+interface Together {
+  readonly first: Changed
+  readonly what: string
+  readonly summary: string
+}
+
+/**
+ * A line a change; but where many rows of a table of a host became the same, as when a link takes all routes
+ * along, one for all of them.
+ * @param of what else has to be the same
+ */
+export function together(found: readonly Changed[], of: (change: Changed) => string): Together[] {
+  const groups: { readonly alike: string; readonly first: Changed; more: number }[] = []
+  for (const change of found) {
+    const { before, after, hostname, table } = change
+    const became = before && after ? summary(change) : dbState(change)
+    const alike = [hostname, table.name, became, of(change)].join('\t')
+    const last = groups.at(-1)
+    if (last?.alike === alike) last.more++
+    else groups.push({ alike, first: change, more: 0 })
+  }
+  return groups.map(({ first, more }) => {
+    const what = whatOf(first)
+    const { before, after } = first
+    if (more === 0) return { first, what, summary: summary(first) }
+    return {
+      first,
+      what: `${what} and ${more} more`,
+      summary: before && after ? summary(first) : before ? GONE : NEW,
+    }
+  })
+}
+
+export const HEADS = ['When', 'Hostname', 'Table', 'What', 'Change']
+
+/** Changes of whatever table and host, as the screens have them. */
+export function cellsOf(found: readonly Changed[], now: number): string[][] {
+  const when = ({ changed }: Changed) => ago(now - changed)
+  return together(found, when).map(({ first, what, summary: change }) => [
+    when(first),
+    first.hostname,
+    shownAs(first.table.name),
+    what,
+    change,
+  ])
+}
+
+/** What a row is of, as an operator calls it. */
+function whatOf({ table, before, after }: Changed): string {
+  const { row } = (after ?? before)!
+  if (table.called) return table.called(row)
+  const parts = table.keys.map((field) => cellOf(row[field]))
+  return parts.filter((part) => part !== '' && part !== 'default').join(' ')
+}
+
+/** As JSON has it. */
+export function summaryRecord(change: Changed): Record<string, unknown> {
+  const { before, after, lastChanged } = changeRecord(change)
+  const { hostname, table } = change
+  return {
+    hostname,
+    table: shownAs(table.name),
+    what: whatOf(change),
+    dbState: dbState(change),
+    change: summary(change),
+    before,
+    after,
+    lastChanged,
+  }
+}
+
+export const summaryFields = { hostname: text, table: text, what: text, change: text, ...changeFields }

@@ -1,0 +1,88 @@
+import { checkLines } from '../../../model/queries/check-specs.ts'
+import { keyOf, type Row } from '../../../tables/core/table.ts'
+import { link } from '../../../tables/link/link.ts'
+import { bgp } from '../../../tables/routing/bgp.ts'
+import { bgpDetails } from '../../../tables/routing/bgp-details.ts'
+import { evpn as table } from '../../../tables/routing/evpn.ts'
+import { sameOnAll } from '../engine/consistency.ts'
+import type { Evidence } from '../engine/snapshot.ts'
+import { type Check, judgeRows } from '../engine/types.ts'
+import { places } from './evpn-mac-consistency.ts'
+
+const about = ({ vni }: Row) => ({ vni: String(vni) })
+const of = ({ vni }: Row) => String(vni)
+
+/** Whether a session is established of which no end is known to leave EVPN out. */
+function hasSession(evidence: Evidence, hostname: string): boolean {
+  const lacks = (families: unknown) => Array.isArray(families) && !families.includes('l2VpnEvpn')
+  const details = evidence.rows(bgpDetails, hostname) ?? []
+  const others = details.filter(({ row }) => lacks(row.sentFamilies) || lacks(row.receivedFamilies))
+  const without = new Set(others.map(({ row }) => keyOf(bgp, row)))
+  const sessions = evidence.rows(bgp, hostname) ?? []
+  return sessions.some(({ row }) => row.state === 'established' && !without.has(keyOf(bgp, row)))
+}
+
+export const evpn: Check = {
+  line: checkLines.evpn,
+  reads: [table, link, bgp, bgpDetails],
+  columns: [['VNI', 'vni']],
+  summary: [
+    ['Total Nodes', 'checkedNodeCount', 'nodes'],
+    ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
+    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
+    ['Total VNIs', 'checkedVnisCount', 'things'],
+    ['Failed VNIs', 'failedVnisCount', 'failedThings'],
+  ],
+  tests: [
+    {
+      name: 'Kernel and Duplicates',
+      needs: [table],
+      judge: (evidence) => (hostname) =>
+        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
+          const duplicates = Array.isArray(row.duplicates) ? row.duplicates : []
+          if (row.inKernel === false)
+            return { verdict: 'failed', about: about(row), reason: 'the kernel has no interface for it' }
+          if (duplicates.length === 0) return undefined
+          return { verdict: 'failed', about: about(row), reason: `on two VTEPs: ${duplicates.join(', ')}` }
+        }),
+    },
+    {
+      // Where EVPN does not announce what is there, or the kernel learns besides it, hosts come and go.
+      name: 'Announcement and Learning',
+      needs: [table, link],
+      judge: (evidence) => (hostname) =>
+        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
+          const failed = (reason: string) => ({ verdict: 'failed', about: about(row), reason }) as const
+          if (row.advertiseAll === false) return failed('not announced: advertise-all-vni is off')
+          const [port] = evidence.rowsWith(link, hostname, 'interface', row.interface)
+          return port?.row.learning === true
+            ? failed(`${row.interface} learns addresses by itself, besides EVPN`)
+            : undefined
+        }),
+    },
+    sameOnAll({ name: 'VNI Type Consistency', table, of, field: 'type', word: 'type', about }),
+    // Only an L3 VNI stands for one VRF everywhere.
+    sameOnAll({
+      name: 'VRF Consistency',
+      table,
+      of: (row) => (row.type === 'L3' ? of(row) : undefined),
+      field: 'vrf',
+      word: 'VRF',
+      about,
+    }),
+    places,
+    {
+      // One is enough here: `check bgp` judges each.
+      name: 'EVPN BGP Session',
+      needs: [table, bgp, bgpDetails],
+      judge: (evidence) => (hostname) => {
+        const isTold = hasSession(evidence, hostname)
+        return judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) =>
+          isTold
+            ? undefined
+            : { verdict: 'failed', about: about(row), reason: 'no BGP session with EVPN is established' },
+        )
+      },
+    },
+  ],
+}

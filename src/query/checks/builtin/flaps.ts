@@ -1,0 +1,100 @@
+import { eachHost, eachTransition } from '../../../history/read/change-scan.ts'
+import { stateAt } from '../../../history/read/snapshot-reader.ts'
+import { storedRow } from '../../../store/read/stored-row.ts'
+import { link } from '../../../tables/link/link.ts'
+import { linkHappening } from '../../../tables/link/link-events.ts'
+import { ago } from '../../../text/format/duration.ts'
+import { changedIn } from '../../changes/range.ts'
+import type { KnownSpan, PastKept } from '../../core/handler.ts'
+import { isPort } from '../engine/link-pairs.ts'
+import type { Evidence, LostLinks } from '../engine/snapshot.ts'
+import type { Finding, Test } from '../engine/types.ts'
+
+/** A link that is lost so often within this time is flapping: whoever moves a cable does it less often. */
+const TIMES = 5
+const WITHIN_MS = 3_600_000
+/** Where many links changed, the past is looked through for so long, in milliseconds. */
+const LOOK_MS = 4000
+/** A past begins a moment after the network that it is of, and is as much behind; milliseconds. */
+const SLACK_MS = 60_000
+
+/** Links that come and go, of which a check that looks at them while they are up would know nothing. */
+export const flaps: Test = {
+  name: 'Flaps',
+  needs: [link],
+  isOfPast: true,
+  judge: (evidence) => (hostname) => {
+    const ports = (evidence.rows(link, hostname) ?? []).filter(isPort)
+    const { lost, why } = evidence.flaps?.get(hostname) ?? {}
+    const findings = ports.flatMap(({ row }): Finding[] => {
+      const times = lost?.get(String(row.interface)) ?? []
+      if (times.length < TIMES) return []
+      const reason = `its link was lost ${times.length} times within an hour`
+      return [
+        { verdict: 'failed', about: { interface: String(row.interface) }, reason, since: times.at(-1)! },
+      ]
+    })
+    if (why !== undefined)
+      findings.push({ verdict: 'unknown', about: {}, reason: `how often it lost links: ${why}` })
+    return { of: ports.length, findings }
+  },
+}
+
+/**
+ * How often links were lost in the last hour, by their hosts. A port that did not change in that while has
+ * lost none: only where some did is the past asked.
+ */
+export async function lostLinks(evidence: Evidence, past: PastKept): Promise<ReadonlyMap<string, LostLinks>> {
+  const [from, to] = [evidence.at - WITHIN_MS, evidence.at]
+  const changed = evidence.hostnames.filter((hostname) =>
+    evidence.rows(link, hostname)?.some((stored) => isPort(stored) && stored.agentTime > from),
+  )
+  const found = new Map<string, LostLinks>()
+  let why = 'too many changed'
+  try {
+    if (changed.length === 0) return found
+    const known = past.between({ from, to }, to)
+    await eachHost(changed, performance.now() + LOOK_MS, (hostname) =>
+      found.set(hostname, lostOn(hostname, from, known)),
+    )
+  } catch {
+    // It is kept by another service. What else is judged has no need of it.
+    why = 'the past cannot be read'
+  }
+  for (const hostname of changed) if (!found.has(hostname)) found.set(hostname, { lost: new Map(), why })
+  return found
+}
+
+function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
+  const losses: { readonly name: string; readonly at: number }[] = []
+  eachTransition(known.file, hostname, [link.name], known, (transition) => {
+    const { before, after, changed } = changedIn(transition) ?? {}
+    if (!before || !after || !isPort(after)) return
+    // As the notifier tells it: what an administrator shuts down is not lost.
+    const happening = linkHappening({ hostname, before: before.row, after: after.row })
+    if (happening?.severity === 'ERROR') losses.push({ name: String(after.row.interface), at: changed! })
+  })
+  const byName = [...Map.groupBy(losses, ({ name }) => name)]
+  const lost = new Map(byName.map(([name, all]) => [name, all.map(({ at }) => at)]))
+  const why = whyMore(hostname, from, known)
+  return { lost, ...(why === undefined ? {} : { why }) }
+}
+
+/** Why links may have been lost more often than is known; undefined: they were not. */
+function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
+  const end = file.marks()?.until ?? 0
+  if (end < to - SLACK_MS) return `the past ends ${ago(to - end)} ago`
+  const gaps = file.gaps().filter((gap) => gap.from < to)
+  const lasting = gaps.find(({ until }) => until > to)
+  if (lasting) return lasting.why
+  const begins = [known.from, file.wholeSince(hostname, to)(link.name), ...gaps.map(({ until }) => until)]
+  const begin = Math.max(...begins.filter((ms) => ms <= to))
+  if (begin <= from) return undefined
+  const changes = [...stateAt(file, hostname, link.name, begin).values()].flatMap(({ changed, row }) => {
+    const stored = storedRow(hostname, { taken: begin, changed, row })
+    return stored && isPort(stored) ? changed : []
+  })
+  // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
+  const isOpen = changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - SLACK_MS)
+  return isOpen ? `the past begins ${ago(to - begin)} ago` : undefined
+}

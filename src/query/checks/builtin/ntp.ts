@@ -1,0 +1,35 @@
+import { checkLines } from '../../../model/queries/check-specs.ts'
+import { ntp as table } from '../../../tables/host/ntp.ts'
+import { type Check, judgeRows } from '../engine/types.ts'
+
+export const ntp: Check = {
+  line: checkLines.ntp,
+  reads: [table],
+  columns: [['NTP App', 'ntpApp']],
+  summary: [
+    ['Total Nodes', 'totalNodeCount', 'nodes'],
+    ['Checked Nodes', 'checkedNodeCount', 'things'],
+    ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
+    ['failed NTP Nodes', 'failedNodeCount', 'failedNodes'],
+  ],
+  tests: [
+    {
+      name: 'NTP Sync',
+      needs: [table],
+      judge: (evidence) => (hostname) => {
+        const rows = evidence.rows(table, hostname) ?? []
+        if (rows.length === 0)
+          return { of: 0, findings: [{ verdict: 'unknown', about: {}, reason: 'it has no time daemon' }] }
+        return judgeRows(rows, ({ row }) =>
+          row.ntpSync === 'yes'
+            ? undefined
+            : {
+                verdict: 'failed',
+                about: { ntpApp: String(row.ntpApp) },
+                reason: 'the clock is not in sync',
+              },
+        )
+      },
+    },
+  ],
+}

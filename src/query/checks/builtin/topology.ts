@@ -1,0 +1,104 @@
+import { notes } from '../../../model/messages/warnings.ts'
+import { checkLines } from '../../../model/queries/check-specs.ts'
+import type { StoredRow } from '../../../tables/core/table.ts'
+import { link } from '../../../tables/link/link.ts'
+import { lldp } from '../../../tables/link/lldp.ts'
+import type { Cable } from '../../../text/net/cable.ts'
+import { canonicalHost } from '../../../text/net/hostname.ts'
+import { ENDS, LINKS_COUNTED } from '../engine/link-pairs.ts'
+import type { Evidence } from '../engine/snapshot.ts'
+import type { Check, Finding, Test } from '../engine/types.ts'
+
+/** Whether the cables are where the blueprint of the operators has them, by what LLDP hears. */
+export const topology: Check = {
+  line: checkLines.topology,
+  reads: [lldp, link],
+  columns: ENDS,
+  summary: LINKS_COUNTED,
+  tests: [],
+  async prepared({ blueprint }) {
+    const cables = await blueprint()
+    return {
+      ...topology,
+      tests: [cabling(cables ?? [])],
+      nodes: (hasAgent) => cables?.flatMap((cable) => nodesUnseen(cable, hasAgent)) ?? [],
+      ...(cables ? {} : { lacks: notes.of('no-blueprint') }),
+    }
+  },
+}
+
+/** Of a cable between two nodes without an agent nothing is known. */
+function nodesUnseen([node, , peer]: Cable, hasAgent: (name: string) => boolean): string[] {
+  return hasAgent(node) || hasAgent(peer) ? [] : [node]
+}
+
+function cabling(cables: readonly Cable[]): Test {
+  return {
+    name: 'Blueprint',
+    needs: [lldp, link],
+    judge(evidence) {
+      const ends = cables.flatMap(([node, port, peer, peerPort]): Cable[] => [
+        [node, port, peer, peerPort],
+        [peer, peerPort, node, port],
+      ])
+      const byHost = Map.groupBy(ends, ([node]) => evidence.hostCalled(node))
+      return (hostname) => {
+        const own = byHost.get(hostname) ?? []
+        return { of: own.length, findings: own.flatMap((end) => wrongWith(evidence, hostname, end) ?? []) }
+      }
+    },
+  }
+}
+
+function wrongWith(
+  evidence: Evidence,
+  hostname: string,
+  [, port, peer, peerPort]: Cable,
+): Finding | undefined {
+  const heard = (evidence.rows(lldp, hostname) ?? []).filter(({ row }) =>
+    isPort(evidence, hostname, port, String(row.interface)),
+  )
+  const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
+  const host = evidence.hostCalled(peer)
+  if (heard.some((one) => isEnd(evidence, one, peer, peerPort))) return undefined
+  const [other] = heard
+  if (other) {
+    const { peerHostname, peerInterface } = other.row
+    return {
+      verdict: 'failed',
+      about,
+      reason: `it leads to ${peerHostname} ${peerInterface}`,
+      since: other.agentTime,
+    }
+  }
+  // Who does not speak LLDP, or is not heard, may well be there.
+  if (host === undefined) return { verdict: 'unknown', about, reason: 'nobody is heard there by LLDP' }
+  if (!evidence.rows(lldp, host))
+    return { verdict: 'unknown', about, reason: `${host}: ${evidence.whyUnknown(lldp, host)}` }
+  const [own] = evidence.rowsWith(link, hostname, 'interface', port)
+  return {
+    verdict: 'failed',
+    about,
+    reason: 'nobody is heard there by LLDP',
+    ...(own && { since: own.agentTime }),
+  }
+}
+
+/** Whether a neighbour is this interface of this node: LLDP may name it with a domain, or by its MAC. */
+function isEnd(evidence: Evidence, { row }: StoredRow, peer: string, port: string): boolean {
+  const said = String(row.peerHostname)
+  const host = evidence.hostCalled(said)
+  const isHost = host === undefined ? shortOf(said) === shortOf(peer) : host === evidence.hostCalled(peer)
+  return isHost && isPort(evidence, host ?? said, port, String(row.peerInterface))
+}
+
+/** Whether two names are of one interface: either may be its MAC address. */
+function isPort(evidence: Evidence, hostname: string, one: string, other: string): boolean {
+  if (one.toLowerCase() === other.toLowerCase()) return true
+  // Not one's against the other's: the members of a bond have the same.
+  const hasAddress = (name: string, address: string) =>
+    evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
+  return hasAddress(one, other) || hasAddress(other, one)
+}
+
+const shortOf = (name: string) => canonicalHost(name).split('.')[0]

@@ -1,0 +1,95 @@
+import { type Note, notes } from '../../../model/messages/warnings.ts'
+import type { QueryCheck } from '../../../model/settings/custom-check.ts'
+import { sentenceOf } from '../../../platform/log.ts'
+import type { Table } from '../../../tables/core/table.ts'
+import { clipped } from '../../../text/format/table.ts'
+import { without } from '../../../text/parse/difference.ts'
+import type { Sources } from '../../core/handler.ts'
+import { type Found, queried } from '../../sql/engine-client.ts'
+import { type About, Loading } from '../../sql/loader.ts'
+import { judgedFields, views } from '../../sql/views.ts'
+import type { Evidence, Selected } from '../engine/snapshot.ts'
+import type { Finding, Test } from '../engine/types.ts'
+
+/** What all queries of one judgement may take together, and each of memory, in MiB. */
+const LIMITS = { seconds: 20, memory: 512 }
+/** Letters of what a failure is about. */
+const LONGEST = 200
+
+/** A test that fails for each row of an operator's query, on the host that the row names. */
+export function queryTest({ name, query, message }: QueryCheck): Test {
+  return {
+    name,
+    query,
+    needs: [],
+    judge: (evidence) => (hostname) => {
+      const { tables, rows, why } = evidence.selected!.get(query)!
+      const unknown = (reason: string): Finding => ({ verdict: 'unknown', about: {}, reason })
+      const unread = tables.find((table) => !evidence.rows(table, hostname))
+      if (unread) return { of: 0, findings: [unknown(evidence.whyUnknown(unread, hostname))] }
+      const failed = (rows.get(hostname) ?? []).map(
+        (what): Finding => ({ verdict: 'failed', about: what === '' ? {} : { what }, reason: message }),
+      )
+      if (why === undefined) return { of: Math.max(1, failed.length), findings: failed }
+      return { of: failed.length, findings: [...failed, unknown(why)] }
+    },
+  }
+}
+
+/**
+ * What the queries of these tests select at the moment of the evidence, by their texts. Never rejects: one
+ * that cannot be answered says why.
+ */
+export async function selectedBy(
+  tests: readonly Test[],
+  evidence: Evidence,
+  from: Sources,
+): Promise<ReadonlyMap<string, Selected>> {
+  const all = new Map<string, Selected>()
+  const end = performance.now() + 1000 * LIMITS.seconds
+  for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
+    // One that is slow leaves the others as much.
+    const seconds = Math.round((end - performance.now()) / 2000)
+    const failed = (error: unknown) => notSelected(`its query has no answer: ${sentenceOf(error)}`)
+    if (seconds < 1) all.set(sql, notSelected('other queries have taken all the time'))
+    else all.set(sql, await selectedOnce(sql, seconds, evidence, from).catch(failed))
+  }
+  return all
+}
+
+const notSelected = (why: string): Selected => ({ tables: [], rows: new Map(), why })
+
+/** That changes are missing. */
+const LACKING: readonly Note['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+
+async function selectedOnce(
+  sql: string,
+  seconds: number,
+  evidence: Evidence,
+  from: Sources,
+): Promise<Selected> {
+  let tables: readonly Table[] = []
+  let about!: About
+  const load: Parameters<typeof queried>[1] = async (reads, put) => {
+    tables = views.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
+    about = await new Loading({ args: {} }, from, evidence.at).load(reads, put)
+  }
+  const found = await queried({ sql, views: judgedFields }, load, { ...LIMITS, seconds })
+  if (found.isCut || about.isCut) return notSelected('its query has more rows than there is room for')
+  const lacking = about.notes.find(({ code }) => LACKING.includes(code))
+  const unknown = evidence.hostnames.find((one) => tables.some((table) => !evidence.rows(table, one)))
+  if (found.compares && lacking) return notSelected(notes.words(lacking))
+  if (found.compares && unknown)
+    return notSelected(`its query compares rows, and those of ${unknown} are not known`)
+  const rows = rowsByHost(found)
+  const [stranger] = without([...rows.keys()], about.hosts)
+  if (stranger === undefined) return { tables, rows, why: lacking && notes.words(lacking) }
+  return { tables, rows, why: `its query names ${clipped(stranger, LONGEST)}, which has no agent` }
+}
+
+function rowsByHost({ columns, rows }: Found): Selected['rows'] {
+  const at = columns.indexOf('hostname')
+  const what = (row: Found['rows'][number]) => clipped(row.toSpliced(at, 1).join(' '), LONGEST)
+  const byHost = Map.groupBy(rows, (row) => String(row[at]))
+  return new Map([...byHost].map(([hostname, its]) => [hostname, its.map(what)]))
+}

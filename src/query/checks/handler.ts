@@ -1,0 +1,203 @@
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { type Note, notesJson } from '../../model/messages/warnings.ts'
+import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
+import { ago } from '../../text/format/duration.ts'
+import { textTable } from '../../text/format/table.ts'
+import { cellsOf, HEADS, summaryFields, summaryRecord } from '../changes/summary.ts'
+import type { Asked, Content, Question } from '../core/handler.ts'
+import { number, oneOf, type Records, seconds, secondsOrNull, text, textOrNull } from '../core/json-schema.ts'
+import { against, type Comparison, comparedSchema } from './compare.ts'
+import type { Found, Result, SuppressedFailure } from './engine/evaluate.ts'
+import { judgement } from './engine/run.ts'
+import type { Check, Verdict } from './engine/types.ts'
+import { type Explanation, explain } from './explain.ts'
+import { numbered } from './render-numbered.ts'
+
+/** The exit status of a check, for pipelines. */
+export const EXIT_OF: Readonly<Record<Verdict, number>> = {
+  passed: EXIT.done,
+  failed: EXIT.no,
+  unknown: EXIT.unjudged,
+}
+export const VERDICTS: readonly Verdict[] = ['passed', 'failed', 'unknown']
+
+/** The question that a check is. */
+export function questionOf(declared: Check): Question {
+  return {
+    name: declared.line.name,
+    command: { line: declared.line, records: recordsOf(declared) },
+    judges: true,
+    async answer(asked, from, at) {
+      const { args } = asked
+      if (args.numbered === true && (args.explain === true || args.against === true))
+        throw new Declined(refusals.of('numbered-alone'))
+      const check = (await declared.prepared?.(from)) ?? declared
+      const judged = await judgement([check], asked, from, at)
+      const { results, evidence, notes } = judged
+      const [result] = results as [Result]
+      const compared =
+        asked.args.against === true ? await against([check], judged, asked, from, at) : undefined
+      const explained =
+        asked.args.explain === true && result.failed.length > 0
+          ? await explain(check, result.failed, evidence, from.past.between({ from: 0, to: at }, at))
+          : undefined
+      const lacks = check.lacks ? [check.lacks] : []
+      const all = [...notes, ...lacks, ...(explained?.notes ?? []), ...(compared?.notes ?? [])]
+      const content =
+        asked.args.numbered === true
+          ? numbered({ check, result, evidence }, all, asked, (found) =>
+              tableOf(check, found, changedAgo(at)),
+            )
+          : contentOf({ check, result, explained, compared, at }, all, asked)
+      return { ...content, notes: all, exit: compared?.exit ?? EXIT_OF[result.verdict] }
+    },
+  }
+}
+
+interface Checked {
+  readonly check: Check
+  readonly result: Result
+  /** Where it was asked for, and something failed. */
+  readonly explained: Explanation | undefined
+  /** Where an earlier moment was named. */
+  readonly compared: Comparison | undefined
+  readonly at: number
+}
+
+function contentOf(checked: Checked, notes: readonly Note[], { args }: Asked): Content {
+  return args.json === true
+    ? { json: checkJson(checked, notes) }
+    : { text: checked.compared?.text ?? screenOf(checked) }
+}
+
+function screenOf({ check, result, explained, at }: Checked): string {
+  const { counts, failed, suppressed, unknown, verdict, tests } = result
+  const changed = changedAgo(at)
+  const summary = check.summary.map(([label, , counted]) => `${label}: ${counts[counted]}`).join(', ')
+  const nothing = verdict === 'unknown' && unknown.length === 0 ? 'There was nothing to judge.\n' : ''
+  return [
+    `${summary}\n${nothing}`,
+    ...(failed.length > 0 ? [tableOf(check, failed, explained ? failingFor(explained, at) : changed)] : []),
+    ...(explained ? [whatChanged(explained, at)] : []),
+    ...(suppressed.length > 0 ? [`Suppressed:\n${tableOf(check, suppressed, suppressedBy)}`] : []),
+    ...(unknown.length > 0 ? [`Not judged:\n${tableOf(check, unknown, changed)}`] : []),
+    textTable(
+      ['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'],
+      tests.map(({ number, name, verdict: one, ...counted }) => [
+        ...[String(number), name, one],
+        ...[counted.judged, counted.failed, counted.unknown].map(String),
+      ]),
+    ),
+  ].join('\n')
+}
+
+/** The last column of a table. */
+interface Last<One extends Found = Found> {
+  readonly head: string
+  cell(found: One): string
+}
+
+const changedAgo = (at: number): Last => ({
+  head: 'Last Changed',
+  cell: ({ since }) => (since === undefined ? '-' : ago(at - since)),
+})
+
+const suppressedBy: Last<SuppressedFailure> = { head: 'Suppressed By', cell: ({ by }) => by }
+
+function failingFor({ begun, reach }: Explanation, at: number): Last {
+  const cell = (found: Found) => {
+    const beginning = begun.get(found)
+    return beginning ? ago(at - beginning.changed) : `over ${ago(at - reach)}`
+  }
+  return { head: 'Failing For', cell }
+}
+
+function whatChanged({ begun, changes }: Explanation, at: number): string {
+  if (begun.size === 0) return 'When that began is not known, and so neither what changed before.\n'
+  if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
+  return `What changed on both ends in the minute before:\n${textTable(HEADS, cellsOf(changes, at))}`
+}
+
+function tableOf<One extends Found>({ columns }: Check, found: readonly One[], last: Last<One>): string {
+  const told = columns.filter(([, key]) => found.some(({ about }) => about[key] !== undefined))
+  return textTable(
+    ['Hostname', ...told.map(([head]) => head), 'Reason', last.head],
+    found.map((one) => [
+      one.hostname,
+      ...told.map(([, key]) => one.about[key] ?? '-'),
+      one.reason,
+      last.cell(one),
+    ]),
+  )
+}
+
+function checkJson({ check, result, explained, compared }: Checked, notes: readonly Note[]): object {
+  const failingSince = (found: Found) => {
+    const beginning = explained?.begun.get(found)
+    return explained ? { failingSince: beginning ? beginning.changed / 1000 : null } : {}
+  }
+  return {
+    ...notesJson(notes),
+    ...{ verdict: result.verdict, judged: result.counts.things },
+    failedNodes: result.failed.map((found) => ({ ...foundRecord(check, found), ...failingSince(found) })),
+    ...(explained ? { changes: explained.changes.map(summaryRecord) } : {}),
+    ...(compared ? { against: compared.records } : {}),
+    ...(result.suppressed.length > 0
+      ? {
+          suppressedNodes: result.suppressed.map((one) => ({
+            ...foundRecord(check, one),
+            suppressedBy: one.by,
+          })),
+        }
+      : {}),
+    unknownNodes: result.unknown.map((found) => foundRecord(check, found)),
+    summary: Object.fromEntries(check.summary.map(([, key, counted]) => [key, result.counts[counted]])),
+    tests: result.tests,
+    truncatedResult: false,
+  }
+}
+
+function foundRecord({ columns }: Check, { hostname, about, reason, since, test }: Found): object {
+  const named = Object.fromEntries(columns.map(([, key]) => [key, about[key] ?? null]))
+  return { hostname, ...named, reason, test, lastChanged: since === undefined ? null : since / 1000 }
+}
+
+const verdict = oneOf(...VERDICTS)
+
+function recordsOf(check: Check): Records {
+  const about = Object.fromEntries(check.columns.map(([, key]) => [key, textOrNull]))
+  const fields = { hostname: text, ...about, reason: text, test: text, lastChanged: secondsOrNull }
+  const counted = { judged: number, failed: number, unknown: number }
+  const tests = { number, name: text, verdict: oneOf(...VERDICTS, 'skipped'), ...counted }
+  const since = {
+    ...secondsOrNull,
+    description: `only with explain: ${EPOCH_SECONDS}; null: before all that is known`,
+  }
+  const changes = { ...summaryFields, lastChanged: seconds }
+  return {
+    name: 'failedNodes',
+    fields: { ...fields, failingSince: since },
+    beside: {
+      changes: {
+        type: 'array',
+        items: { type: 'object', properties: changes },
+        description: 'only with explain: on both ends, in the minute before',
+      },
+      against: comparedSchema,
+      verdict,
+      judged: { ...number, description: 'how many things, such as sessions' },
+      suppressedNodes: {
+        type: 'array',
+        items: { type: 'object', properties: { ...fields, suppressedBy: text } },
+        description: 'only where a suppression has to do with it',
+      },
+      unknownNodes: { type: 'array', items: { type: 'object', properties: fields } },
+      summary: {
+        type: 'object',
+        properties: Object.fromEntries(check.summary.map(([, key]) => [key, number])),
+      },
+      tests: { type: 'array', items: { type: 'object', properties: tests } },
+    },
+  }
+}

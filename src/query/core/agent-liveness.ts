@@ -1,0 +1,58 @@
+import { silentAfter } from '../../model/protocol/heartbeat.ts'
+import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { isStale } from '../../store/read/staleness.ts'
+import { ago } from '../../text/format/duration.ts'
+
+/** Who was heard within so many marks of the master, which come every second, is there. */
+const MARKS = 5
+
+export type Status = 'Fresh' | 'Waiting' | 'Rotten'
+
+export interface Freshness {
+  readonly status: Status
+  /** One sentence without a full stop. */
+  readonly reason: string
+}
+
+/**
+ * What to call an agent. `Rotten` accuses the agent: it missed three heartbeats (90 s at least) while the
+ * servers could hear it. `Waiting` accuses nobody: it has not been heard, but the servers could not hear it,
+ * or this server's copy is so old that it cannot tell.
+ *
+ * A stale copy is judged as of its last sign of life from the master. Who was Fresh or Waiting then is
+ * Waiting now; who was Rotten stays it.
+ */
+export function statusOf(agent: AgentRecord, health: StoreHealth, now: number): Freshness {
+  if (!isStale(health, now)) return statusAt(agent, health, now)
+  const then = statusAt(agent, health, health.markerTime)
+  if (then.status === 'Rotten')
+    return { status: 'Rotten', reason: `${then.reason}, as of this server's copy` }
+  return {
+    status: 'Waiting',
+    reason:
+      "this server's copy is behind or the servers cannot take data, so nothing is known of the agent since then",
+  }
+}
+
+function statusAt(agent: AgentRecord, health: StoreHealth, at: number): Freshness {
+  const { seen, info } = agent
+  const { writableSince } = health
+  const rottenAfter = silentAfter(info.heartbeatMs)
+  if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${ago(at - seen)} ago` }
+  // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
+  // every agent rotten until its next mark.
+  if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heard just now' }
+  const silent = seen > 0 ? `not heard for ${ago(at - seen)}` : 'never heard'
+  const couldHear = at - Math.max(seen, writableSince)
+  if (couldHear >= rottenAfter) return { status: 'Rotten', reason: silent }
+  return {
+    status: 'Waiting',
+    reason: `${silent}, but the servers could take data only for ${ago(couldHear)}`,
+  }
+}
+
+function isHeard({ heardAt }: AgentRecord, { marks }: StoreHealth): boolean {
+  const since = (marks ?? 0) - (heardAt ?? Number.NEGATIVE_INFINITY)
+  // The agent is read after the marks, and may have been heard at a later one.
+  return Math.abs(since) <= MARKS
+}

@@ -1,0 +1,125 @@
+import { type Note, notes } from '../../model/messages/warnings.ts'
+import type { AgentRecord, OnMissing, StoreHealth } from '../../model/queries/store-reader.ts'
+import { clipped } from '../../text/format/table.ts'
+import { statusOf } from './agent-liveness.ts'
+import { firstFew } from './agent-warnings.ts'
+import { corrected } from './clock-skew.ts'
+import { type Schema, seconds, secondsOrNull, text } from './json-schema.ts'
+
+/** Notes before the rest is only counted: they must not push the table off the screen. */
+const NAMED = 5
+
+/**
+ * A table of a host that its agent cannot read. Times in milliseconds since the epoch, by the servers' clock.
+ */
+export interface UnreadableTable {
+  readonly hostname: string
+  readonly table: string
+  /** Since when; of a table that was never read, when the agent was started. */
+  readonly since: number
+  /** When it was last read; undefined: not since the agent was started. */
+  readonly read?: number
+  readonly why: string
+  /** Its past is not kept that far back: there are no rows. */
+  readonly forgotten: boolean
+}
+
+/** What these agents cannot read, the longest first; of this table, or of all. */
+export function unreadableOf(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
+  return agents
+    .flatMap((agent) =>
+      Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why, forgotten = false }]) => ({
+        hostname: agent.hostname,
+        table: name,
+        since: corrected(since, agent),
+        ...(read === undefined ? {} : { read: corrected(read, agent) }),
+        why: forgotten ? why : clipped(why),
+        forgotten,
+      })),
+    )
+    .filter((one) => table === undefined || one.table === table)
+    .sort((a, b) => a.since - b.since)
+}
+
+/** Whether what the store has of this table of this agent is known to be so now. */
+export function isCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
+  return statusOf(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
+}
+
+/** What cannot be read, where, for how long and why: a note for each table and reason. */
+export function unreadableNotes(all: readonly UnreadableTable[], now: number): Note[] {
+  const unreadable = all.filter(({ forgotten }) => !forgotten)
+  const groups = [...Map.groupBy(unreadable, ({ table, why }) => `${table}\t${why}`).values()]
+  const named = groups.slice(0, NAMED).map((group) => {
+    const { table, why } = group[0]!
+    const facts = ({ hostname, since, read }: UnreadableTable) => ({
+      ...{ hostname, seconds: (now - since) / 1000, read: read !== undefined },
+    })
+    return notes.of('unreadable', { table, why, ...firstFew(group, facts) })
+  })
+  const left = groups.slice(NAMED).flat().length
+  const more = left > 0 ? [notes.of('more-unreadable', { tables: left })] : []
+  return [...forgottenNotes(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))), ...named, ...more]
+}
+
+/** Of what less is kept than of the rest. @param why as `forgottenAt` says it */
+export function forgottenNotes(why: readonly string[]): Note[] {
+  const each = [...new Set(why)]
+  const more = each.length - NAMED
+  return [
+    ...each.slice(0, NAMED).map((one) => notes.of('forgotten', { why: one })),
+    ...(more > 0 ? [notes.of('more-forgotten', { more })] : []),
+  ]
+}
+
+/** Whose agents do not collect all rows of this table, or of any. */
+export function leftOutNotes(agents: readonly AgentRecord[], table?: string): Note[] {
+  const left = agents.flatMap(({ hostname, info }) =>
+    Object.entries(info.leftOut ?? {})
+      .filter(([name]) => table === undefined || name === table)
+      .map(([name, rows]) => ({ hostname, table: name, rows })),
+  )
+  return left.length === 0
+    ? []
+    : [
+        notes.of(
+          'left-out',
+          firstFew(left, (one) => one),
+        ),
+      ]
+}
+
+/** What an answer lacks, by host: texts that are no rows, and rows for which there is no room. */
+export class Missing {
+  private readonly none = new Map<string, number>()
+  private readonly large = new Set<string>()
+
+  readonly tell: OnMissing = (hostname, why) => {
+    if (why === 'no-room') this.large.add(hostname)
+    else this.none.set(hostname, (this.none.get(hostname) ?? 0) + 1)
+  }
+
+  /** Whether rows are left out that are there. */
+  get isCut(): boolean {
+    return this.large.size > 0
+  }
+
+  get notes(): Note[] {
+    const none = firstFew([...this.none], ([hostname, rows]) => ({ hostname, rows }))
+    const large = firstFew([...this.large], (hostname) => ({ hostname }))
+    return [
+      ...(this.none.size > 0 ? [notes.of('no-rows', none)] : []),
+      ...(this.large.size > 0 ? [notes.of('no-room', large)] : []),
+    ]
+  }
+}
+
+/** As JSON has them: times in seconds since the epoch. */
+export function unreadableRecord({ table, since, read, why }: UnreadableTable): Record<string, unknown> {
+  return { table, since: since / 1000, lastRead: read === undefined ? null : read / 1000, reason: why }
+}
+
+export const unreadableSchema: Schema = {
+  type: 'object',
+  properties: { table: text, since: seconds, lastRead: secondsOrNull, reason: text },
+}

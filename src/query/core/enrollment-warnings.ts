@@ -1,0 +1,44 @@
+import { type Note, notes } from '../../model/messages/warnings.ts'
+import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import { ASKS_NOW_MS, type Asking } from '../../model/settings/enrollment.ts'
+import { agentFingerprint } from '../../text/net/agent-fingerprint.ts'
+import { type Schema, seconds, textOrNull } from './json-schema.ts'
+
+/** Notes before the rest is only counted. */
+const NAMED = 5
+
+/**
+ * Which agents ask for names that they may not have: each of a host that is known, as it may be the same node
+ * reinstalled; and how many hosts are new.
+ */
+export function askingNotes(asking: readonly Asking[], agents: readonly AgentRecord[], now: number): Note[] {
+  const known = new Set(agents.map(({ hostname }) => hostname))
+  const here = asking.filter(({ asked }) => now - asked < ASKS_NOW_MS)
+  const ofKnown = here.filter(({ hostname }) => known.has(hostname))
+  const found: Note[] = ofKnown.slice(0, NAMED).map(({ hostname, since, digest, address }) =>
+    notes.of('name-asked-for', {
+      ...{ hostname, seconds: (now - since) / 1000 },
+      ...(address === undefined ? {} : { address }),
+      ...(digest === undefined ? {} : { fingerprint: agentFingerprint(digest) }),
+    }),
+  )
+  if (ofKnown.length > NAMED) found.push(notes.of('more-names-asked-for', { agents: ofKnown.length - NAMED }))
+  const hosts = here.length - ofKnown.length
+  if (hosts > 0) found.push(notes.of('new-hosts-wait', { hosts }))
+  return found
+}
+
+/** As JSON has it: times in seconds since the epoch. */
+export function askingRecord({ since, asked, digest, address }: Asking): Record<string, unknown> {
+  return {
+    since: since / 1000,
+    lastAsked: asked / 1000,
+    address: address ?? null,
+    fingerprint: digest === undefined ? null : agentFingerprint(digest),
+  }
+}
+
+export const askingSchema: Schema = {
+  type: ['object', 'null'],
+  properties: { since: seconds, lastAsked: seconds, address: textOrNull, fingerprint: textOrNull },
+}

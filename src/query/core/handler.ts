@@ -1,0 +1,169 @@
+import type { Span } from '../../history/read/change-scan.ts'
+import type { HistoryFile } from '../../history/storage/history-db.ts'
+import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
+import type { ClusterView, ShowRequest } from '../../model/protocol/local-api.ts'
+import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
+import type { OwnCheck } from '../../model/settings/custom-check.ts'
+import type { Moment } from '../../model/settings/named-snapshot.ts'
+import type { Suppression } from '../../model/settings/suppression.ts'
+import type { Database } from '../../stats/influx/store.ts'
+import { isStale } from '../../store/read/staleness.ts'
+import type { QuestionLine } from '../../tables/core/table.ts'
+import { textTable } from '../../text/format/table.ts'
+import type { Cable } from '../../text/net/cable.ts'
+import { hostMatcher } from '../../text/net/hostname.ts'
+import { type UnreadableTable, unreadableRecord } from './collection-warnings.ts'
+import type { Records } from './json-schema.ts'
+import type { Listing } from './result-table.ts'
+
+/** One question: whatever asks it, and through whichever door, this is what answers. */
+export interface Question {
+  readonly name: string
+  /** How it is typed, and what it answers in JSON; undefined: it is no command. */
+  readonly command?: { readonly line: QuestionLine; readonly records: Records }
+  /**
+   * Its answer may be no, which is the exit status 1: what cannot be answered ends with another one than it
+   * does elsewhere.
+   */
+  readonly judges?: true
+  /**
+   * Answers from this server's copy. Only the selected hosts' rows are read. Rejects with Declined if it
+   * makes no sense as it was asked, and with the reader's error if that does not answer.
+   * @param at the moment for which it is asked, milliseconds since the epoch by this server's clock
+   */
+  answer(asked: Asked, from: Sources, at: number): Promise<AnswerValue>
+}
+
+/** What is asked besides the question's name. */
+export type Asked = Omit<ShowRequest, 'question'>
+
+/** What answers are made of. */
+export interface Sources {
+  readonly store: StoreReader
+  readonly past: PastKept
+  readonly statistics: Database
+  /** What the checks are not to count. Rejects while the store does not answer. */
+  suppressions(): Promise<readonly Suppression[]>
+  /** The moments that have a name. Rejects while the store does not answer. */
+  moments(): Promise<readonly Moment[]>
+  /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
+  blueprint(): Promise<readonly Cable[] | undefined>
+  /** The checks that operators have written. Rejects while the store does not answer. */
+  ownChecks(): Promise<readonly OwnCheck[]>
+  /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
+  servers(): Promise<ClusterView>
+}
+
+/** The past as a whole: since when, for how many days at most, and bytes: taken, and at most. */
+export interface KeptFile {
+  readonly file: HistoryFile
+  readonly begin: number
+  readonly days: number
+  readonly bytes: number
+  readonly most: number
+}
+
+export interface PastKept {
+  /** Since when it is kept, and how much of it. Throws Declined if that is nothing. */
+  kept(now: number): KeptFile
+  /** The store as it was at a moment. Throws Declined if that is not known here. */
+  at(at: number, now: number): StoreReader
+  /** What is known of a while. Throws Declined if that is nothing. */
+  between(span: Span, now: number): KnownSpan
+}
+
+/** As much of a while as is known here. */
+export interface KnownSpan extends Span {
+  readonly file: HistoryFile
+  /** Whose past it is: an address or a name. */
+  readonly server: string
+  /** The store as it was at its end. */
+  readonly store: StoreReader
+  /** What there was in it at any time. */
+  readonly hosts: readonly string[]
+  /** What is not known of it. */
+  readonly notes: readonly Note[]
+}
+
+/** A screen, which ends with a line end, or a value for programs. */
+export type Content = { readonly text: string } | { readonly json: object }
+
+interface Besides {
+  /** What the operator has to know before believing the answer. A value for programs carries it too. */
+  readonly notes: readonly Note[]
+  /** The exit status of the command (exit.ts), if it is not that of an answer. */
+  readonly exit?: number
+}
+
+/** An answer before it is sent: registry.ts makes a text of its value. */
+export type AnswerValue = Content & Besides
+
+export interface Answer extends Besides {
+  readonly type: 'text' | 'json'
+  /** Ends with a line end. */
+  readonly body: string
+}
+
+export const fitting = (pattern: string | undefined) =>
+  pattern === undefined ? () => true : hostMatcher(pattern)
+
+/** Nothing found on a host and no such host are different answers. */
+export function unknownHost(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
+  return pattern === undefined || agents.length > 0 ? [] : [notes.of('unknown-host', { hostname: pattern })]
+}
+
+/** The same, and so is a server to which nobody reports. */
+export function hostNotes(
+  agents: readonly AgentRecord[],
+  pattern: string | undefined,
+  { markerTime }: Pick<StoreHealth, 'markerTime'>,
+): Note[] {
+  // Of a server that has no copy yet another note says more.
+  if (pattern === undefined && agents.length === 0 && markerTime > 0) return [notes.of('no-agents')]
+  return unknownHost(agents, pattern)
+}
+
+/** A listing in the form that was asked for. */
+export function answerOf(
+  listing: Listing,
+  { args }: Asked,
+  known: readonly Note[],
+  health: StoreHealth,
+  at: number,
+  unreadable: readonly UnreadableTable[] = [],
+): AnswerValue {
+  return args.json === true
+    ? { json: listingJson(listing, args, known, health, at, unreadable), notes: known }
+    : { text: listingText(listing, args), notes: known }
+}
+
+function listingText(listing: Listing, args: Asked['args']): string {
+  if (args.count === true) return `Count of matching ${listing.name} records: ${listing.count}\n`
+  if (listing.count === 0) return `No matching ${listing.name} records found\n`
+  return `Matching ${listing.name} records:\n${textTable(listing.heads, listing.cells())}`
+}
+
+/**
+ * The notes, the age of a stale copy in seconds (null: no copy yet), and on which hosts the table cannot be
+ * read, are there only where they say something.
+ */
+function listingJson(
+  listing: Listing,
+  args: Asked['args'],
+  known: readonly Note[],
+  health: StoreHealth,
+  at: number,
+  unreadable: readonly UnreadableTable[],
+): object {
+  return {
+    ...notesJson(known),
+    ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
+    truncatedResult: listing.isCut === true,
+    ...(isStale(health, at)
+      ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
+      : {}),
+    ...(unreadable.length > 0
+      ? { unreadable: unreadable.map((one) => ({ hostname: one.hostname, ...unreadableRecord(one) })) }
+      : {}),
+  }
+}

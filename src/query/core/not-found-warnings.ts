@@ -1,0 +1,50 @@
+import { type Note, notes } from '../../model/messages/warnings.ts'
+import { nameAsked, namedBy, word } from '../../tables/core/filters.ts'
+import type { Arguments, Show, StoredRow, Table } from '../../tables/core/table.ts'
+import { STATES } from '../../tables/link/link.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+
+/** Names in a note before the rest is only counted. */
+const NAMED = 8
+
+/**
+ * What was named and is nowhere, where nothing was found: an empty table would say that there is none *now*.
+ * Each argument is judged by itself. An interface or a VRF without rows in this table is still one if the
+ * table of links has it.
+ * @param rows all of this table, of the hosts that were asked for
+ * @param links those of the table of links, of the same hosts
+ */
+export async function unknownNotes(
+  { table, show }: { readonly table: Table; readonly show: Show },
+  args: Arguments,
+  rows: readonly StoredRow[],
+  links: () => Promise<readonly StoredRow[]>,
+): Promise<Note[]> {
+  const found: Note[] = []
+  for (const argument of Object.keys(args)) {
+    const [value, named] = [word(args, argument), namedBy(table, argument)]
+    if (value === undefined || !named) continue
+    const { what, field } = named
+    if (argument === 'state') {
+      if (!STATES.includes(value.toLowerCase()))
+        found.push(notes.of('unknown-state', { state: value, states: STATES }))
+      continue
+    }
+    const everywhere = field === 'interface' || field === 'vrf' ? [...rows, ...(await links())] : rows
+    // Of hosts that have told nothing yet, nothing is known to be missing.
+    if (everywhere.length === 0) continue
+    const alone = show.filter?.({ [argument]: value }) ?? (() => true)
+    const fits = nameAsked(args, argument)
+    if (rows.some(alone) || everywhere.some(({ row }) => fits(row[field]))) continue
+    const known = everywhere.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])]))
+    found.push(unknownValue(what, value, new Set(known)))
+  }
+  return found
+}
+
+/** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
+export function unknownValue(what: string, value: string, known: ReadonlySet<string>): Note {
+  const sorted = known.size > 10 * NAMED ? [] : [...known].sort(byNature)
+  const more = Math.max(0, sorted.length - NAMED)
+  return notes.of('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })
+}

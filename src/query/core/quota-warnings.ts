@@ -1,0 +1,45 @@
+import { limitations, REACHED_MS } from '../../model/messages/quota-reasons.ts'
+import { type Note, notes } from '../../model/messages/warnings.ts'
+import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { type Schema, said, seconds } from './json-schema.ts'
+
+/** Notes before the rest is only counted. */
+const NAMED = 5
+
+/** The limit that the host of an agent has reached, if the servers refused something of it just now. */
+function limitedNow({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
+  return limited && now - limited.last < REACHED_MS ? limited : undefined
+}
+
+/** Of which hosts the servers take nothing more, and that new hosts had to come later. */
+export function limitNotes(agents: readonly AgentRecord[], { late }: StoreHealth, now: number): Note[] {
+  const all = agents.flatMap((agent) => {
+    const limited = limitedNow(agent, now)
+    return limited ? [{ hostname: agent.hostname, ...limited }] : []
+  })
+  const found: Note[] = all
+    .slice(0, NAMED)
+    .map(({ hostname, limitation, since }) =>
+      notes.of('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
+    )
+  if (all.length > NAMED) found.push(notes.of('more-limited', { hosts: all.length - NAMED }))
+  if (late && now - late.last < REACHED_MS)
+    found.push(notes.of('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }))
+  return found
+}
+
+/** As JSON has it: times in seconds since the epoch; null: no limit is reached. */
+export function limitRecord(agent: AgentRecord, now: number): Record<string, unknown> | null {
+  const limited = limitedNow(agent, now)
+  if (!limited) return null
+  const { limitation, since, last } = limited
+  return {
+    ...limitations.json(limitation),
+    ...{ since: since / 1000, last: last / 1000 },
+  }
+}
+
+export const limitSchema: Schema = {
+  type: ['object', 'null'],
+  properties: { ...(said.properties as object), since: seconds, last: seconds },
+}

@@ -1,0 +1,133 @@
+import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { hostname, lastChanged } from '../../tables/core/columns.ts'
+import { type Column, keyOf, type Show, type StoredRow, type Table } from '../../tables/core/table.ts'
+import { shownAs } from '../../tables/index.ts'
+import { naturalKey, order } from '../../text/format/natural-sort.ts'
+import { isCurrent } from './collection-warnings.ts'
+import { flag, type Records, seconds, text, value } from './json-schema.ts'
+
+/** What was asked for, before it is put into a form. */
+export interface Listing {
+  /** As in `Matching <name> records:`, and the key in JSON. */
+  readonly name: string
+  readonly count: number
+  /** Whether there are more than are in it. */
+  readonly isCut?: boolean
+  readonly heads: readonly string[]
+  cells(): string[][]
+  records(): Record<string, unknown>[]
+}
+
+/**
+ * Rows of one table that are of these agents: hosts in the order of `agents`, within a host in natural order.
+ * A row that is not known to be so now ends with a `?`, and in JSON it says `current: false`.
+ */
+export function tableListing(
+  table: Table,
+  show: Show,
+  agents: readonly AgentRecord[],
+  rows: readonly StoredRow[],
+  health: StoreHealth,
+  now: number,
+): Listing {
+  const old = new Set(
+    agents
+      .filter((agent) => !isCurrent(agent, shownAs(table.name), health, now))
+      .map(({ hostname }) => hostname),
+  )
+  const ordered = () => {
+    const byHost = Map.groupBy(rows, (stored) => stored.hostname)
+    return agents.flatMap((agent) => inNaturalOrder(table, byHost.get(agent.hostname) ?? []))
+  }
+  const extra = extraColumns(table, show)
+  return {
+    name: table.title ?? table.name,
+    count: rows.length,
+    heads: show.columns.map(({ head }) => head),
+    cells: () =>
+      ordered().map((stored) => {
+        const cells = show.columns.map((column) => cellOf(column, stored, now))
+        return old.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
+      }),
+    records: () =>
+      ordered().map((stored) => {
+        const record = recordOf(stored, extra, now)
+        return old.has(stored.hostname) ? { ...record, current: false } : record
+      }),
+  }
+}
+
+function inNaturalOrder(table: Table, rows: readonly StoredRow[]): StoredRow[] {
+  return rows
+    .map((stored) => ({ stored, key: naturalKey(keyOf(table, stored.row)) }))
+    .sort((a, b) => order(a.key, b.key))
+    .map(({ stored }) => stored)
+}
+
+function recordOf(
+  stored: StoredRow,
+  extra: readonly (readonly [string, Column])[],
+  now: number,
+): Record<string, unknown> {
+  const texts = extra.map(([name, column]) => [name, cellOf(column, stored, now)])
+  const seconds = stored.agentTime / 1000
+  return { hostname: stored.hostname, ...stored.row, ...Object.fromEntries(texts), lastChanged: seconds }
+}
+
+/** The columns of a show, or of one of its views. */
+type View = Pick<Show, 'columns' | 'completedBy' | 'relates'>
+
+const completingFields = (show: View) => [
+  ...(show.completedBy ?? []).flatMap(({ fields }) => fields),
+  ...(show.relates?.fields ?? []),
+]
+
+/** What a record has, as `recordOf` makes it. */
+export function recordsOf(table: Table, show: Show): Records {
+  const stored = [...completingFields(show), ...table.fields].map((field) => [field, value])
+  const extra = extraColumns(table, show).map(([name]) => [name, text])
+  const inViews = Object.entries(show.views ?? {}).flatMap(([word, view]) => {
+    const names = [...completingFields(view), ...extraColumns(table, view).map(([name]) => name)]
+    return names.map((name) => [name, { ...value, description: `only with ${word}` }])
+  })
+  return {
+    name: table.title ?? table.name,
+    fields: {
+      hostname: text,
+      ...Object.fromEntries(inViews),
+      ...Object.fromEntries(stored),
+      ...Object.fromEntries(extra),
+      lastChanged: seconds,
+      current: { ...flag, description: 'false: not known to be so now; else left out' },
+    },
+  }
+}
+
+/**
+ * A cell's text; `?` if the row has not what its table says. Anybody on the network can push such a row, and
+ * one must not hide all the others.
+ */
+export function cellOf(column: Column, stored: StoredRow, now: number): string {
+  try {
+    return column.cell(stored, now)
+  } catch {
+    return '?'
+  }
+}
+
+/**
+ * Columns that are made of several fields, such as `Details`: in JSON too, as what is on the screen is in
+ * JSON.
+ */
+function extraColumns(table: Table, show: View): (readonly [string, Column])[] {
+  const fields = [...table.fields, ...completingFields(show)].map((field) => field.toLowerCase())
+  return show.columns
+    .filter(({ head }) => head !== hostname.head && head !== lastChanged.head)
+    .map((column) => [camelCase(column.head), column] as const)
+    .filter(([name]) => !fields.includes(name.toLowerCase()))
+}
+
+function camelCase(head: string): string {
+  const [first = '', ...rest] = head.toLowerCase().replace('#', '').split(' ')
+  return first + rest.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('')
+}

@@ -1,0 +1,143 @@
+import { statSync } from 'node:fs'
+import { roomFor, usedBytes } from '../../history/maintenance/size-retention.ts'
+import type { Span } from '../../history/read/change-scan.ts'
+import { PastReader } from '../../history/read/snapshot-reader.ts'
+import { HistoryFile } from '../../history/storage/history-db.ts'
+import { OlderFormatError } from '../../history/storage/sqlite.ts'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { notes } from '../../model/messages/warnings.ts'
+import type { StoreReader } from '../../model/queries/store-reader.ts'
+import { limitsOf } from '../../model/settings/limits.ts'
+import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
+import { printable } from '../../text/format/table.ts'
+import { isoSecond, momentOf } from '../../text/parse/time.ts'
+import type { Asked, KeptFile, KnownSpan, PastKept } from './handler.ts'
+
+/** The moment of `around <text-time>`, ms since the epoch; undefined: it is asked of now. */
+export function momentAsked({ args }: Asked, now: number): number | undefined {
+  if (args.around !== true) return undefined
+  return timeOf(args['text-time'], now)
+}
+
+/** The earlier moment of `against <text-endtime>`, ms since the epoch. Throws Declined if it is none. */
+export function earlierAsked({ args }: Asked, at: number): number {
+  const then = timeOf(args['text-endtime'], at)
+  if (then < at) return then
+  throw new Declined(refusals.of('not-earlier', { time: isoSecond(then), at: isoSecond(at) }))
+}
+
+function timeOf(word: unknown, now: number): number {
+  const time = momentOf(String(word), now)
+  if (time !== undefined) return time
+  throw new Declined(refusals.of('no-time', { word: printable(String(word)) }))
+}
+
+/**
+ * The range of `between <text-time> and <text-endtime>`, in either order, in ms since the epoch; undefined:
+ * none is asked for, as with `around <text-time>`. Throws Declined if it is none, or all of it is still to
+ * come.
+ */
+export function rangeAsked(
+  { args }: Pick<Asked, 'args'>,
+  now: number,
+): { from: number; to: number } | undefined {
+  const words = [args['text-time'], args['text-endtime']]
+  if (args.around === true || words.every((word) => word === undefined)) return undefined
+  const times = words.map((word) => timeOf(word, now))
+  const [from, to] = [Math.min(...times), Math.max(...times)]
+  if (from > now) throw new Declined(refusals.of('times-to-come', { now: isoSecond(now) }))
+  if (from === to) throw new Declined(refusals.of('same-times'))
+  return { from, to }
+}
+
+/** The past of this telemetry server, as its netq-history keeps it. */
+export class Past implements PastKept {
+  private readonly path: string
+  private readonly server: string
+  private file: HistoryFile | undefined
+  /** Which file that is: netq-history puts one aside that is damaged. */
+  private inode = 0
+
+  /** @param server its address or name, by which answers say whose past they are of */
+  constructor(path: string, server: string) {
+    this.path = path
+    this.server = server
+  }
+
+  at(at: number, now: number): StoreReader {
+    this.beginOf(at, now)
+    return new PastReader(this.opened(), at, this.server)
+  }
+
+  kept(now: number): KeptFile {
+    const begin = this.beginOf(now, now)
+    const file = this.opened()
+    const days = limitsOf(file.limits())['past-days']
+    return { file, begin, days, bytes: usedBytes(file), most: roomFor(file, this.path) }
+  }
+
+  between({ from, to }: Span, now: number): KnownSpan {
+    const begin = this.beginOf(to, now)
+    const file = this.opened()
+    const since = Math.max(from, begin)
+    const gaps = file.unknown().filter((gap) => gap.from < to && gap.until > since)
+    return {
+      from: since,
+      to,
+      file,
+      server: this.server,
+      store: new PastReader(file, to, this.server),
+      hosts: file.hostsBetween(since, to),
+      notes: [
+        ...(from < begin ? [notes.of('past-begins', { time: isoOf(begin) })] : []),
+        ...gaps.map((gap) =>
+          notes.of('changes-unknown', { from: isoOf(gap.from), until: isoOf(gap.until), why: gap.why }),
+        ),
+      ],
+    }
+  }
+
+  /** Since when there is a past; throws Declined if it has not this moment. */
+  private beginOf(at: number, now: number): number {
+    if (at > now) throw new Declined(refusals.of('time-to-come', { time: isoOf(at) }))
+    const begin = this.opened().begin()
+    if (begin !== undefined && at >= begin) return begin
+    const since = begin === undefined ? {} : { since: isoOf(begin) }
+    throw new Declined(refusals.of('before-the-past', { time: isoOf(at), ...since }))
+  }
+
+  /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
+  damages(): string {
+    return JSON.stringify(this.file?.damages() ?? [])
+  }
+
+  close(): void {
+    this.file?.close()
+    this.file = undefined
+  }
+
+  private opened(): HistoryFile {
+    const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
+    if (inode !== this.inode) this.close()
+    if (inode === undefined) throw new Declined(refusals.of('no-past'))
+    try {
+      // A later release of netq-history migrates the file in place, while this connection stays open.
+      this.file?.requireCurrentFormat()
+      this.file ??= new HistoryFile(this.path, true)
+    } catch (error) {
+      this.close()
+      throw toFormatRefusal(error) ?? error
+    }
+    this.inode = inode
+    return this.file
+  }
+}
+
+function toFormatRefusal(error: unknown): Declined | undefined {
+  if (!(error instanceof NewerFormatError || error instanceof OlderFormatError)) return undefined
+  if (error.found === 0) return new Declined(refusals.of('no-past'))
+  const code = error instanceof NewerFormatError ? 'history-format-newer' : 'history-not-migrated'
+  return new Declined(refusals.of(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
+}
+
+const isoOf = (ms: number) => new Date(ms).toISOString()

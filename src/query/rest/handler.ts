@@ -1,0 +1,182 @@
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import { BadParameters } from '../../grammar/parameters.ts'
+import { type Reply, refusal, send, unanswered } from '../../http/reply.ts'
+import { Gates } from '../../http/request-queue.ts'
+import type { Unread } from '../../http/response-budget.ts'
+import { Rate } from '../../http/token-bucket.ts'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { problemOf } from '../../model/messages/problem.ts'
+import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import { laneOf } from '../../model/queries/specs.ts'
+import type { ApiToken } from '../../model/settings/api-token.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import { jsonText } from '../../text/format/safe-json.ts'
+import { openApi, STREAM } from './openapi.ts'
+import { API, askedBy, restCommands } from './routes.ts'
+import type { Followed } from './watch.ts'
+
+/** Questions of one token: at once, and then a second. The answers are made one after the other anyway. */
+const BURST = 100
+const PER_SECOND = 20
+/**
+ * Answers made at a time, questions that wait for that, and questions of one token until they are answered.
+ */
+const QUESTIONS = { atWork: 4, waiting: 60, each: 32 }
+/** How often it is logged that somebody has no token that is known, in milliseconds. */
+const REFUSED_EVERY_MS = 60_000
+
+export interface RestParts {
+  /** What it rejects with is answered as 503, with its message as the sentence. */
+  show(request: ShowRequest): Promise<Reply>
+  /** Whose token this is, on this connection; undefined: nobody's. Rejects if that cannot be known now. */
+  token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
+  readonly log: Log
+  /** The same for all through whom this process is asked. */
+  readonly unread: Unread
+  /** Undefined: no answer is followed here. */
+  readonly followed?: Followed
+}
+
+/**
+ * The REST API: `GET /api/v1/<question>?<parameter>=...` has the answer of the command with `json`
+ * (docs/rest.md).
+ */
+export function restListener(parts: RestParts): RequestListener {
+  const door = new Door(parts)
+  return (call, response) => {
+    door.respond(call, response).catch((error: unknown) => {
+      // Whoever asked has hung up.
+      parts.log.debug(sentenceOf(error))
+      response.destroy()
+    })
+  }
+}
+
+class Refused extends Error {
+  readonly reply: Reply
+
+  constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
+    super(detail)
+    this.reply = refusal(problemOf(status, code, detail), { headers })
+  }
+}
+
+class Door {
+  private readonly parts: RestParts
+  private readonly gates = new Gates(QUESTIONS)
+  private readonly rate = new Rate(BURST, PER_SECOND)
+  private refused = Number.NEGATIVE_INFINITY
+  /** Asked for without a token: it is made once. */
+  private document: Reply | undefined
+
+  constructor(parts: RestParts) {
+    this.parts = parts
+  }
+
+  /** Rejects if the answer cannot be sent to its end. */
+  async respond(call: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      await this.answer(call, response)
+    } catch (error) {
+      if (response.headersSent) throw error
+      await send(response, notKept(this.refusalOf(error)))
+    }
+  }
+
+  private refusalOf(error: unknown): Reply {
+    if (error instanceof Refused) return error.reply
+    if (error instanceof BadParameters) return refusal(problemOf(400, 'bad-parameter', error.message))
+    return unanswered(error, this.parts.log)
+  }
+
+  private async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (call.method !== 'GET')
+      throw new Refused(405, 'only-get', 'The REST API only shows: it takes nothing but GET.', {
+        allow: 'GET',
+      })
+    if (call.headers['transfer-encoding'] !== undefined || Number(call.headers['content-length'] ?? 0) > 0)
+      throw new Refused(413, 'no-body', 'A question of the REST API has no body.', { connection: 'close' })
+    const url = URL.canParse(call.url ?? '', HERE) ? new URL(call.url ?? '', HERE) : undefined
+    if (url?.pathname === `${API}openapi.json`) {
+      this.document ??= json(openApi())
+      return this.parts.unread.send(response, this.document)
+    }
+    const { name, token } = await this.allowed(call)
+    if (!this.rate.takes(name, performance.now()))
+      throw new Refused(
+        429,
+        'too-many',
+        `More than ${PER_SECOND} questions a second were asked with this token.`,
+        { 'retry-after': '1' },
+      )
+    const followed = url?.pathname === `${API}${STREAM}` ? this.parts.followed : undefined
+    const request = requestOf(url, followed !== undefined)
+    const ask = () => this.parts.show(request)
+    const make = async () => {
+      // Whoever asked has hung up meanwhile.
+      if (call.socket.destroyed) return json({})
+      return notKept(await ask())
+    }
+    return this.gates.of(request).pass(name, make, async (reply) => {
+      if (!followed || reply.status !== 200) return this.parts.unread.send(response, reply)
+      const isAllowed = async () => (await this.parts.token(token, call.socket)) !== undefined
+      followed.begin({ who: name, response, ask, isAllowed }, reply)
+    })
+  }
+
+  private async allowed(call: IncomingMessage): Promise<{ name: string; token: string }> {
+    const [, text] = /^Bearer +(\S+) *$/i.exec(call.headers.authorization ?? '') ?? []
+    if (text === undefined) {
+      const how = 'A token is missing. To make one: netq config ts add api-token <name>'
+      throw new Refused(401, 'no-token', how, { 'www-authenticate': 'Bearer realm="netq"' })
+    }
+    const known = await this.parts.token(text, call.socket)
+    if (known) return { name: known.name, token: text }
+    const now = performance.now()
+    if (now - this.refused > REFUSED_EVERY_MS) {
+      this.refused = now
+      const address = call.socket.remoteAddress
+      this.parts.log.warning(
+        `refused a question of the REST API from ${address}: its token is not known here`,
+      )
+    }
+    const headers = { 'www-authenticate': 'Bearer realm="netq", error="invalid_token"' }
+    throw new Refused(
+      401,
+      'unknown-token',
+      'This token is not known here: it may have been deleted.',
+      headers,
+    )
+  }
+}
+
+const HERE = 'https://netq'
+
+/** What is asked for: by its path, or as a parameter where the answer is to be followed. Throws why not. */
+function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
+  const query = new URLSearchParams(url?.searchParams)
+  const path = url?.pathname.startsWith(API) ? url.pathname.slice(API.length) : ''
+  const command = restCommands().get(isFollowed ? (query.get('question') ?? '') : path)
+  if (!command)
+    throw new Refused(
+      404,
+      'unknown-question',
+      `There is no such question; ${API}openapi.json has all there are.`,
+    )
+  if (isFollowed) query.delete('question')
+  const request = { question: command.line.name, ...askedBy(command, query) }
+  if (isFollowed && !['now', 'compared'].includes(laneOf(request)))
+    throw new Declined(refusals.of('only-now'))
+  return request
+}
+
+/** What changes from one second to the next is in no cache. */
+const notKept = (reply: Reply): Reply => ({
+  ...reply,
+  headers: { 'cache-control': 'no-store', ...reply.headers },
+})
+
+function json(value: object): Reply {
+  return { status: 200, type: 'application/json', body: `${jsonText(value, 2)}\n` }
+}

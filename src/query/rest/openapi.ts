@@ -1,0 +1,152 @@
+import type { Parameter } from '../../grammar/parameters.ts'
+import { rangeOf } from '../../grammar/values.ts'
+import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
+import { VERSION } from '../../version.ts'
+import { unreadableSchema } from '../core/collection-warnings.ts'
+import { flag, number, numberOrNull, type Records, type Schema, said, text } from '../core/json-schema.ts'
+import { API, type RestCommand, restCommands } from './routes.ts'
+
+/** What is the same of every question, by its status. */
+const PROBLEMS = {
+  400: 'What was asked makes no sense; the detail says why.',
+  401: 'The token is missing, or is not known: it may have been deleted.',
+  404: 'There is no such question.',
+  413: 'The question has a body.',
+  429: 'Too much was asked.',
+  503: 'The server cannot answer now; the detail says what is missing.',
+} as const
+
+const problems = Object.fromEntries(
+  Object.keys(PROBLEMS).map((status) => [status, { $ref: `#/components/responses/Problem${status}` }]),
+)
+
+/** The OpenAPI 3.1 document of the REST API. */
+export function openApi(): object {
+  const commands = [...restCommands().values()]
+  return {
+    openapi: '3.1.0',
+    info: {
+      title: 'netq',
+      version: VERSION,
+      description:
+        'What the network is, as its agents report it to the telemetry servers. Read-only. Each question is a command ' +
+        'such as `netq [<hostname>] show bgp` or `netq check bgp`, and its answer is that of the command with `json`.',
+    },
+    servers: [{ url: '/' }],
+    security: [{ token: [] }],
+    paths: {
+      ...Object.fromEntries(
+        commands.map((command) => [API + command.line.name, { get: operation(command) }]),
+      ),
+      [API + STREAM]: { get: stream(commands.map(({ line }) => line.name)) },
+    },
+    components: {
+      securitySchemes: {
+        token: {
+          type: 'http',
+          scheme: 'bearer',
+          description: 'Made on a telemetry server: netq config ts add api-token <name>',
+        },
+      },
+      schemas: { Note: said, Problem: problem, Unreadable: unreadable },
+      responses: Object.fromEntries(
+        Object.entries(PROBLEMS).map(([status, description]) => [
+          `Problem${status}`,
+          problemResponse(description),
+        ]),
+      ),
+    },
+  }
+}
+
+/** Where answers are followed. */
+export const STREAM = 'stream'
+
+function stream(names: readonly string[]): object {
+  return {
+    operationId: STREAM,
+    summary: 'An answer, and then what changes in it',
+    description:
+      'Server-sent events: `answer`, `change` and `problem`. It takes the parameters of the question, too.',
+    parameters: [{ name: 'question', in: 'query', required: true, schema: { ...text, enum: names } }],
+    responses: {
+      200: { description: 'The events.', content: { 'text/event-stream': { schema: text } } },
+      ...problems,
+    },
+  }
+}
+
+function operation({ line, records, parameters }: RestCommand): object {
+  return {
+    operationId: line.name,
+    summary: line.summary,
+    description: `\`netq [<hostname>] ${line.usage}\``,
+    parameters: parameters.all.map(parameterOf),
+    responses: {
+      200: { description: 'The answer.', content: { 'application/json': { schema: answerSchema(records) } } },
+      ...problems,
+    },
+  }
+}
+
+function parameterOf(parameter: Parameter): object {
+  const { name, required, about } = parameter
+  return { name, in: 'query', required, description: about, schema: schemaOf(parameter) }
+}
+
+function schemaOf({ values, choices }: Parameter): Schema {
+  if (choices.length > 0 && values.length === 0) return { ...text, enum: choices }
+  if (values.length === 0) return { ...flag, default: false }
+  const range = rangeOf(values[0]!)
+  return range ? { type: 'integer', minimum: range.low, maximum: range.high } : { ...text, minLength: 1 }
+}
+
+function answerSchema({ name, fields, beside = {} }: Records): Schema {
+  return {
+    type: 'object',
+    properties: {
+      notes: {
+        type: 'array',
+        items: { $ref: '#/components/schemas/Note' },
+        description: 'what to know before believing the answer; left out where there is nothing',
+      },
+      [name]: { type: 'array', items: { type: 'object', properties: fields } },
+      count: { ...number, description: `in the place of ${name} with count=true` },
+      ...beside,
+      truncatedResult: flag,
+      staleSeconds: {
+        ...numberOrNull,
+        description: "the age of this server's copy, where it is old; null: it has none yet",
+      },
+      unreadable: { type: 'array', items: { $ref: '#/components/schemas/Unreadable' } },
+    },
+    required: ['truncatedResult'],
+  }
+}
+
+const unreadable: Schema = {
+  description: 'A table that the agent of a host cannot read: its rows are from before.',
+  ...unreadableSchema,
+  properties: { hostname: text, ...(unreadableSchema.properties as object) },
+}
+
+const problem: Schema = {
+  description: 'RFC 9457',
+  type: 'object',
+  properties: {
+    type: text,
+    title: text,
+    status: { type: 'integer' },
+    code: text,
+    detail: text,
+    facts: { type: 'object' },
+  },
+  required: ['type', 'title', 'status', 'code', 'detail'],
+}
+
+function problemResponse(description: string): object {
+  return {
+    description,
+    content: { [PROBLEM_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
+  }
+}

@@ -1,0 +1,126 @@
+import { hostname } from 'node:os'
+import { serviceSecrets } from '../../config/secrets.ts'
+import { DamagedPiece } from '../../history/storage/chunk.ts'
+import { clusterViewSchema } from '../../model/cluster/view.ts'
+import { DAMAGED } from '../../model/protocol/history-stats.ts'
+import type { ShowRequest } from '../../model/protocol/local-api.ts'
+import { laneOf } from '../../model/queries/specs.ts'
+import type { ApiToken } from '../../model/settings/api-token.ts'
+import { ask } from '../../platform/net/rpc-client.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { influxOf } from '../../stats/influx/credentials.ts'
+import { Database } from '../../stats/influx/store.ts'
+import { despiteHangUps, NotConnected } from '../../store/client/connection.ts'
+import { type Opened, type OwnRedis, redisForReader } from '../../store/client/local-connection.ts'
+import { LocalReader } from '../../store/read/reader.ts'
+import { tokenIn } from '../../store/settings/api-tokens.ts'
+import { blueprintIn, operatorsChecksIn } from '../../store/settings/checks.ts'
+import { momentIn, momentsIn } from '../../store/settings/named-snapshots.ts'
+import { suppressionsIn } from '../../store/settings/suppressions.ts'
+import { ended } from '../../text/format/punctuate.ts'
+import { isMomentName } from '../../text/parse/time.ts'
+import type { Answer, Sources } from '../core/handler.ts'
+import { Past } from '../core/time-range.ts'
+import { answer } from './registry.ts'
+
+/** A telemetry server: its files, and its address if it has one. */
+export interface Place {
+  readonly paths: Paths
+  readonly address: string | undefined
+}
+
+/** A question, the moment that it is about, and now; ms since the epoch. */
+export interface DatedQuestion {
+  readonly request: ShowRequest
+  readonly at: number
+  readonly now: number
+}
+
+/**
+ * What a telemetry server answers from: its own copy of the store, its past and its statistics. All reject
+ * with a sentence while the store does not answer.
+ */
+export class OwnSources {
+  private readonly own: OwnRedis
+  private readonly past: Past
+  private readonly statistics: Database
+  private readonly servers: Sources['servers']
+  private readonly historySocket: string
+
+  constructor({ paths, address }: Place) {
+    this.own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.past = new Past(paths.history, address ?? hostname())
+    this.historySocket = paths.historySocket
+    this.statistics = new Database(influxOf(paths))
+    this.servers = () => ask(paths.ctsAuthSocket, '/v1/view', {}, undefined, { as: clusterViewSchema })
+  }
+
+  /** Rejects with Declined if it cannot be answered as it was asked. */
+  async answer(question: DatedQuestion): Promise<Answer> {
+    for (const told = new Set<number>(); ; ) {
+      try {
+        const damages = this.past.damages()
+        const answered = await readable(despiteHangUps(() => this.answerOnce(question)))
+        // A piece that was left out meanwhile is missing in it, and no note says so.
+        if (this.past.damages() === damages) return answered
+      } catch (error) {
+        // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
+        if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
+        told.add(error.id)
+        await ask(this.historySocket, DAMAGED, { id: error.id }).catch(() => Promise.reject(error))
+      }
+    }
+  }
+
+  private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {
+    const isPast = at !== now || laneOf(request) === 'past'
+    const store = isPast ? this.past.at(at, now) : new LocalReader(this.own)
+    const { past, statistics, servers } = this
+    const from = {
+      ...{ store, past, statistics, servers },
+      suppressions: () => this.read(suppressionsIn),
+      moments: () => this.read(momentsIn),
+      blueprint: () => this.read(blueprintIn),
+      ownChecks: () => this.read(operatorsChecksIn),
+    }
+    // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
+    return answer(request, from, isPast ? at : Date.now())
+  }
+
+  /** The question with times in the place of the names that moments have: nobody else has to know them. */
+  async inTimes({ args, ...asked }: ShowRequest): Promise<ShowRequest> {
+    const times: Record<string, string> = {}
+    for (const name of ['text-time', 'text-endtime']) {
+      const word = args[name]
+      if (typeof word !== 'string' || !isMomentName(word)) continue
+      const moment = await this.read((opened) => momentIn(opened, word))
+      if (moment) times[name] = new Date(moment.time).toISOString()
+    }
+    return { ...asked, args: { ...args, ...times } }
+  }
+
+  /** Whose token of the REST API this is, by this copy; undefined: nobody's. */
+  token(text: string): Promise<ApiToken | undefined> {
+    return this.read((opened) => tokenIn(opened, text))
+  }
+
+  close(): void {
+    this.own.close()
+    this.past.close()
+  }
+
+  private read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
+    return readable(this.own.read(reading))
+  }
+}
+
+async function readable<T>(reading: Promise<T>): Promise<T> {
+  try {
+    return await reading
+  } catch (error) {
+    if (!(error instanceof NotConnected)) throw error
+    throw new Error(
+      `the Redis of this server cannot be asked: ${ended(error.message)} What is done about it: netq config ts show server config`,
+    )
+  }
+}

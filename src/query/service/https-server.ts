@@ -1,0 +1,22 @@
+import type { RequestListener } from 'node:http'
+import { SecureDoor, type SecureDoorParts } from '../../http/https-server.ts'
+import { SHOW_PORT } from '../../model/protocol/local-api.ts'
+
+/** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
+export const byPath =
+  (listener: RequestListener, rest: RequestListener): RequestListener =>
+  (call, response) =>
+    (call.url?.startsWith('/api/') ? rest : listener)(call, response)
+
+/**
+ * netqd's port: the same questions as on its socket, from the nodes, and over the REST API.
+ * @param listener of the nodes
+ * @param rest of the REST API
+ */
+export function networkDoor(
+  { paths, address, log }: Pick<SecureDoorParts, 'paths' | 'address' | 'log'>,
+  listener: RequestListener,
+  rest: RequestListener,
+): SecureDoor {
+  return new SecureDoor({ paths, address, log, port: SHOW_PORT, listener: byPath(listener, rest) })
+}

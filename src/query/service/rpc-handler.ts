@@ -1,0 +1,100 @@
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { whoAsks } from '../../http/connection-limiter.ts'
+import { type Reply, refusal, replyTo, unanswered } from '../../http/reply.ts'
+import { Gates } from '../../http/request-queue.ts'
+import type { Unread } from '../../http/response-budget.ts'
+import { problemOf } from '../../model/messages/problem.ts'
+import { questionOfFormer } from '../../model/protocol/legacy-queries.ts'
+import { LONGEST_WORD, type ShowRequest } from '../../model/protocol/local-api.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import { textWithin } from '../../platform/net/body.ts'
+
+/**
+ * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
+ * for. On the socket of this machine each user has turns like an address.
+ */
+const QUESTIONS = { atWork: 4, waiting: 60, each: 8 }
+
+/** The most that a question may have, in bytes. */
+const QUESTION_BYTES = 64 * 1024
+
+/**
+ * netqd's side of HTTP: POST /v1/show, and POST /v1/alive, which answers `{}`. Two paths need no library: on
+ * a node, where netqd should be small, fastify would be 13 MB of its 76 (measured).
+ */
+export function showListener(parts: ShowParts): RequestListener {
+  const gates = new Gates(QUESTIONS)
+  return (call, response) => {
+    respond(call, response, gates, parts).catch((error: unknown) => {
+      // The one who asked has hung up, or half of the answer cannot be had: nobody is left to be told.
+      parts.log.debug(sentenceOf(error))
+      response.destroy()
+    })
+  }
+}
+
+export interface ShowParts {
+  /** What it rejects with is answered as 503, with its message as the sentence. */
+  show(request: ShowRequest): Promise<Reply>
+  readonly log: Log
+  /** The same for all through whom this process is asked. */
+  readonly unread: Unread
+}
+
+async function respond(
+  call: IncomingMessage,
+  response: ServerResponse,
+  gates: Gates,
+  parts: ShowParts,
+): Promise<void> {
+  const tell = (reply: Reply) => parts.unread.send(response, replyTo(call, reply))
+  const asked = await questionIn(call)
+  if ('status' in asked) return tell(asked)
+  // A large answer takes seconds to make: who asked is to know that this is at work, and not to ask another
+  // server.
+  const make = () => {
+    response.writeProcessing()
+    return parts.show(asked)
+  }
+  try {
+    await gates.of(asked).pass(whoAsks(call.socket), make, tell)
+  } catch (error) {
+    if (response.headersSent) throw error
+    await tell(unanswered(error, parts.log))
+  }
+}
+
+/** What is asked, or the answer to what is no question. */
+async function questionIn(call: IncomingMessage): Promise<ShowRequest | Reply> {
+  if (call.method !== 'POST') return refusal(problemOf(405, 'only-post', 'netqd takes only POST.'))
+  if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
+  if (call.url !== '/v1/show')
+    return refusal(problemOf(404, 'no-question', 'There is nothing here but /v1/show.'))
+  const text = await textWithin(call, QUESTION_BYTES)
+  if (text === undefined) return refusal(problemOf(413, 'too-large', 'The question is too long.'))
+  return requestIn(text) ?? refusal(problemOf(400, 'malformed', 'The question is not well formed.'))
+}
+
+/** The question in a text; undefined if it is none: everybody on the network may ask anything. */
+function requestIn(text: string): ShowRequest | undefined {
+  try {
+    const { question, table, show, hostname, args } = JSON.parse(text) as Record<string, unknown>
+    // SQL is a text, and no word.
+    const { sql = '', ...words } = (args ?? {}) as Record<string, unknown>
+    const values = typeof args === 'object' && args !== null ? Object.values(words) : [undefined]
+    // Of a list, such as that of `netq resolve`, each is one.
+    const isWord = (value: unknown) =>
+      typeof value === 'string' && value.split(',').every(({ length }) => length <= LONGEST_WORD)
+    const fits =
+      (hostname === undefined || isWord(hostname)) &&
+      typeof sql === 'string' &&
+      values.every((value) => value === true || isWord(value))
+    if (!fits) return undefined
+    const asked = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
+    if (typeof question === 'string') return { question, ...asked }
+    if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
+    return questionOfFormer({ table, show: show as number }, asked)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,160 @@
+import { ownLines } from '../../model/queries/specs.ts'
+import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
+import { type Asking, FORGOTTEN_MS } from '../../model/settings/enrollment.ts'
+import { copyNotes } from '../../store/read/staleness.ts'
+import { ago } from '../../text/format/duration.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { statusOf } from '../core/agent-liveness.ts'
+import { agentNotes } from '../core/agent-warnings.ts'
+import { corrected } from '../core/clock-skew.ts'
+import {
+  leftOutNotes,
+  unreadableNotes,
+  unreadableOf,
+  unreadableRecord,
+  unreadableSchema,
+} from '../core/collection-warnings.ts'
+import { askingNotes, askingRecord, askingSchema } from '../core/enrollment-warnings.ts'
+import { answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
+import { number, numberOrNull, oneOf, secondsOrNull, text } from '../core/json-schema.ts'
+import { limitNotes, limitRecord, limitSchema } from '../core/quota-warnings.ts'
+import type { Listing } from '../core/result-table.ts'
+
+const heads = [
+  'Hostname',
+  'Status',
+  'NTP Sync',
+  'Version',
+  'Sys Uptime',
+  'Agent Uptime',
+  'Reinitialize Time',
+  'Last Changed',
+]
+
+export const agentsQuestion: Question = {
+  name: ownLines.agents.name,
+  command: {
+    line: ownLines.agents,
+    records: {
+      name: 'agents',
+      fields: {
+        hostname: text,
+        status: oneOf('Fresh', 'Waiting', 'Rotten'),
+        reason: text,
+        ntpSync: oneOf('yes', 'no', 'unknown'),
+        version: text,
+        protocol: numberOrNull,
+        sysUptime: secondsOrNull,
+        agentUptime: secondsOrNull,
+        reinitializeTime: secondsOrNull,
+        skewSeconds: number,
+        skew: { ...number, description: 'the same as skewSeconds' },
+        spooledBatches: number,
+        spooledBytes: number,
+        unreadable: { type: ['array', 'null'], items: unreadableSchema },
+        asking: askingSchema,
+        limit: limitSchema,
+        lastChanged: secondsOrNull,
+      },
+    },
+  },
+  async answer(asked, { store }, at) {
+    const fits = fitting(asked.hostname)
+    const all = await Promise.all([store.agents(fits), store.asking(fits), store.health()])
+    const [known, asking, health] = all
+    const agents = known.sort((a, b) => byNature(a.hostname, b.hostname))
+    const notes = [
+      ...copyNotes(health, at),
+      ...hostNotes(agents, asked.hostname, health),
+      ...agentNotes(agents, health, at, ['Waiting']),
+      ...unreadableNotes(unreadableOf(agents), at),
+      ...leftOutNotes(agents),
+      ...askingNotes(asking, agents, at),
+      ...limitNotes(agents, health, at),
+    ]
+    return answerOf(agentsListing(agents, asking, health, at), asked, notes, health, at)
+  },
+}
+
+/**
+ * `show agents`. It is no table that agents collect: it is what the store knows of the agents themselves.
+ * `Last Changed` is when the agent was last heard. The uptimes of an agent that is not heard are those of
+ * when it last was: nobody knows whether the node is still up. In JSON all of these are points in time,
+ * seconds since the epoch.
+ */
+function agentsListing(
+  agents: readonly AgentRecord[],
+  asking: readonly Asking[],
+  health: StoreHealth,
+  now: number,
+): Listing {
+  const askers = new Map(asking.map((one) => [one.hostname, one]))
+  return {
+    name: 'agents',
+    count: agents.length,
+    heads,
+    cells: () => agents.map((agent) => cellsOf(agent, health, now)),
+    records: () => agents.map((agent) => agentRecord(agent, askers.get(agent.hostname), health, now)),
+  }
+}
+
+function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[] {
+  const { status } = statusOf(agent, health, now)
+  const heard = status === 'Fresh' ? now : agent.seen
+  const age = (time: number, at: number) => (time > 0 ? uptime(at - time) : '-')
+  return [
+    agent.hostname,
+    status,
+    ntpSync(agent),
+    agent.info.version || '-',
+    age(start(agent.info.systemStart, agent), heard),
+    age(start(agent.info.agentStart, agent), heard),
+    age(agent.initialized, heard),
+    agent.seen > 0 ? ago(now - agent.seen) : '-',
+  ]
+}
+
+/** Nobody counts the seconds of days, and with them three such columns do not fit a terminal. */
+const uptime = (ms: number) => ago(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
+
+function agentRecord(
+  agent: AgentRecord,
+  asker: Asking | undefined,
+  health: StoreHealth,
+  now: number,
+): Record<string, unknown> {
+  const { status, reason } = statusOf(agent, health, now)
+  const seconds = (time: number) => (time > 0 ? time / 1000 : null)
+  return {
+    hostname: agent.hostname,
+    status,
+    reason,
+    ntpSync: ntpSync(agent),
+    version: agent.info.version,
+    protocol: agent.info.protocol ?? null,
+    sysUptime: seconds(start(agent.info.systemStart, agent)),
+    agentUptime: seconds(start(agent.info.agentStart, agent)),
+    reinitializeTime: seconds(agent.initialized),
+    skewSeconds: agent.skew / 1000,
+    // The key of build f0105f5.
+    skew: agent.skew / 1000,
+    spooledBatches: agent.info.spooledBatches,
+    spooledBytes: agent.info.spooledBytes,
+    // null: the agent is of a version that does not say.
+    unreadable: agent.info.unreadable ? unreadableOf([agent]).map(unreadableRecord) : null,
+    // Another agent that calls itself so; one that has not asked for ten minutes does no more.
+    asking: asker && now - asker.asked < FORGOTTEN_MS ? askingRecord(asker) : null,
+    limit: limitRecord(agent, now),
+    lastChanged: seconds(agent.seen),
+  }
+}
+
+/** In the servers' time; 0, which says that the agent has not told yet, stays 0. */
+function start(time: number, agent: AgentRecord): number {
+  return time > 0 ? corrected(time, agent) : 0
+}
+
+function ntpSync({ info }: AgentRecord): string {
+  if (info.ntpSync === undefined) return 'unknown'
+  return info.ntpSync ? 'yes' : 'no'
+}

@@ -1,0 +1,53 @@
+import { MOMENT, NAMES, ownLines } from '../../model/queries/specs.ts'
+import { namedBy, word } from '../../tables/core/filters.ts'
+import { tableOf } from '../../tables/index.ts'
+import { mac } from '../../tables/l2/mac.ts'
+import { link } from '../../tables/link/link.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { hostMatcher } from '../../text/net/hostname.ts'
+import type { Asked, Question, Sources } from '../core/handler.ts'
+import { continuations } from '../sql/completion.ts'
+import { views } from '../sql/views.ts'
+
+/** Names in an answer: more are no choice to make at a prompt. */
+const MOST = 200
+/**
+ * Of how many hosts the rows are read at most: those of all of a large network take seconds, and are named
+ * alike.
+ */
+const HOSTS = 20
+
+export const namesQuestion: Question = {
+  name: NAMES,
+  async answer(asked, from) {
+    return { json: await names(asked, from), notes: [] }
+  },
+}
+
+/** In natural order. */
+async function names({ args, hostname }: Asked, { store: reader, moments }: Sources): Promise<string[]> {
+  const [prefix = '', argument] = [word(args, 'prefix'), word(args, 'argument')]
+  const beginning = (name: string) => name.startsWith(prefix)
+  const firstOf = (all: readonly string[]) => [...new Set(all)].sort(byNature).slice(0, MOST)
+  if (argument === undefined) {
+    const agents = await reader.agents(beginning)
+    return firstOf(agents.map((agent) => agent.hostname))
+  }
+  if (argument === MOMENT) return firstOf((await moments()).map(({ name }) => name).filter(beginning))
+  // The interface statistics are no table; their interfaces are those of the links.
+  const of = word(args, 'of') ?? ''
+  if (of === ownLines.query.name) return firstOf(continuations(prefix))
+  if (of === ownLines['query-fields'].name) return firstOf(views.map(({ name }) => name).filter(beginning))
+  const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
+  const named = namedBy(table, argument)
+  if (!named) return []
+  const hosts = await reader.agents(hostname === undefined ? undefined : hostMatcher(hostname))
+  const hostnames = hosts.slice(0, HOSTS).map((agent) => agent.hostname)
+  // An interface or a VRF without rows in this table is one all the same.
+  const also = ['interface', 'vrf'].includes(named.field) && table !== link ? [link] : []
+  const tables = [table, ...also].map(({ name }) => name)
+  const rows = (await reader.rows(tables, hostnames)).flat()
+  return firstOf(
+    rows.map(({ row }) => String(row[named.field] ?? '')).filter((name) => name !== '' && beginning(name)),
+  )
+}

@@ -1,0 +1,194 @@
+import { Declined } from '../../model/messages/errors.ts'
+import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
+import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import type { AgentRecord } from '../../model/queries/store-reader.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import { COUNTERS, type Counter } from '../../stats/influx/constants.ts'
+import type { Database } from '../../stats/influx/store.ts'
+import { type Usage, usageIn } from '../../stats/rates.ts'
+import { copyNotes, isStale } from '../../store/read/staleness.ts'
+import { nameAsked } from '../../tables/core/filters.ts'
+import { link } from '../../tables/link/link.ts'
+import { ago } from '../../text/format/duration.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { textTable } from '../../text/format/table.ts'
+import { amount } from '../../text/format/units.ts'
+import { hostMatcher } from '../../text/net/hostname.ts'
+import { isPattern } from '../../text/parse/glob.ts'
+import { type AnswerValue, type Asked, type Question, type Sources, unknownHost } from '../core/handler.ts'
+import { number, numberOrNull, seconds, text } from '../core/json-schema.ts'
+import { unknownNotes } from '../core/not-found-warnings.ts'
+import { rangeAsked } from '../core/time-range.ts'
+
+/** The range where none is given, in milliseconds: 20 samples. */
+const RANGE_MS = 5 * 60 * 1000
+/** What InfluxDB may lack of the stream before that is said, in milliseconds. */
+const BEHIND_MS = 30_000
+
+type Column = readonly [head: string, cell: (usage: Usage) => string]
+
+const total = (counter: Counter) => (usage: Usage) => String(usage.totals[counter])
+const rate = (counter: Counter) => (usage: Usage) => {
+  const bits = perSecond(usage, usage.totals[counter] * 8)
+  return bits === null ? '-' : amount(bits, 'bit/s')
+}
+const name: readonly Column[] = [
+  ['Hostname', ({ hostname }) => hostname],
+  ['Interface', (usage) => usage.interface],
+]
+const over: Column = ['Over', ({ from, to }) => ago(to - from)]
+const traffic: readonly Column[] = [
+  ...name,
+  ['RX Rate', rate('rx_bytes')],
+  ['TX Rate', rate('tx_bytes')],
+  ['RX Bytes', total('rx_bytes')],
+  ['TX Bytes', total('tx_bytes')],
+  ['RX Packets', total('rx_packets')],
+  ['TX Packets', total('tx_packets')],
+  ['RX Multicast', total('rx_multicast')],
+  over,
+]
+const troubles: readonly Column[] = [
+  ...name,
+  ['RX Errors', total('rx_errs')],
+  ['RX Drops', total('rx_drop')],
+  ['RX Frame', total('rx_frame')],
+  ['TX Errors', total('tx_errs')],
+  ['TX Drops', total('tx_drop')],
+  ['TX Carrier', total('tx_carrier')],
+  ['TX Colls', total('tx_colls')],
+  over,
+]
+
+/**
+ * From the InfluxDB of this server: what each interface counted in a range, and the mean rate. Rejects with a
+ * sentence if Redis or InfluxDB does not answer.
+ */
+export const interfaceStatsQuestion: Question = {
+  name: ownLines['interface-stats'].name,
+  command: {
+    line: ownLines['interface-stats'],
+    records: {
+      name: 'interface-stats',
+      fields: {
+        hostname: text,
+        interface: text,
+        rxBitsPerSecond: numberOrNull,
+        txBitsPerSecond: numberOrNull,
+        ...Object.fromEntries(COUNTERS.map((counter) => [counter, number])),
+        samples: number,
+        firstSample: seconds,
+        lastSample: seconds,
+      },
+      beside: { from: seconds, to: seconds },
+    },
+  },
+  answer: showInterfaceStats,
+}
+
+async function showInterfaceStats(
+  { hostname, args }: Asked,
+  { store: reader, statistics }: Sources,
+  now: number,
+): Promise<AnswerValue> {
+  const range = rangeOf(args, now)
+  const fits = hostMatcher(hostname ?? '*')
+  const [agents, health, end] = await Promise.all([reader.agents(fits), reader.health(), reader.statsEnd()])
+  const port = args.interface
+  const asked = {
+    ...(agents.length === 1 ? { hostname: agents[0]!.hostname } : {}),
+    ...(typeof port === 'string' && !isPattern(port) ? { interface: port } : {}),
+  }
+  const { found, upTo } = await read(statistics, range, asked)
+  const portFits = nameAsked(args, 'interface')
+  const hostnames = new Set(agents.map(({ hostname }) => hostname))
+  const usages = found
+    .filter((usage) => hostnames.has(usage.hostname) && portFits(usage.interface))
+    .sort((a, b) => byNature(a.hostname, b.hostname) || byNature(a.interface, b.interface))
+  // An interface is there without samples too, if the table of links has it.
+  const links = async () => (await reader.rows([link.name], [...hostnames])).flat()
+  const unknown =
+    usages.length > 0 ? [] : await unknownNotes({ table: link, show: link.shows[0]! }, args, [], links)
+  const known = [
+    ...copyNotes(health, now),
+    ...(isStale(health, now) ? [] : behind(end, upTo)),
+    ...unknown,
+    ...aboutAgents(agents, hostname),
+  ]
+  if (args.json === true) return { json: statisticsJson(usages, range, known), notes: known }
+  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', notes: known }
+  const columns = args.errors === true ? troubles : traffic
+  const heads = columns.map(([head]) => head)
+  const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
+  return { text: `Matching interface-stats records:\n${textTable(heads, cells)}`, notes: known }
+}
+
+function rangeOf(args: Asked['args'], now: number): { from: number; to: number } {
+  const { from, to } = rangeAsked({ args }, now) ?? { from: now - RANGE_MS, to: now }
+  // InfluxDB has no times before 1677.
+  return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
+}
+
+/** What all interfaces did in the range that is asked for. Rejects as the question does. */
+export async function usagesLately(
+  { args }: Asked,
+  { statistics }: Sources,
+  now: number,
+): Promise<readonly Usage[]> {
+  return (await read(statistics, rangeOf(args, now), {})).found
+}
+
+async function read(database: Database, range: { from: number; to: number }, asked: object) {
+  try {
+    // First what has one statement only: of several, a missing database leaves but "not executed".
+    const progress = await database.progress()
+    const found = await usageIn(database, range, asked)
+    return { found, upTo: timeOfEntry(progress?.id ?? '0-0') }
+  } catch (error) {
+    if (error instanceof Declined) throw error
+    throw new Error(
+      `this server has no interface statistics to show: ${sentenceOf(error)} (services netq-influxdb, netq-stats-pushd)`,
+    )
+  }
+}
+
+/** @param end when the newest entry of the stream was written; undefined if there is none */
+function behind(end: number | undefined, upTo: number): Note[] {
+  if (end === undefined || end - upTo < BEHIND_MS) return []
+  return [notes.of('samples-late', { seconds: (end - upTo) / 1000 })]
+}
+
+function aboutAgents(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
+  const unknown = unknownHost(agents, pattern)
+  if (unknown.length > 0 || agents.some(({ info }) => info.stats === true)) return unknown
+  return [notes.of('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
+}
+
+function perSecond({ from, to }: Usage, value: number): number | null {
+  return to > from ? (value * 1000) / (to - from) : null
+}
+
+function statisticsJson(
+  usages: readonly Usage[],
+  range: { from: number; to: number },
+  known: readonly Note[],
+): object {
+  const records = usages.map((usage) => ({
+    hostname: usage.hostname,
+    interface: usage.interface,
+    rxBitsPerSecond: perSecond(usage, usage.totals.rx_bytes * 8),
+    txBitsPerSecond: perSecond(usage, usage.totals.tx_bytes * 8),
+    ...usage.totals,
+    samples: usage.samples,
+    firstSample: usage.from / 1000,
+    lastSample: usage.to / 1000,
+  }))
+  return {
+    ...notesJson(known),
+    'interface-stats': records,
+    from: range.from / 1000,
+    to: (range.to - 1) / 1000,
+    truncatedResult: false,
+  }
+}

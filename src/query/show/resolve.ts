@@ -1,0 +1,81 @@
+import type { Note } from '../../model/messages/warnings.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import { copyNotes } from '../../store/read/staleness.ts'
+import { nameAsked, vlanArgument, word } from '../../tables/core/filters.ts'
+import type { StoredRow } from '../../tables/core/table.ts'
+import { address } from '../../tables/l3/address.ts'
+import { link } from '../../tables/link/link.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { canonicalIp } from '../../text/net/ip.ts'
+import { has } from '../../text/parse/ranges.ts'
+import { agentNotes } from '../core/agent-warnings.ts'
+import { Missing } from '../core/collection-warnings.ts'
+import { answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
+import { text } from '../core/json-schema.ts'
+import { unknownValue } from '../core/not-found-warnings.ts'
+
+const FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
+
+/** Who has these addresses. A gateway's may be on several nodes, a MAC address on several interfaces. */
+export const ownersQuestion: Question = {
+  name: ownLines.resolve.name,
+  command: {
+    line: ownLines.resolve,
+    records: { name: 'owners', fields: Object.fromEntries(FIELDS.map((field) => [field, text])) },
+  },
+  async answer(asked, { store }, at) {
+    const [agents, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
+    const hostnames = agents.map(({ hostname }) => hostname).sort(byNature)
+    const inVrf = nameAsked(asked.args, 'vrf')
+    const missing = new Missing()
+    const [addresses = [], links = []] = await store.rows([address.name, link.name], hostnames, missing.tell)
+    const rows = [...addresses, ...links]
+    const ofVrf = rows.filter(({ row }) => inVrf(row.vrf))
+    const vlan = vlanArgument(asked.args)
+    const asking = vlan === undefined ? ofVrf : ofVrf.filter(inVlan(vlan, links))
+    const owners = Map.groupBy(asking, addressOf)
+    const found = [...new Set((word(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
+      (owners.get(canonicalIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
+        ...{ address: one, hostname, interface: String(row.interface), vrf: String(row.vrf) },
+      })),
+    )
+    const listing = {
+      name: 'owners',
+      count: found.length,
+      isCut: missing.isCut,
+      heads: ['Address', 'Hostname', 'Interface', 'VRF'],
+      cells: () => found.map((owner) => FIELDS.map((field) => owner[field])),
+      records: () => found,
+    }
+    const about = [
+      ...copyNotes(health, at),
+      ...hostNotes(agents, asked.hostname, health),
+      ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
+      ...missing.notes,
+      ...(owners.size > 0 ? [] : unknownVrf(word(asked.args, 'vrf'), rows)),
+    ]
+    return answerOf(listing, asked, about, health, at)
+  },
+}
+
+/** Whether a row is of an interface that has this VLAN, or of a gateway that lies on such a one. */
+function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
+  const placeOf = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
+  const having = links.filter(
+    ({ row }) => row.pvid === vlan || (Array.isArray(row.vlans) && has(row.vlans, vlan)),
+  )
+  const places = new Set(having.map((one) => placeOf(one)))
+  for (const one of links)
+    if (one.row.type === 'macvlan' && places.has(placeOf(one, 'parent'))) places.add(placeOf(one))
+  return (stored) => places.has(placeOf(stored))
+}
+
+/** What is to be said where nobody has an interface in the VRF that was named. */
+function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Note[] {
+  const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
+  if (value === undefined || vrfs.size === 0) return []
+  return [unknownValue('VRF', value, vrfs)]
+}
+
+/** Of an interface its MAC address, of an address this itself, without the length of its prefix. */
+const addressOf = ({ row }: StoredRow) => String(row.address ?? row.macAddress).split('/')[0]!

@@ -1,0 +1,142 @@
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import type { Note } from '../../model/messages/warnings.ts'
+import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import { copyNotes } from '../../store/read/staleness.ts'
+import { keyOf, type Show, type StoredRow, type Table, viewOf } from '../../tables/core/table.ts'
+import { shownAs } from '../../tables/index.ts'
+import { link } from '../../tables/link/link.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { printable } from '../../text/format/table.ts'
+import { type Asks, changeFields, changesAnswer } from '../changes/table-changes.ts'
+import { agentNotes } from '../core/agent-warnings.ts'
+import { leftOutNotes, Missing, unreadableNotes, unreadableOf } from '../core/collection-warnings.ts'
+import { type Asked, answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
+import { unknownNotes } from '../core/not-found-warnings.ts'
+import { recordsOf, tableListing } from '../core/result-table.ts'
+
+/** The question that a show of a table is. */
+export function questionAbout(table: Table, show: Show): Question {
+  const { name, fields } = recordsOf(table, show)
+  const ofChanges = Object.entries(changeFields).map(([field, schema]) => [
+    field,
+    { ...schema, description: `only with changes${schema.description ? `: ${schema.description}` : ''}` },
+  ])
+  return {
+    name: show.name,
+    command: { line: show, records: { name, fields: { ...fields, ...Object.fromEntries(ofChanges) } } },
+    async answer(asked, from, at) {
+      const fits = filterOf(show, asked)
+      const view = viewOf(show, asked.args)
+      if (asked.args.changes === true) {
+        // What other tables have of a row is not known of each of its changes.
+        const about = { table, show: view.completedBy === show.completedBy ? view : show }
+        return changesAnswer(about, asksOf(show, fits, asked), asked, from, at)
+      }
+      const { store } = from
+      const [known, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
+      const agents = known.sort((a, b) => byNature(a.hostname, b.hostname))
+      const unreadable = unreadableOf(agents, shownAs(table.name))
+      const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
+      const notes = [
+        ...copyNotes(health, at),
+        ...hostNotes(agents, asked.hostname, health),
+        ...unknown,
+        ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
+        ...unreadableNotes(unreadable, at),
+        ...leftOutNotes(agents, shownAs(table.name)),
+        ...missing.notes,
+      ]
+      const listing = { ...tableListing(table, view, agents, rows, health, at), isCut: missing.isCut }
+      return answerOf(listing, asked, notes, health, at, unreadable)
+    },
+  }
+}
+
+type Filter = ReturnType<NonNullable<Show['filter']>>
+
+function filterOf(show: Show, { args }: Asked): Filter {
+  try {
+    return show.filter?.(args) ?? (() => true)
+  } catch (error) {
+    throw new Declined(refusals.of('bad-argument', { problem: printable(sentenceOf(error)) }))
+  }
+}
+
+/** A row that is a part of others is new where it comes to be in it. */
+function asksOf(show: Show, fits: Filter, { args }: Asked): Asks {
+  const part = show.part?.(args)
+  const isAsked = (stored: StoredRow | undefined) => {
+    try {
+      return stored !== undefined && fits(stored)
+    } catch {
+      return false
+    }
+  }
+  return ({ before, after, ...change }) => {
+    const [was, is] = [isAsked(before), isAsked(after)]
+    if (!was && !is) return undefined
+    if (!part) return { ...change, ...(before ? { before } : {}), ...(after ? { after } : {}) }
+    const parts = { ...(was ? { before: part(before!) } : {}), ...(is ? { after: part(after!) } : {}) }
+    const isSame = JSON.stringify(parts.before?.row) === JSON.stringify(parts.after?.row)
+    return isSame ? undefined : { ...change, ...parts }
+  }
+}
+
+async function matching(
+  about: { readonly table: Table; readonly show: Show },
+  fits: Filter,
+  { args }: Asked,
+  agents: readonly AgentRecord[],
+  store: StoreReader,
+): Promise<{ rows: StoredRow[]; unknown: Note[]; missing: Missing }> {
+  const hostnames = agents.map(({ hostname }) => hostname)
+  const { table, show } = about
+  const missing = new Missing()
+  const names = [table, ...(show.completedBy ?? [])].map(({ name }) => name)
+  // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
+  const read = show.relates ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
+  const [everyone = [], ...others] = await store.rows(names, read, missing.tell)
+  const isAsked = new Set(hostnames)
+  const all = everyone.filter(({ hostname }) => isAsked.has(hostname))
+  const part = show.part?.(args) ?? ((stored: StoredRow) => stored)
+  const rows = all.flatMap((stored) => {
+    try {
+      return fits(stored) ? [part(stored)] : []
+    } catch {
+      // Anybody can send a row without what its table says: it is named, and hides no other.
+      missing.tell(stored.hostname, 'no-row')
+      return []
+    }
+  })
+  const alone = others.reduce((so, other) => completed(table, so, other), rows)
+  const complete = show.relates && rows.length > 0 ? related(show.relates, alone, everyone) : alone
+  const links = async () => (await store.rows([link.name], hostnames)).flat()
+  const unknown = rows.length > 0 ? [] : await unknownNotes(about, args, all, links)
+  return { rows: complete, unknown, missing }
+}
+
+/** The rows with what follows for each from those of all hosts, whichever were asked for. */
+function related(
+  { to }: NonNullable<Show['relates']>,
+  rows: readonly StoredRow[],
+  everyone: readonly StoredRow[],
+): StoredRow[] {
+  const fieldsOf = to(everyone)
+  return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...fieldsOf(stored) } }))
+}
+
+/** The rows, each with the fields of each row of the other table that has the same host and key. */
+function completed(table: Table, rows: readonly StoredRow[], others: readonly StoredRow[]): StoredRow[] {
+  const identity = ({ hostname, row }: StoredRow) => `${hostname}\t${keyOf(table, row)}`
+  const byIdentity = Map.groupBy(others, identity)
+  const known = new Set<string>()
+  return rows.flatMap((stored) => {
+    const key = identity(stored)
+    const same = byIdentity.get(key) ?? [{ row: {} }]
+    // There is one row of a key. Of a host that has pushed a thousand in each table, a million would come.
+    const its = known.has(key) ? same.slice(0, 1) : same
+    known.add(key)
+    return its.map((other) => ({ ...stored, row: { ...other.row, ...stored.row } }))
+  })
+}

@@ -1,0 +1,111 @@
+import { newestOf, type Transition } from '../../history/read/change-scan.ts'
+import { resultIn, VALIDATION } from '../../model/events/validation-events.ts'
+import { type Note, notes } from '../../model/messages/warnings.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import type { Scheduled } from '../../model/settings/validation.ts'
+import { ageNotes, copyNotes } from '../../store/read/staleness.ts'
+import { nameAsked, word } from '../../tables/core/filters.ts'
+import { ago } from '../../text/format/duration.ts'
+import { byNature } from '../../text/format/natural-sort.ts'
+import { globMatcher } from '../../text/parse/glob.ts'
+import { MOST, notKept, sinceYesterday, timesOf, WITHIN_MS } from '../changes/range.ts'
+import { VERDICTS } from '../checks/handler.ts'
+import { answerOf, type Question } from '../core/handler.ts'
+import { number, oneOf, secondsOrNull, text, textOrNull } from '../core/json-schema.ts'
+import type { Listing } from '../core/result-table.ts'
+import { rangeAsked } from '../core/time-range.ts'
+
+/** What the servers write of themselves: the table, and as whose it is kept. */
+const OF_SERVERS = 'cluster'
+
+const heads = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
+
+const fields = {
+  ...{ name: text, check: text, every: { ...number, description: 'seconds' } },
+  verdict: oneOf(...VERDICTS),
+  time: secondsOrNull,
+  ...{ judged: number, failed: number, unknown: number, failingSince: secondsOrNull, first: textOrNull },
+}
+
+/** What came of the scheduled checks the last time, now or at a moment of the past. */
+export const validationQuestion: Question = {
+  name: ownLines.validation.name,
+  command: { line: ownLines.validation, records: { name: 'validation', fields } },
+  async answer(asked, { store }, at) {
+    const [all, health] = await Promise.all([store.validations(), store.health()])
+    const name = word(asked.args, 'name')
+    const isWanted = nameAsked(asked.args, 'name')
+    const wanted = all.filter((one) => isWanted(one.name))
+    const sorted = [...wanted].sort((a, b) => byNature(a.name, b.name))
+    const unknown = wanted.length > 0 ? [] : unknownName(name, all)
+    const listing = { name: 'validation', count: wanted.length, ...rowsOf(sorted, at) }
+    return answerOf(listing, asked, [...copyNotes(health, at), ...unknown], health, at)
+  },
+}
+
+/** The same of each time in a while: when a check began to fail, and how often it did. */
+export const validationHistoryQuestion: Question = {
+  name: ownLines['validation-history'].name,
+  command: {
+    line: ownLines['validation-history'],
+    records: { name: 'validation-history', fields },
+  },
+  async answer(asked, { store, past }, now) {
+    const { from, to } = rangeAsked(sinceYesterday(asked), now)!
+    const known = past.between({ from, to: Math.min(to, now) }, now)
+    const name = word(asked.args, 'name')
+    const isWanted = nameAsked(asked.args, 'name')
+    const take = ({ key, after }: Transition) => {
+      if (after === undefined || !key.startsWith(VALIDATION)) return undefined
+      const one = resultIn(key, after)
+      return isWanted(one.name) ? one : undefined
+    }
+    const asking = { hosts: [OF_SERVERS], tables: [OF_SERVERS], from: known.from, to: known.to }
+    const limits = { most: MOST, withinMs: WITHIN_MS, counts: asked.args.count === true }
+    const { found, count, since } = await newestOf(known.file, asking, limits, take)
+    const isCut = since > known.from
+    const told = [
+      notes.of('changes', timesOf(known)),
+      ...known.notes,
+      ...notKept(known, [], (host) => host === OF_SERVERS),
+      ...ageNotes(await known.store.health(), known.to),
+      ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
+      ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
+    ]
+    const listing = { name: 'validation-history', count, isCut, ...rowsOf(found, now) }
+    return answerOf(listing, asked, told, { markerTime: now, writableSince: 0 }, now)
+  },
+}
+
+/** What to say where nothing is called so. */
+function unknownName(name: string | undefined, all: readonly Scheduled[]): Note[] {
+  const instead = all.map((one) => one.name).sort(byNature)
+  return name === undefined || instead.some(globMatcher(name))
+    ? []
+    : [notes.of('no-validation', { name, instead })]
+}
+
+function rowsOf(all: readonly Scheduled[], at: number): Pick<Listing, 'heads' | 'cells' | 'records'> {
+  return {
+    heads,
+    cells: () =>
+      all.map(({ name, check, result }) => {
+        if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'it was not made yet']
+        const { verdict, judged, failed, unknown, since, what = '-' } = result
+        return [
+          ...[name, check, verdict, `${ago(at - result.at)} ago`],
+          ...[judged, failed, unknown].map(String),
+          // Since it was made last nobody has looked.
+          ...[since === undefined ? '-' : ago(result.at - since), what],
+        ]
+      }),
+    records: () =>
+      all.map(({ name, check, every, result }) => ({
+        ...{ name, check, every: every / 1000, verdict: result?.verdict ?? 'unknown' },
+        time: result ? result.at / 1000 : null,
+        ...{ judged: result?.judged ?? 0, failed: result?.failed ?? 0, unknown: result?.unknown ?? 0 },
+        failingSince: result?.since === undefined ? null : result.since / 1000,
+        first: result?.what ?? null,
+      })),
+  }
+}

@@ -1,0 +1,99 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { programs } from '../../platform/daemon/supervisor.ts'
+import type { Loaded, Query, Said } from './engine.ts'
+import type { Value } from './types.ts'
+
+/** What a query may take, with all that is loaded for it; of memory in MiB. */
+const LIMITS = { seconds: 25, memory: 512 }
+/** Rows that are sent at a time. */
+const TOGETHER = 500
+
+export interface Found {
+  readonly columns: readonly string[]
+  /** The type of each as SQLite has it; null of one that is computed. */
+  readonly declared: readonly (string | null)[]
+  readonly rows: readonly (readonly Value[])[]
+  /** Whether there are more. */
+  readonly isCut: boolean
+  /** Whether one row may follow from those of several hosts. */
+  readonly compares: boolean
+}
+
+/** Sends rows of a view. Rejects if nobody takes them any more. */
+export type Put = (view: string, rows: Loaded[1]) => Promise<void>
+
+/**
+ * Has a query answered by a process of its own, which has no rights and ends with it. Rejects with Declined
+ * if it is no query, or takes more than there is for it.
+ * @param load puts the rows of these fields, in their order
+ */
+export async function queried(
+  query: Query,
+  load: (reads: Readonly<Record<string, readonly string[]>>, put: Put) => Promise<void>,
+  limits = LIMITS,
+): Promise<Found> {
+  const { seconds, memory } = limits
+  const program = join(programs, 'netq-query.js')
+  // The limit of its processor is for one that nobody is left to end.
+  const child = spawn(process.execPath, [program, String(2 * seconds), String(memory)], {
+    env: {},
+    cwd: '/',
+    stdio: ['pipe', 'pipe', 'ignore'],
+  })
+  let isLate = false
+  const timer = setTimeout(() => {
+    isLate = true
+    child.kill('SIGKILL')
+  }, 1000 * seconds)
+  // Why it does not read, or does not begin, is told by its end.
+  child.stdin.on('error', () => {})
+  child.on('error', () => {})
+  const closed = new Promise((resolve) => child.once('close', resolve))
+  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+  const tooMuch = () =>
+    new Declined(refusals.of('takes-long', { limit: isLate ? `${seconds} s` : `${memory} MiB` }))
+  /** The kernel ends it where it takes too much; by itself it ends only by a fault. */
+  const whyEnded = async () => {
+    await closed
+    return child.signalCode ? tooMuch() : new Error(`netq-query ended by itself, with ${child.exitCode}`)
+  }
+  const heard = async (): Promise<Said> => {
+    const { value, done } = await lines.next()
+    if (done) throw await whyEnded()
+    const said = JSON.parse(value) as Said
+    const { problem, lacks } = said
+    if (problem === undefined) return said
+    if (lacks === 'memory') throw tooMuch()
+    throw new Declined(
+      lacks === 'rights' ? refusals.of('only-select') : refusals.of('bad-query', { problem }),
+    )
+  }
+  const send = async (text: string) => {
+    if (!child.stdin.write(text)) await Promise.race([once(child.stdin, 'drain'), closed])
+    if (child.exitCode !== null || child.signalCode !== null) throw await whyEnded()
+  }
+  try {
+    await send(`${JSON.stringify(query)}\n`)
+    const { reads = {}, compares = false } = await heard()
+    await load(reads, async (view, rows) => {
+      for (let at = 0; at < rows.length; at += TOGETHER)
+        await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies Loaded)}\n`)
+    })
+    await send('\n')
+    const { columns = [], declared = [] } = await heard()
+    const rows: (readonly Value[])[] = []
+    for (;;) {
+      const { rows: more = [], isCut } = await heard()
+      if (isCut !== undefined) return { columns, declared, rows, isCut, compares }
+      for (const row of more) rows.push(row)
+    }
+  } finally {
+    clearTimeout(timer)
+    child.kill('SIGKILL')
+    await closed
+  }
+}

@@ -1,0 +1,107 @@
+import { Declined } from '../../model/messages/errors.ts'
+import { notes as allNotes, type Note } from '../../model/messages/warnings.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import type { QueryColumn } from '../../model/queries/sql-column.ts'
+import { cellOf } from '../../tables/core/columns.ts'
+import { word } from '../../tables/core/filters.ts'
+import { clipped, printable } from '../../text/format/table.ts'
+import { answerOf, type Question } from '../core/handler.ts'
+import { oneOf, text } from '../core/json-schema.ts'
+import type { Listing } from '../core/result-table.ts'
+import { type Found, queried } from './engine-client.ts'
+import { type About, Loading } from './loader.ts'
+import { sqlOf } from './netql.ts'
+import { DECLARED, inJson, typeOfColumn } from './types.ts'
+import { viewFields } from './views.ts'
+
+/** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
+export const queryQuestion: Question = {
+  name: ownLines.query.name,
+  command: {
+    line: ownLines.query,
+    records: {
+      name: 'query',
+      fields: {},
+      beside: {
+        columns: {
+          type: 'array',
+          items: { type: 'object', properties: { name: text, type: oneOf(...Object.keys(DECLARED)) } },
+        },
+      },
+    },
+  },
+  async answer(asked, from, at) {
+    let about: About | undefined
+    const answered = (sql: string) =>
+      queried({ sql, views: viewFields }, async (reads, put) => {
+        about = await new Loading(asked, from, at).load(reads, put)
+      })
+    const typed = word(asked.args, 'sql') ?? ''
+    const readAs: Note[] = []
+    // What is SQL is taken as that.
+    const found = await answered(typed).catch((error: unknown) => {
+      const sql = sqlOf(typed)
+      if (!namesUnknown(error) || sql === typed) throw error
+      readAs.push(allNotes.of('read-as-netql', { sql: clipped(printable(sql.replace(/\s+/g, ' ')), 500) }))
+      return answered(sql)
+    })
+    const { health, unreadable, isCut } = about!
+    const cut = found.isCut ? [allNotes.of('query-cut', { rows: found.rows.length })] : []
+    const notes = [...readAs, ...about!.notes, ...cut]
+    if (asked.args.csv === true) return { text: csvOf(found), notes }
+    const columns = columnsOf(found)
+    const answer = answerOf(listingOf(found, columns, isCut), asked, notes, health, at, unreadable)
+    return 'json' in answer ? { ...answer, json: { columns, ...answer.json } } : answer
+  },
+}
+
+/** Whether a query names what is not there; so it does with a text in double quotes. */
+const namesUnknown = (error: unknown) =>
+  error instanceof Declined &&
+  error.reason.code === 'bad-query' &&
+  /^no such /.test(error.reason.facts.problem)
+
+function columnsOf({ columns, declared, rows }: Found): QueryColumn[] {
+  return distinctNames(columns).map((name, i) => ({
+    name,
+    type: typeOfColumn(
+      declared[i] ?? null,
+      rows.map((row) => row[i] ?? null),
+    ),
+  }))
+}
+
+function listingOf(
+  { columns: heads, rows, isCut }: Found,
+  columns: readonly QueryColumn[],
+  isMissing: boolean,
+): Listing {
+  return {
+    name: 'query',
+    count: rows.length,
+    isCut: isCut || isMissing,
+    heads,
+    cells: () => rows.map((row) => row.map(cellOf)),
+    records: () =>
+      rows.map((row) =>
+        Object.fromEntries(columns.map(({ name, type }, i) => [name, inJson(row[i] ?? null, type)])),
+      ),
+  }
+}
+
+/** Two columns may have one name: in JSON the second `hostname` is `hostname:2`. */
+function distinctNames(columns: readonly string[]): string[] {
+  const seen = new Map<string, number>()
+  return columns.map((column) => {
+    const times = (seen.get(column) ?? 0) + 1
+    seen.set(column, times)
+    return times === 1 ? column : `${column}:${times}`
+  })
+}
+
+/** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
+function csvOf({ columns, rows }: Found): string {
+  const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
+  const lines = [columns, ...rows.map((row) => row.map(cellOf))]
+  return lines.map((cells) => `${cells.map((cell) => cellIn(printable(cell))).join(',')}\n`).join('')
+}

@@ -1,0 +1,48 @@
+import type { ColumnType } from '../../model/queries/sql-column.ts'
+import { objectOf } from '../../store/read/stored-row.ts'
+
+/** What SQLite answers with, as JSON has it. */
+export type Value = string | number | null
+
+/**
+ * How each type is declared to SQLite. By the words INT and TEXT in them it takes `mtu = '9216'` for what is
+ * meant (sqlite.org/datatype3.html, 3.1).
+ */
+export const DECLARED: Readonly<Record<ColumnType, string>> = {
+  text: 'TEXT',
+  integer: 'INTEGER',
+  real: 'REAL',
+  boolean: 'BOOLEAN',
+  list: 'LIST TEXT',
+  time: 'TIME TEXT',
+}
+
+const FITS: Readonly<Record<ColumnType, (value: Value) => boolean>> = {
+  text: (value) => typeof value === 'string',
+  integer: Number.isSafeInteger,
+  real: (value) => typeof value === 'number',
+  boolean: (value) => value === 0 || value === 1,
+  list(value) {
+    const list = objectOf(String(value))
+    return Array.isArray(list) && list.every((item) => typeof item === 'string')
+  },
+  time: (value) => /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/.test(String(value)),
+}
+
+/**
+ * The type of a column of an answer: that of its field, if all values are of it; else the narrowest that all
+ * have. A union mixes fields, and any host can send a text for a number.
+ * @param declared as in `DECLARED`; null: the column is computed
+ */
+export function typeOfColumn(declared: string | null, values: readonly Value[]): ColumnType {
+  const known = values.filter((value) => value !== null)
+  const own = (Object.keys(DECLARED) as ColumnType[]).filter((type) => DECLARED[type] === declared)
+  const others: readonly ColumnType[] = known.length > 0 ? ['integer', 'real'] : []
+  return [...own, ...others].find((type) => known.every(FITS[type])) ?? 'text'
+}
+
+/** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */
+export function inJson(value: Value, type: ColumnType): unknown {
+  if (value === null) return null
+  return type === 'boolean' ? value === 1 : type === 'list' ? objectOf(String(value)) : value
+}

@@ -1,0 +1,153 @@
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { type Note, notesJson } from '../../model/messages/warnings.ts'
+import { ownLines } from '../../model/queries/specs.ts'
+import { copyNotes } from '../../store/read/staleness.ts'
+import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
+import { canonicalIp, isRouted, parsePrefix } from '../../text/net/ip.ts'
+import { Evidence } from '../checks/engine/snapshot.ts'
+import { type Asked, fitting, hostNotes, type Question } from '../core/handler.ts'
+import {
+  number,
+  numberOrNull,
+  oneOf,
+  type Records,
+  type Schema,
+  said,
+  seconds,
+  text,
+  textOrNull,
+} from '../core/json-schema.ts'
+import { mtuOf, type Path } from './path.ts'
+import { screenOf, summaryOf } from './render.ts'
+import { Gathering } from './snapshot-loader.ts'
+import { type Traced, trace, traceBack, type Way } from './trace.ts'
+
+type Verdict = Path['end']['verdict']
+const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
+const EXIT_OF: Readonly<Record<Verdict, number>> = {
+  delivered: EXIT.done,
+  dropped: EXIT.no,
+  unknown: EXIT.unjudged,
+}
+
+/** Where packets go, and where they end. A host before `trace` asks for the ways by it alone. */
+export const traceQuestion: Question = {
+  name: ownLines.trace.name,
+  command: { line: ownLines.trace, records: records() },
+  judges: true,
+  async answer(asked, { store }, at) {
+    const [agents, health] = await Promise.all([store.agents(), store.health()])
+    const gathering = new Gathering(await Evidence.read([], store, agents, health, at), store)
+    const fits = fitting(asked.hostname)
+    const by = (traced: Traced): Traced => ({
+      ...traced,
+      paths: traced.paths.filter(({ hops }) => hops.some(({ hostname }) => fits(hostname))),
+    })
+    const way = wayOf(asked)
+    const both = await gathering.through(async (network) => {
+      const there = await trace(network, way)
+      return asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
+    })
+    const named = agents.filter(({ hostname }) => fits(hostname))
+    const notes = [...copyNotes(health, at), ...hostNotes(named, asked.hostname, health)]
+    return {
+      ...(asked.args.json === true ? { json: traceJson(both, notes, at) } : { text: screensOf(both, asked) }),
+      notes,
+      exit: EXIT_OF[verdictOf(both)],
+    }
+  },
+}
+
+function wayOf({ args }: Asked): Way {
+  const [from, vrf, mac] = [word(args, 'source') ?? '', word(args, 'vrf'), macArgument(args)]
+  const ip = canonicalIp(word(args, 'ip') ?? '')
+  const address = parsePrefix(ip)
+  if (mac === undefined && !address) throw new Declined(refusals.of('no-ip', { word: ip }))
+  if (address && !isRouted(address)) throw new Declined(refusals.of('not-routed', { ip }))
+  const to = mac === undefined ? { ip } : { mac, vlan: vlanArgument(args)! }
+  return { from, to, ...(vrf === undefined ? {} : { vrf }) }
+}
+
+/** A way that was not looked at to its end is no way on which all is well. */
+function verdictOf(traced: readonly Traced[]): Verdict {
+  const ends = new Set(traced.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
+  if (ends.has('dropped')) return 'dropped'
+  const isOpen = ends.has('unknown') || traced.some(({ paths, isCut }) => paths.length === 0 || isCut)
+  return isOpen ? 'unknown' : 'delivered'
+}
+
+function screensOf([there, back]: readonly Traced[], { args }: Asked): string {
+  const form = args.detail === true ? 'detail' : args.pretty === true ? 'pretty' : 'plain'
+  if (!back) return screenOf(there!, form)
+  return `${screenOf(there!, form)}\nAnd back to ${toOf(back)}:\n${screenOf(back, form)}`
+}
+
+const toOf = ({ to }: Traced) => ('ip' in to ? to.ip : to.mac)
+
+function traceJson(both: readonly Traced[], notes: readonly Note[], at: number): object {
+  const [there, back] = both.map(wayRecord)
+  return {
+    ...notesJson(notes),
+    verdict: verdictOf(both),
+    asOf: Math.floor(at / 1000),
+    ...there,
+    ...(back ? { back } : {}),
+    truncatedResult: both.some(({ isCut }) => isCut),
+  }
+}
+
+function wayRecord(traced: Traced) {
+  const { from, to, vrf = null, paths } = traced
+  return {
+    from,
+    to: toOf(traced),
+    vrf,
+    vlan: 'ip' in to ? null : to.vlan,
+    ...summaryOf(traced),
+    paths: paths.map((path, i) => ({
+      id: i + 1,
+      verdict: path.end.verdict,
+      mtu: mtuOf(path),
+      interface: path.end.verdict === 'delivered' ? path.end.interface : null,
+      errors: path.end.verdict === 'dropped' ? [path.end.why] : [],
+      unknown: path.end.verdict === 'unknown' ? [path.end.why] : [],
+      warnings: path.warnings,
+      hops: path.hops,
+    })),
+  }
+}
+
+function records(): Records {
+  const reasons: Schema = { type: 'array', items: said }
+  const hop = {
+    ...{ hostname: text, inPort: textOrNull, inVlan: numberOrNull, inTunnel: numberOrNull },
+    ...{ outTunnel: numberOrNull, inRouterIf: textOrNull, inVrf: textOrNull, route: textOrNull },
+    ...{ via: textOrNull, outRouterIf: textOrNull, outVrf: textOrNull, outPort: textOrNull },
+    ...{ outVlan: numberOrNull, mtu: numberOrNull },
+  }
+  return {
+    name: 'paths',
+    fields: {
+      id: number,
+      verdict: oneOf(...VERDICTS),
+      mtu: numberOrNull,
+      interface: { ...textOrNull, description: 'which has the address; null: it was not reached' },
+      errors: reasons,
+      unknown: { ...reasons, description: 'why it is not known how the way goes on' },
+      warnings: reasons,
+      hops: { type: 'array', items: { type: 'object', properties: hop } },
+    },
+    beside: {
+      verdict: oneOf(...VERDICTS),
+      asOf: seconds,
+      from: text,
+      to: text,
+      vrf: textOrNull,
+      vlan: numberOrNull,
+      ...{ pathCount: number, errorCount: number, unknownCount: number, warningCount: number },
+      pathMtu: numberOrNull,
+      back: { type: 'object', description: 'with bidir: the same of the way back' },
+    },
+  }
+}

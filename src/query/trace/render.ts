@@ -1,0 +1,110 @@
+import { textTable } from '../../text/format/table.ts'
+import { type Hop, here, mtuOf, type Path } from './path.ts'
+import type { Traced } from './trace.ts'
+
+const COLUMNS: readonly (readonly [head: string, field: keyof Hop])[] = [
+  ['Hostname', 'hostname'],
+  ['InPort', 'inPort'],
+  ['InVlan', 'inVlan'],
+  ['InTunnel', 'inTunnel'],
+  ['InRtrIf', 'inRouterIf'],
+  ['InVRF', 'inVrf'],
+  ['OutRtrIf', 'outRouterIf'],
+  ['OutVRF', 'outVrf'],
+  ['OutTunnel', 'outTunnel'],
+  ['OutPort', 'outPort'],
+  ['OutVlan', 'outVlan'],
+]
+
+/** How a way reads that has not come to its end, by its verdict. */
+const WORDS = { dropped: 'dropped', unknown: 'not known further' } as const
+
+/** The words of NetQ for the first lines, and what is counted. */
+export function summaryOf({ paths }: Traced) {
+  const known = paths.flatMap((path) => mtuOf(path) ?? [])
+  return {
+    pathCount: paths.length,
+    errorCount: paths.filter(({ end }) => end.verdict === 'dropped').length,
+    unknownCount: paths.filter(({ end }) => end.verdict === 'unknown').length,
+    warningCount: paths.filter(({ warnings }) => warnings.length > 0).length,
+    pathMtu: known.length > 0 ? Math.min(...known) : null,
+  }
+}
+
+/** The ways as text: as lines, one a path, or with `detail` as a table of all that is known of each node. */
+export function screenOf(traced: Traced, form: 'plain' | 'pretty' | 'detail'): string {
+  const { pathCount, errorCount, unknownCount, warningCount, pathMtu } = summaryOf(traced)
+  const warnings = new Set(traced.paths.flatMap((path) => path.warnings.map(({ sentence }) => sentence)))
+  return [
+    `Number of Paths: ${pathCount}${traced.isCut ? ' or more' : ''}\n`,
+    `Number of Paths with Errors: ${errorCount}\n`,
+    `Number of Paths with Warnings: ${warningCount}\n`,
+    `Number of Paths Not Known: ${unknownCount}\n`,
+    `Path MTU: ${pathMtu ?? '-'}\n`,
+    '\n',
+    ...(form === 'detail'
+      ? [detailed(traced.paths)]
+      : traced.paths.map((path, i) => pathLine(path, i + 1, form))),
+    ...(warnings.size > 0 ? ['\nWarnings:\n', ...[...warnings].map((warning) => `  ${warning}\n`)] : []),
+  ].join('')
+}
+
+/** Its number, and the way; below that why it ends before its end. */
+function pathLine(path: Path, id: number, form: 'plain' | 'pretty'): string {
+  const { end } = path
+  const lead = `${id}  `
+  const why =
+    end.verdict === 'delivered'
+      ? ''
+      : `${' '.repeat(lead.length)}${WORDS[end.verdict]}: ${end.why.sentence}\n`
+  return `${lead}${(form === 'plain' ? plainWay : prettyWay)(path)}\n${why}`
+}
+
+/** `server01 -- server01:eth1 -- leaf01:swp51 -- spine01:lo` */
+function plainWay({ hops, end }: Path): string {
+  const ports = hops.flatMap(({ hostname, outPort }) => (outPort === null ? [] : [`${hostname}:${outPort}`]))
+  const { hostname } = hops.at(-1)!
+  const last = end.verdict === 'delivered' ? [`${hostname}:${end.interface}`] : []
+  // Of a node where the way ends its name is to be seen all the same.
+  const stopped = last.length === 0 && hops.length > 1 && hops.at(-1)!.outPort === null ? [hostname] : []
+  return [hops[0]!.hostname, ...ports, ...last, ...stopped].join(' -- ')
+}
+
+/** `server01 eth1 -- swp1 leaf01 <vlan10> vni: 10 swp51 -- swp1 spine01 <lo>` */
+function prettyWay(path: Path): string {
+  const nodes = path.hops.map((hop) => {
+    const isLast = hop === here(path)
+    const end = isLast && path.end.verdict === 'delivered' ? path.end.interface : null
+    const routers = [hop.inRouterIf, hop.outRouterIf, end].filter(
+      (name, i, all) =>
+        name !== null && name !== hop.inPort && name !== hop.outPort && all.indexOf(name) === i,
+    )
+    const parts = [
+      hop.inPort,
+      hop.inTunnel === null ? null : `vni: ${hop.inTunnel}`,
+      hop.hostname,
+      ...routers.map((name) => `<${name}>`),
+      hop.outTunnel === null ? null : `vni: ${hop.outTunnel}`,
+      hop.outPort,
+    ]
+    return parts.filter((part) => part !== null).join(' ')
+  })
+  return nodes.join(' -- ')
+}
+
+function detailed(paths: readonly Path[]): string {
+  // Where nothing is in a VLAN, a tunnel or a VRF, there is no column for it.
+  const told = COLUMNS.filter(([, field]) =>
+    paths.some(({ hops }) => hops.some((hop) => hop[field] !== null && hop[field] !== 'default')),
+  )
+  const rows = paths.flatMap(({ hops }, i) =>
+    hops.map((hop, j) => [`${i + 1}`, `${j + 1}`, ...told.map(([, field]) => String(hop[field] ?? '-'))]),
+  )
+  const ends = paths.flatMap(({ end }, i) =>
+    end.verdict === 'delivered' ? [] : [`Path ${i + 1} is ${WORDS[end.verdict]}: ${end.why.sentence}\n`],
+  )
+  return [
+    textTable(['Id', 'Hop', ...told.map(([head]) => head)], rows),
+    ...(ends.length > 0 ? ['\n', ...ends] : []),
+  ].join('')
+}

@@ -1,0 +1,235 @@
+import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import type { Reason } from '../../../model/messages/controller-reasons.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { listToldTo, masterOf } from '../../control/decide/cluster-facts.ts'
+import { followed } from '../core/await-outcome.ts'
+import { absentFrom, agreement, isUntold, lacking } from '../core/convergence.ts'
+import type { ServerParts, Stays } from '../core/deps.ts'
+import { type Looked, look, within } from '../core/poll.ts'
+import { Telling } from '../core/progress.ts'
+import { foresee } from './dry-run.ts'
+import { type Asked, propose } from './propose.ts'
+
+/** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
+const FOLLOW_MS = 60_000
+/** How long a server that cannot be reached is waited for, in milliseconds. */
+const ABSENT_MS = 5000
+/**
+ * How long nobody must have seen that a new server was told, in milliseconds: the master may have looked just
+ * before.
+ */
+const UNTOLD_MS = 1500
+
+/** What became of an operator's list. */
+export type Taken =
+  /** `self` is the one of the list that is this server. */
+  | { readonly kind: 'formation'; readonly order: readonly string[]; readonly self: string }
+  | { readonly kind: 'same'; readonly order: readonly string[] }
+  | { readonly kind: 'plan'; readonly order: readonly string[] }
+  | { readonly kind: 'change'; readonly asked: Asked; readonly from: readonly string[] }
+
+/**
+ * Tells the operator what is done and how it goes on, each step once, and ends when there is nothing more to
+ * do on this server. @returns the exit status of the command
+ */
+export async function follow(parts: ServerParts, taken: Taken, tell: Say, stays: Stays): Promise<number> {
+  const telling = new Telling(tell)
+  const { say } = telling
+  if (taken.kind === 'formation') return followFormation(parts, taken.order, telling)
+  const { reports, peers } = await look(parts)
+  const master = masterOf(reports)?.ip
+  if (taken.kind === 'same') {
+    say(steps.of('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }))
+    return sayNotBelieved(peers, say) ? EXIT.no : EXIT.done
+  }
+  if (taken.kind === 'plan') {
+    for (const step of planOf(parts.state.desired?.order, taken.order, reports)) say(step)
+    const able = await foresee(parts, taken.order, say)
+    say(steps.of('dry-run'))
+    return able ? EXIT.done : EXIT.no
+  }
+  const proposed = await propose(parts, taken.asked, stays)
+  if ('obstacle' in proposed) {
+    say(steps.of('refused', { why: proposed.obstacle }))
+    return EXIT.no
+  }
+  for (const step of planOf(taken.from, taken.asked.order, proposed.reports)) say(step)
+  return followChange(parts, proposed.proposal, telling)
+}
+
+/** What a list would change. */
+function planOf(
+  from: readonly string[] | undefined,
+  to: readonly string[],
+  reports: readonly ServerReport[],
+): Step[] {
+  const [first = '', ...others] = to
+  if (!from) return [steps.of('ha-to-be-on', { master: first, replicas: others })]
+  const plan: Step[] = []
+  const master = masterOf(reports)?.ip
+  const added = to.find((ip) => !from.includes(ip))
+  const removed = from.find((ip) => !to.includes(ip))
+  if (master !== first) {
+    const lag = reports.find((r) => r.ip === master)?.redis?.replicas.find((r) => r.ip === first)?.lag
+    plan.push(
+      steps.of('master-to-be', {
+        ...(master === undefined ? {} : { from: master }),
+        to: first,
+        ...(lag === undefined || lag < 2 ? {} : { lagSeconds: lag }),
+      }),
+    )
+  }
+  if (added !== undefined && removed !== undefined)
+    plan.push(steps.of('takes-place', { server: added, of: removed }))
+  const holds = reports.find((r) => r.ip === added)?.redis?.applied ?? 0
+  if (added !== undefined && holds > 0) plan.push(steps.of('keeps-data', { server: added }))
+  return plan.length > 0 ? plan : [steps.of('order-only', { master: first })]
+}
+
+async function followChange(parts: ServerParts, proposal: Proposal, telling: Telling): Promise<number> {
+  const { controller, state } = parts
+  const { order } = proposal
+  const { say } = telling
+  const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
+  let absentSince = new Map<string, number>()
+  let lack: Reason | undefined
+  let untold: number | undefined
+  const exit = await followed({
+    controller,
+    id: proposal.id,
+    telling,
+    goesOn: () => telling.quietMs < FOLLOW_MS,
+    told(looked, made) {
+      const { reports } = looked
+      const now = performance.now()
+      if (!state.desired?.formed) {
+        say(steps.of('change-lost'))
+        return EXIT.no
+      }
+      if (made) {
+        const absent = absentFrom(order, reports)
+        // One report that is late makes no server absent, however long ago the change was made.
+        absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
+        lack = lacking(reports, order, absent)
+        if ([...absentSince.values()].every((since) => now - since > ABSENT_MS) && !lack) {
+          say(agreement(reports, order, absent))
+          return EXIT.done
+        }
+      }
+      const missing = lack
+      if (missing) telling.still((so) => steps.of('doing', { server: parts.self, reason: missing, ...so }))
+      const waits = !made && newcomer !== undefined && isUntold(newcomer, order, looked)
+      untold = waits ? (untold ?? now) : undefined
+      if (untold !== undefined && newcomer !== undefined && now - untold > UNTOLD_MS) {
+        say(steps.of('run-there', { server: newcomer, order }))
+        say(steps.of('made-later'))
+        return EXIT.done
+      }
+      if (!made && !waits) telling.progress(reports)
+      return undefined
+    },
+  })
+  if (exit !== undefined) return exit
+  say(steps.of('incomplete', { reason: lack ?? controller.doing }))
+  say(steps.of('goes-on-or-back'))
+  return EXIT.unjudged
+}
+
+async function followFormation(
+  parts: ServerParts,
+  order: readonly string[],
+  telling: Telling,
+): Promise<number> {
+  const { self, controller } = parts
+  const { say } = telling
+  const isEarly = within(ABSENT_MS)
+  const exit = await followed({
+    controller,
+    telling,
+    goesOn: () => telling.quietMs < FOLLOW_MS,
+    told(looked) {
+      // A server that is late may well have the list: the operator would be sent there for nothing.
+      const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, say)
+      if (ended === undefined)
+        telling.still((so) => steps.of('doing', { server: self, reason: controller.doing, ...so }))
+      return ended
+    },
+  })
+  if (exit !== undefined) return exit
+  const { reports } = await look(parts)
+  const lack = parts.state.desired?.formed ? lacking(reports, order) : undefined
+  say(steps.of('cluster-incomplete', { reason: lack ?? controller.doing }))
+  say(steps.of('goes-on'))
+  return EXIT.unjudged
+}
+
+const isOneLate = ({ peers }: Looked) =>
+  [...peers.values()].some((seen) => 'unreachable' in seen && seen.unreachable.code === 'no-answer')
+
+/** @returns the exit status of the command, if it ends here */
+function tellFormation(
+  { self, state }: ServerParts,
+  order: readonly string[],
+  looked: Looked,
+  say: Say,
+): number | undefined {
+  const { mine, reports } = looked
+  const missing = order.filter(
+    (ip) =>
+      ip !== self && !reports.some((r) => r.ip === ip && listToldTo(r, state.left)?.join() === order.join()),
+  )
+  const replacing = reports.some((r) => r.desired?.formed && r.proposal?.order.join() === order.join())
+  if (replacing && !state.desired?.formed) say(steps.of('cluster-told'))
+  else if (missing.length > 0 && !state.desired?.formed) return tellMissing(order, missing, looked, say)
+  if (!lacking(reports, order) && mine.desired?.formed) {
+    const master = masterOf(reports)?.ip ?? ''
+    say(steps.of('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
+    return EXIT.done
+  }
+  const first = reports.find((r) => r.ip === order[0])?.doing
+  if (first?.code === 'data-elsewhere') {
+    say(steps.of('unformable', { reason: first }))
+    return EXIT.no
+  }
+  if (!replacing) say(steps.of('forming', { servers: order.length }))
+  for (const { ip, redis, desired } of reports) {
+    if (desired?.formed && redis?.linkUp && redis.follows !== undefined)
+      say(steps.of('follows', { server: ip, master: redis.follows }))
+    if (redis?.syncing !== undefined) say(steps.of('copies', { server: ip }))
+  }
+  return undefined
+}
+
+/** What is left to do where not all servers were told of the list. @returns the exit status of the command */
+function tellMissing(
+  order: readonly string[],
+  missing: readonly string[],
+  { peers, reports }: Looked,
+  say: Say,
+): number {
+  say(steps.of('configured', { told: order.length - missing.length, servers: order.length }))
+  const other = reports.find((r) => r.desired && r.desired.order.join() !== order.join())
+  if (other) {
+    const { formed, order: theirs } = other.desired!
+    say(steps.of(formed ? 'in-another-cluster' : 'other-list', { server: other.ip, order: theirs }))
+    return formed ? EXIT.done : EXIT.no
+  }
+  if (sayNotBelieved(peers, say)) return EXIT.no
+  say(steps.of('run-on-others', { servers: missing }))
+  return EXIT.done
+}
+
+/**
+ * Says what servers do not believe each other by their certificates: this server one of them, or one of them
+ * this server. @returns whether there are any
+ */
+function sayNotBelieved(peers: Looked['peers'], say: Say): boolean {
+  let any = false
+  for (const [server, seen] of peers) {
+    if (!('unreachable' in seen) || seen.unreachable.code !== 'other-certificate') continue
+    say(steps.of('not-believed', { server, why: seen.unreachable }))
+    any = true
+  }
+  return any
+}

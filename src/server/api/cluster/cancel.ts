@@ -1,0 +1,85 @@
+import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { sentenceOf } from '../../../platform/log.ts'
+import { masterOf } from '../../control/decide/cluster-facts.ts'
+import { isRestored } from '../../control/decide/restore.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { type Pending, pendingChanges, wordsOf } from '../core/pending.ts'
+import { look, looks, within } from '../core/poll.ts'
+import { Telling } from '../core/progress.ts'
+
+/** How long the command stays for the master to agree; it goes on without it. Milliseconds. */
+const FOLLOW_MS = 20_000
+
+/**
+ * `netq config ts cancel`: takes back every change that is not made yet, wherever it was asked for. The
+ * master decides between the two, as it alone makes changes: one that is taken back it refuses, unless it has
+ * written it down already.
+ * @returns the exit status of the command
+ */
+export async function cancelChanges(parts: ServerParts, tell: Say): Promise<number> {
+  const telling = new Telling(tell)
+  const { say } = telling
+  const { mine, peers, reports } = await look(parts)
+  // A server of no list may still be asked for a moment: nothing waits on it.
+  const silent = (mine.desired?.order ?? []).filter((ip) => {
+    const seen = peers.get(ip)
+    return seen && 'unreachable' in seen
+  })
+  const pending = pendingChanges(reports)
+  if (pending.length === 0) {
+    const { desired } = mine
+    if (desired && !desired.formed) say(steps.of('waiting-for-others'))
+    else say(steps.of('nothing-waits'))
+    if (silent.length > 0) say(steps.of('asked-there-unknown', { servers: silent }))
+    return silent.length > 0 ? EXIT.unjudged : EXIT.done
+  }
+  const results: number[] = []
+  for (const one of pending) results.push(await cancel(parts, one, telling))
+  return Math.max(...results)
+}
+
+async function cancel(parts: ServerParts, { proposal, origin }: Pending, telling: Telling): Promise<number> {
+  const { self, controller, peers } = parts
+  const { say } = telling
+  try {
+    if (origin === self) controller.cancel(proposal.id, self)
+    else await peers!.cancel(origin, proposal.id)
+  } catch (error) {
+    const problem = sentenceOf(error)
+    if (origin === self) {
+      say(steps.of('not-taken-back', { problem }))
+      return EXIT.no
+    }
+    // An answer that is lost, or late, is none that says no.
+    say(steps.of('taking-back-unconfirmed', { server: origin, problem }))
+    return EXIT.unjudged
+  }
+  for await (const { mine, reports } of looks(parts, within(FOLLOW_MS))) {
+    const there = reports.find((r) => r.ip === origin)
+    const list = (masterOf(reports) ?? mine).desired?.order.join()
+    if (there && there.proposal?.id !== proposal.id) {
+      const made = proposal.restore
+        ? isRestored(proposal.id, reports, there.desired?.formed === true)
+        : list === proposal.order.join() || (proposal.order.length === 1 && !there.desired?.formed)
+      if (made) {
+        say(steps.of('made-already', { change: wordsOf(proposal) }))
+        return EXIT.no
+      }
+      say(steps.of('taken-back', { change: wordsOf(proposal) }))
+      const master = masterOf(reports)
+      if (master && handedOver(master, proposal)) say(steps.of('master-changed', { server: master.ip }))
+      return EXIT.done
+    }
+    telling.still((so) =>
+      there ? steps.of('waiting-for-refusal', so) : steps.of('waiting-for-origin', { server: origin, ...so }),
+    )
+  }
+  say(steps.of('taken-back-unconfirmed'))
+  return EXIT.unjudged
+}
+
+/** Whether the master was changed for it, which is the first half of a change, and undone by nobody. */
+const handedOver = ({ ip, desired }: ServerReport, { order, restore }: Proposal) =>
+  restore === undefined && order.length > 1 && order[0] === ip && desired?.order[0] !== ip

@@ -1,0 +1,49 @@
+import type { Seen } from '../../../model/cluster/report.ts'
+import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { look } from '../core/poll.ts'
+import { changeBefore, obstacleTo } from './propose.ts'
+
+/** Says what would keep a list from coming true now. @returns whether it could begin at once */
+export async function foresee(parts: ServerParts, order: readonly string[], say: Say): Promise<boolean> {
+  const looked = await look(parts)
+  const { desired } = parts.state
+  const obstacle = desired?.formed
+    ? (changeBefore(order, looked.reports) ?? obstacleTo(order, looked))
+    : undefined
+  if (obstacle !== undefined) say(steps.of('obstacle', { why: obstacle }))
+  const members = desired?.formed ? desired.order : [parts.self]
+  const others = order.filter((ip) => ip !== parts.self)
+  const seen = await Promise.all(
+    others.map(async (ip) => (members.includes(ip) ? looked.peers.get(ip) : parts.peers?.probe(ip))),
+  )
+  let missing = 0
+  for (const [i, ip] of others.entries()) {
+    const { step, ready } = isReady(ip, seen[i], { order, member: members.includes(ip) })
+    say(step)
+    if (!ready) missing++
+  }
+  return obstacle === undefined && missing === 0
+}
+
+/** Whether a server is there, and was told of the list where that is needed. */
+function isReady(
+  server: string,
+  seen: Seen | undefined,
+  { order, member }: { order: readonly string[]; member: boolean },
+): { step: Step; ready: boolean } {
+  if (!seen) return { step: steps.of('not-askable', { server }), ready: false }
+  if ('unreachable' in seen) {
+    const untold = seen.stranger === true && !member
+    if (untold) return { step: steps.of('reachable-stranger', { server, order }), ready: false }
+    // Of the members only the next master is needed.
+    const needed = !member || server === order[0]
+    const step = steps.of(needed ? 'unreachable' : 'member-away', { server, why: seen.unreachable })
+    return { step, ready: !needed }
+  }
+  const { version, desired } = seen.report
+  if (member) return { step: steps.of('reachable', { server, version }), ready: true }
+  if (desired?.order.join() === order.join())
+    return { step: steps.of('reachable-told', { server, version }), ready: true }
+  return { step: steps.of('reachable-untold', { server, version, order }), ready: false }
+}

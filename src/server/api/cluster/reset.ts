@@ -1,0 +1,93 @@
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { NEEDS_YES } from '../../../model/protocol/local-api.ts'
+import {
+  highestEpoch,
+  mastersAmong,
+  membersOf,
+  namedBySentinels,
+} from '../../control/decide/cluster-facts.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { look, looks, within } from '../core/poll.ts'
+
+interface Parts extends ServerParts {
+  renewSentinel(master: string, epoch: number): Promise<void>
+}
+
+/** How long a Sentinel that was restarted may take to know the others, in milliseconds. */
+const KNOW_MS = 15_000
+
+/**
+ * `reset-cluster`: the Sentinels' state is made again from the operator's list, one server after the other;
+ * data are never touched. Everything else that could be wrong (a second master, a stale list) the servers put
+ * right by themselves, and what they are doing about it is told.
+ * @param really false: only say what would be done
+ * @returns the exit status of the command
+ */
+export async function resetCluster(parts: Parts, really: boolean, say: Say): Promise<number> {
+  const { desired } = parts.state
+  if (!desired?.formed) {
+    say(steps.of('no-cluster'))
+    return EXIT.no
+  }
+  const members = membersOf(await look(parts))
+  const masters = mastersAmong(members)
+  const named = namedBySentinels(members)?.ip
+  const master =
+    named !== undefined && masters.includes(named) ? named : masters.length === 1 ? masters[0] : undefined
+  for (const ip of desired.order)
+    for (const finding of findings(ip, members.get(ip), desired.order, master)) say(finding)
+  if (master === undefined) {
+    say(masters.length > 1 ? steps.of('several-masters', { servers: masters }) : steps.of('leaderless'))
+    return EXIT.no
+  }
+  const epoch = highestEpoch(members) + 1
+  const present = desired.order.filter((ip) => members.has(ip))
+  say(steps.of('master-stays', { server: master }))
+  say(steps.of('renewing', { servers: present, planned: !really, epoch }))
+  if (!really) return NEEDS_YES
+  for (const ip of present) {
+    if (ip === parts.self) await parts.renewSentinel(master, epoch)
+    else await parts.peers!.renewSentinel(ip, master, epoch)
+    let knows = false
+    for await (const looked of looks(parts, within(KNOW_MS))) {
+      const sentinel = membersOf(looked).get(ip)?.sentinel
+      knows = sentinel?.master === master && sentinel.others === desired.order.length - 1
+      if (knows) break
+    }
+    if (!knows) {
+      say(steps.of('others-not-known', { server: ip, seconds: KNOW_MS / 1000 }))
+      return EXIT.unjudged
+    }
+    say(steps.of('renewed', { server: ip, master }))
+  }
+  say(steps.of('reset'))
+  return EXIT.done
+}
+
+/** What is not as it should be on a server. */
+function findings(
+  server: string,
+  report: ServerReport | undefined,
+  order: readonly string[],
+  master: string | undefined,
+): Step[] {
+  if (!report) return [steps.of('left-out', { server })]
+  const found: Step[] = []
+  const { redis, sentinel, redisProblem, sentinelProblem } = report
+  const ill = (code: 'redis' | 'sentinel', problem: string | undefined) =>
+    problem === undefined
+      ? steps.of(`${code}-stopped`, { server })
+      : steps.of(`${code}-ill`, { server, problem })
+  if (!redis) found.push(ill('redis', redisProblem))
+  if (!sentinel) found.push(ill('sentinel', sentinelProblem))
+  const strangers = sentinel?.knows.filter((known) => !order.includes(known)) ?? []
+  if (strangers.length > 0) found.push(steps.of('knows-strangers', { server, strangers }))
+  if (sentinel && master !== undefined && sentinel.master !== master)
+    found.push(steps.of('watches-another', { server, watches: sentinel.master }))
+  if (sentinel && !sentinel.quorum) found.push(steps.of('sentinel-alone', { server }))
+  if (redis?.role === 'master' && master !== undefined && server !== master)
+    found.push(steps.of('rival-master', { server }))
+  return found
+}

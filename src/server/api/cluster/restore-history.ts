@@ -1,0 +1,82 @@
+import { dirname } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { FIGURES, type PastFigures, pastFigures } from '../../../model/protocol/history-stats.ts'
+import { ask } from '../../../platform/net/rpc-client.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import { type HistoryBackup, isImportPending } from '../../../store/history-backup.ts'
+import { findHistoryBackups, stageHistory, unstageHistory } from '../../backup/history.ts'
+
+/** How long the command waits for the import, which then continues in the background. */
+const IMPORT_WAIT_MS = 10_000
+const IMPORT_POLL_MS = 100
+
+/** The history steps of one `netq config ts restore`, in the order of its methods. */
+export class HistoryRestore {
+  private readonly paths: Paths
+  private readonly restoreId: string
+  private readonly say: Say
+  private backups: readonly HistoryBackup[] = []
+
+  constructor(paths: Paths, restoreId: string, say: Say) {
+    this.paths = paths
+    this.restoreId = restoreId
+    this.say = say
+  }
+
+  /** Finds the history that belongs to a store backup, and reports the result. */
+  async plan(backupPath: string, keyPrefix: string): Promise<void> {
+    const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
+    for (const problem of problems) this.say(steps.of('history-skipped', { problem }))
+    if (backups.length === 0) this.say(steps.of('history-not-found', { path: this.paths.historyBackups }))
+    const local = await this.fetchFigures()
+    this.backups = backups.filter((backup) => !isContainedIn(local, backup))
+    if (backups.length > 0 && this.backups.length === 0) this.say(steps.of('history-present'))
+    for (const { directory, manifest } of this.backups) {
+      const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
+      this.say(steps.of('history-found', { path: directory, from, until }))
+    }
+  }
+
+  stage(): Promise<void> {
+    return stageHistory(this.paths, this.backups, this.restoreId)
+  }
+
+  discard(): void {
+    unstageHistory(this.paths, this.restoreId)
+  }
+
+  /** Waits for a small history, so that `around` works when the command returns. @returns the exit status */
+  async awaitImport(server: string): Promise<number> {
+    const [newest] = this.backups
+    if (!newest) return EXIT.done
+    for (
+      const deadlineMs = performance.now() + IMPORT_WAIT_MS;
+      isImportPending(dirname(this.paths.history), this.restoreId);
+    ) {
+      if (performance.now() > deadlineMs) {
+        this.say(steps.of('history-importing', { server }))
+        return EXIT.done
+      }
+      await delay(IMPORT_POLL_MS)
+    }
+    const isImported = ((await this.fetchFigures())?.restoredUntil ?? 0) >= newest.manifest.untilMs
+    this.say(steps.of(isImported ? 'history-imported' : 'history-not-imported', { server }))
+    return isImported ? EXIT.done : EXIT.no
+  }
+
+  /** Resolves to undefined if netq-history is not running or has no history yet. */
+  private fetchFigures(): Promise<PastFigures | undefined> {
+    return ask(this.paths.historySocket, FIGURES, {}, undefined, { as: pastFigures }).catch(() => undefined)
+  }
+}
+
+/** Whether a backup, which may have gigabytes, is of the local database, and that has lost nothing since. */
+export function isContainedIn(
+  local: PastFigures | undefined,
+  { databaseId, manifest }: HistoryBackup,
+): boolean {
+  if (local?.id !== databaseId || local.hasCorruption) return false
+  return local.begin <= Math.max(manifest.beginMs, local.retainedFrom ?? 0)
+}

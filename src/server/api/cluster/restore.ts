@@ -1,0 +1,229 @@
+import { randomUUID } from 'node:crypto'
+import { basename } from 'node:path'
+import type { Redis } from 'ioredis'
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { obstacles } from '../../../model/messages/blockers.ts'
+import { RESTORE_STEPS } from '../../../model/messages/controller-reasons.ts'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { NEEDS_YES, type RestoreRequest } from '../../../model/protocol/local-api.ts'
+import type { Stage } from '../../../model/protocol/stage.ts'
+import { PROTOCOL } from '../../../model/protocol/version.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import { RedisInfo } from '../../../store/client/info.ts'
+import { amount } from '../../../text/format/units.ts'
+import { memoryAvailable } from '../../backup/disk-space.ts'
+import { pathOf } from '../../backup/files.ts'
+import { type Contents, contentsOfBackup } from '../../backup/inspect.ts'
+import { StoreStage, stage } from '../../backup/stage.ts'
+import { Scratch } from '../../backup/temp-redis.ts'
+import { clockOfMarks } from '../../control/decide/cluster-facts.ts'
+import { followed } from '../core/await-outcome.ts'
+import type { ServerParts, Stays } from '../core/deps.ts'
+import { look, looks, within, writerIn } from '../core/poll.ts'
+import { Telling } from '../core/progress.ts'
+import { PeerStage } from './remote-staging.ts'
+import { HistoryRestore } from './restore-history.ts'
+
+/** How long the command stays to tell how it goes on; the servers go on by themselves. Milliseconds. */
+const FOLLOW_MS = 10 * 60_000
+/** How long servers may take to have what the master has, once it has it; milliseconds. */
+const ARRIVE_MS = 10_000
+/** Whoever reads a backup says so this often, with room to spare; milliseconds. */
+const READING_MS = 3000
+/** What a backup may take in memory, as a multiple of its size unpacked: short rows take most. */
+const UNPACKED_TO_MEMORY = 3
+/** The share of maxmemory up to which the store is filled with what is staged. */
+const FULL = 0.95
+
+interface RestoreParts extends ServerParts {
+  readonly paths: Paths
+}
+
+/**
+ * `netq config ts restore <file> [yes]`: reads the backup whole, says what it would do, stages it in the
+ * store of the master and asks the master, by a proposal like any other change, to put it in the place of
+ * what is there. Rejects with a sentence; nothing was changed then.
+ * @returns the exit status of the command
+ */
+export async function restoreBackup(
+  parts: RestoreParts,
+  request: RestoreRequest,
+  say: Say,
+  stays: Stays,
+): Promise<number> {
+  const path = pathOf(parts.paths, request.file)
+  if (path === undefined) throw new Declined(refusals.of('no-backup', { file: request.file }))
+  const name = basename(path)
+  say(steps.of('reading', { path }))
+  const master = await masterNow(parts)
+  const scratch = Scratch.make(parts.paths)
+  const id = `${parts.self}-${randomUUID()}`
+  const history = new HistoryRestore(parts.paths, id, say)
+  try {
+    const backup = await readBackup(scratch, path)
+    const contents = await contentsOfBackup(backup, path)
+    for (const step of planOf(parts, contents, master)) say(step)
+    await history.plan(path, contents.prefix)
+    if (!request.yes) return NEEDS_YES
+    await history.stage()
+    await bring(parts, { backup, contents, master, id, name }, say, stays)
+  } catch (error) {
+    history.discard()
+    const problem = error instanceof Error ? error.message : String(error)
+    throw new Declined(refusals.of('not-restored', { problem }))
+  } finally {
+    await scratch.close()
+  }
+  return followRestore(parts, id, name, history, say)
+}
+
+/** The server that takes writes now. */
+async function masterNow(parts: RestoreParts): Promise<ServerReport> {
+  const looked = await look(parts)
+  if (parts.state.proposal) throw new Declined(refusals.of('change-under-way'))
+  const master = writerIn(looked)
+  if (master?.redis?.role !== 'master') {
+    throw new Declined(refusals.of('no-master'))
+  }
+  const { staged } = master.redis
+  const asked = looked.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
+  if (staged && (asked || clockOfMarks(master, master, Date.now()) - staged.at < READING_MS))
+    throw new Declined(refusals.of('restore-under-way'))
+  return master
+}
+
+async function readBackup(scratch: Scratch, path: string): Promise<Redis> {
+  const bytes = await scratch.unpack(path)
+  const needed = UNPACKED_TO_MEMORY * bytes
+  const available = memoryAvailable()
+  if (available < needed) {
+    throw new Error(
+      `This server has ${amount(available, 'B')} of memory to spare, and loading ${path} to see whether it is whole may take ${amount(needed, 'B')}`,
+    )
+  }
+  return scratch.load(path)
+}
+
+/** What a restore would do, a line each. */
+function planOf(
+  { state }: RestoreParts,
+  { clusterId, marks, markerTime, applied }: Contents,
+  { ip, redis }: ServerReport,
+): Step[] {
+  const { desired } = state
+  const ours = desired?.formed ? desired.clusterId : redis!.clusterId
+  const servers = desired?.formed ? desired.order : [ip]
+  const of = clusterId === '' ? 'a single server' : 'another cluster'
+  return [
+    steps.of('whole', {
+      ageSeconds: Math.floor((Date.now() - markerTime) / 1000),
+      agents: marks.size,
+      batches: applied,
+      ...(clusterId === ours ? {} : { of }),
+    }),
+    steps.of('replaces', { batches: redis!.applied, servers }),
+    steps.of('agents-wait'),
+    steps.of('rest-stays'),
+  ]
+}
+
+interface Bringing {
+  readonly backup: Redis
+  readonly contents: Contents
+  readonly master: ServerReport
+  readonly id: string
+  readonly name: string
+}
+
+/** Stages the backup on the master, and asks for its restore. */
+async function bring(parts: RestoreParts, bringing: Bringing, say: Say, stays: Stays): Promise<void> {
+  const { backup, contents, master, id, name } = bringing
+  const { controller, state } = parts
+  expectMemory(await memoryUsedBy(backup), master)
+  const keys = await stage({ from: backup, prefix: contents.prefix, to: await stageOf(parts, master), id })
+  say(steps.of('brought', { keys, server: master.ip }))
+  // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
+  // later.
+  if (!stays()) throw new Error(obstacles.words(obstacles.of('asker-left')))
+  const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
+  state.propose({ id, order, base: generation, at: Date.now(), restore: name })
+  controller.hurry()
+}
+
+/** Where the master takes what is staged: here, or of its cts-auth. */
+async function stageOf(
+  { self, local, peers, state, controller }: RestoreParts,
+  { ip, protocol }: ServerReport,
+): Promise<Stage> {
+  if (ip === self) {
+    const { prefix } = controller.secrets
+    return new StoreStage(await local.patientRedis(), prefix, state.desired?.formed === true)
+  }
+  if (protocol < PROTOCOL.localAdministration)
+    throw new Error(`${ip} runs an older version of netq: upgrade it first`)
+  return new PeerStage(peers!, ip)
+}
+
+/** What is in memory of a Redis, in bytes. */
+async function memoryUsedBy(redis: Redis): Promise<number> {
+  return new RedisInfo(await redis.info('memory')).requireNumber('used_memory')
+}
+
+/** Both states are in memory for a moment, so that there is never none. */
+function expectMemory(backup: number, { ip, redis }: ServerReport): void {
+  const { memoryUsed, memoryMax } = redis!.load!
+  const needed = memoryUsed + backup
+  if (memoryMax === 0 || needed < FULL * memoryMax) return
+  throw new Error(
+    `The store of ${ip} may take ${amount(memoryMax, 'B')} of memory, and what it holds and the backup take ${amount(needed, 'B')} together`,
+  )
+}
+
+async function followRestore(
+  parts: RestoreParts,
+  id: string,
+  name: string,
+  history: HistoryRestore,
+  say: Say,
+): Promise<number> {
+  const { controller } = parts
+  const telling = new Telling(say)
+  const exit = await followed({
+    controller,
+    id,
+    telling,
+    goesOn: within(FOLLOW_MS),
+    told({ reports }, made) {
+      if (made) return EXIT.done
+      const master = reports.find(({ redis }) => redis?.role === 'master')
+      if (master && RESTORE_STEPS.has(master.doing.code))
+        telling.say(steps.of('doing', { server: master.ip, reason: master.doing }))
+      return undefined
+    },
+  })
+  if (exit === EXIT.done) {
+    const importExit = await history.awaitImport(parts.self)
+    await arrived(parts, id, name, say)
+    return importExit
+  }
+  if (exit === EXIT.no) history.discard()
+  if (exit !== undefined) return exit
+  say(steps.of('not-done-yet', { reason: controller.doing }))
+  say(steps.of('look-at-backups'))
+  return EXIT.unjudged
+}
+
+/** Waits until every server that answers has it, and says who has not. */
+async function arrived(parts: RestoreParts, id: string, name: string, say: Say): Promise<void> {
+  const order = parts.state.desired?.formed ? parts.state.desired.order : [parts.self]
+  let missing: readonly string[] = order
+  for await (const { reports } of looks(parts, within(ARRIVE_MS))) {
+    missing = order.filter((ip) => reports.find((r) => r.ip === ip)?.redis?.restored?.id !== id)
+    if (missing.length === 0) break
+  }
+  const have = order.filter((ip) => !missing.includes(ip))
+  if (have.length > 0) say(steps.of('restored', { name, servers: have }))
+  if (missing.length > 0) say(steps.of('restored-later', { servers: missing }))
+}

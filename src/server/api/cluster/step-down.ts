@@ -1,0 +1,92 @@
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
+import { LAG_S } from '../../control/decide/reconfigure.ts'
+import { absentFrom, lacking } from '../core/convergence.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { look, looks } from '../core/poll.ts'
+
+/**
+ * How long handing over may take, in milliseconds: 1.5-3 s of it are the Sentinels', and whoever stops this
+ * server waits (systemd for 20 s). On two cores with four clusters under test 8 s were once not enough until
+ * all agreed.
+ */
+const HAND_OVER_MS = 12_000
+/**
+ * For how long after it was asked others are preferred to this server, in milliseconds: it is about to be
+ * stopped.
+ */
+const AVOIDED_MS = 30_000
+
+/**
+ * Hands the master's role over to the next server of the list that is in step, as a change of master does,
+ * but for the list, which stays: after it this server may be stopped, and costs no failover. Ends within
+ * HAND_OVER_MS, whatever the others do.
+ * @returns the exit status of the command: `EXIT.done` if this server is not the master (any more)
+ */
+export async function stepDown(parts: ServerParts, say: Say): Promise<number> {
+  const { self, controller, state, peers } = parts
+  if (!state.desired?.formed) {
+    say(steps.of('nobody-to-hand-over-to'))
+    return EXIT.no
+  }
+  const { order } = state.desired
+  controller.stepsDown = { until: performance.now() + AVOIDED_MS }
+  const { mine, reports } = await look(parts)
+  if (mine.redis?.role !== 'master') {
+    say(steps.of('not-the-master', { server: self }))
+    return EXIT.done
+  }
+  const able = order.filter((ip) => ip !== self && isInStep(ip, mine, reports))
+  // Where several servers are stopped at once, rather one that stays; but better any than none.
+  const to = able.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? able[0]
+  if (to === undefined) {
+    say(steps.of('none-in-step'))
+    return EXIT.no
+  }
+  if (!mine.sentinel || lacksQuorum(mine.sentinel)) {
+    say(steps.of('no-quorum'))
+    return EXIT.no
+  }
+  say(steps.of('hands-over', { server: self, to }))
+  const end = performance.now() + HAND_OVER_MS
+  controller.stepsDown = { to, until: end }
+  controller.hurry()
+  await peers?.hurry(to).catch(() => {})
+  try {
+    return await followHandOver(parts, to, end, say)
+  } finally {
+    controller.stepsDown = { until: performance.now() + AVOIDED_MS }
+  }
+}
+
+async function followHandOver(parts: ServerParts, to: string, end: number, say: Say): Promise<number> {
+  const { self, controller, state } = parts
+  let gave = false
+  for await (const { mine, reports } of looks(parts, () => performance.now() <= end)) {
+    const order = state.desired?.order ?? []
+    const successor = reports.find((r) => r.ip === to)?.redis?.role === 'master'
+    gave = successor && mine.redis?.role !== 'master'
+    const absent = absentFrom(order, reports)
+    if (gave && !lacking(reports, order, absent)) {
+      say(steps.of('handed-over', { server: self, to }))
+      return EXIT.done
+    }
+    controller.hurry()
+  }
+  const late = { to, seconds: HAND_OVER_MS / 1000 }
+  if (gave) say(steps.of('not-all-agree', late))
+  else say(steps.of('not-taken-over', { ...late, reason: controller.doing }))
+  return gave ? EXIT.done : EXIT.unjudged
+}
+
+/** Whether a server could take over at once. */
+function isInStep(ip: string, mine: ServerReport, reports: readonly ServerReport[]): boolean {
+  const report = reports.find((r) => r.ip === ip)
+  const online = mine.redis?.replicas.some((replica) => replica.ip === ip && replica.lag <= LAG_S)
+  const redis = report?.redis
+  return (
+    online === true && redis?.linkUp === true && redis.syncing === undefined && report?.sentinel !== undefined
+  )
+}

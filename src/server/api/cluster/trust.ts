@@ -1,0 +1,72 @@
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { unreachable } from '../../../model/messages/unreachable.ts'
+import type { TrustRequest } from '../../../model/protocol/local-api.ts'
+import { sentenceOf } from '../../../platform/log.ts'
+import { fingerprintTyped } from '../../../text/net/fingerprint.ts'
+import type { PeerClient } from '../../peers/client.ts'
+import { NoReport } from '../../peers/pinning.ts'
+import type { ServerParts } from '../core/deps.ts'
+
+interface Asked {
+  readonly server: string
+  /** In capitals: its first pairs at least. */
+  readonly typed: string
+  readonly peers: PeerClient
+}
+
+/** What an operator asks for. Throws Declined if it cannot be; then nothing has changed. */
+export function whomToTrust({ self, controller, state, peers }: ServerParts, request: TrustRequest): Asked {
+  const { server, fingerprint } = { ...request }
+  const told = [...(state.desired?.order ?? []), ...controller.candidates()]
+  if (!peers || server === self || !told.includes(server))
+    throw new Declined(refusals.of('not-to-be-trusted', { server: String(server) }))
+  const typed = fingerprintTyped(String(fingerprint))
+  if (typed === undefined)
+    throw new Declined(refusals.of('bad-fingerprint', { fingerprint: String(fingerprint) }))
+  return { server, typed, peers }
+}
+
+/**
+ * `netq config ts trust server`: believes the certificate that a server shows now, if it is the one that the
+ * operator names, and has the other members believe it.
+ * @returns the exit status of the command
+ */
+export async function trustServer(parts: ServerParts, asked: Asked, say: Say): Promise<number> {
+  const { self, controller, state } = parts
+  const { server, typed, peers } = asked
+  let shown: string
+  try {
+    shown = await peers.fingerprint(server)
+  } catch (error) {
+    const problem = unreachable.of('failed', { problem: sentenceOf(error) })
+    say(steps.of('certificate-unseen', { server, why: error instanceof NoReport ? error.reason : problem }))
+    return EXIT.no
+  }
+  if (!shown.startsWith(typed)) {
+    say(steps.of('certificate-differs', { server, shown, typed }))
+    return EXIT.no
+  }
+  if (state.pin(server) === shown) say(steps.of('certificate-known', { server }))
+  else {
+    state.setPin(server, shown)
+    controller.hurry()
+    say(steps.of('certificate-believed', { server }))
+  }
+  // Also where it was known here: the last time one of them may have been down.
+  const others = (state.desired?.formed ? state.desired.order : []).filter(
+    (ip) => ip !== self && ip !== server,
+  )
+  const told: string[] = []
+  for (const on of others) {
+    try {
+      await peers.trust(on, server, shown)
+      told.push(on)
+    } catch (error) {
+      say(steps.of('untold-there', { on, problem: sentenceOf(error) }))
+    }
+  }
+  if (told.length > 0) say(steps.of('believed-there', { server, on: told }))
+  return told.length === others.length ? EXIT.done : EXIT.unjudged
+}

@@ -1,0 +1,74 @@
+import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import { type Wait, waits } from '../../../model/messages/wait-reasons.ts'
+import { ago } from '../../../text/format/duration.ts'
+import { printable } from '../../../text/format/table.ts'
+import { masterOf } from '../../control/decide/cluster-facts.ts'
+
+/** A change that was asked for and is neither made nor refused. */
+export interface Pending {
+  readonly proposal: Proposal
+  /** The server where it was asked for, and which keeps it. */
+  readonly origin: string
+  /** What the clock there says, ms since the epoch; undefined: build f0105f5. */
+  readonly clock: number | undefined
+  readonly waitsFor: Wait
+}
+
+/**
+ * The changes that are asked for on the servers that answer, the oldest first: in this order the master takes
+ * them.
+ */
+export function pendingChanges(reports: readonly ServerReport[]): Pending[] {
+  const refused = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
+  const asked = reports
+    .flatMap(({ ip, clock, proposal, desired }) =>
+      proposal && !refused.has(proposal.id) && (proposal.restore || !isList(desired?.order, proposal))
+        ? [{ proposal, origin: ip, clock }]
+        : [],
+    )
+    .sort((a, b) => a.proposal.at - b.proposal.at || (a.proposal.id < b.proposal.id ? -1 : 1))
+  return asked.map((one, i) => ({ ...one, waitsFor: i === 0 ? doneNow(reports) : waits.of('change-before') }))
+}
+
+const isList = (order: readonly string[] | undefined, proposal: Proposal) =>
+  order?.join() === proposal.order.join()
+
+function doneNow(reports: readonly ServerReport[]): Wait {
+  const master = masterOf(reports) ?? reports.find(({ proposal, desired }) => proposal && !desired?.formed)
+  if (!master) return waits.of('no-master')
+  const { ip: server, doing: reason } = master
+  return reason.code === 'idle' ? waits.of('not-looked', { server }) : waits.of('doing', { server, reason })
+}
+
+/** What a change asks for, as the operator typed it. */
+export function wordsOf({ order, restore }: Proposal): string {
+  if (restore !== undefined) return `restore ${printable(restore)}`
+  return order.length === 1 ? 'del server' : `add server ${order.join(' ')}`
+}
+
+/** A line for each change and what to type, for below a table; '' for none. */
+export function pendingText(pending: readonly Pending[], now: number): string {
+  if (pending.length === 0) return ''
+  const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
+    const age = ago(Math.max(0, (clock ?? now) - proposal.at))
+    const what = proposal.cancelled === undefined ? 'Asked for' : `Taken back on ${proposal.cancelled}`
+    return `${what}: ${wordsOf(proposal)} (on ${origin}, ${age} ago). ${waits.words(waitsFor)}.\n`
+  })
+  return `\n${lines.join('')}To take it back: netq config ts cancel\n`
+}
+
+/**
+ * The same for JSON: times are seconds since the epoch; `waits` is the value of which `waitsFor` is the
+ * sentence.
+ */
+export function pendingJson(pending: readonly Pending[]): object[] {
+  return pending.map(({ proposal, origin, waitsFor }) => ({
+    servers: proposal.order,
+    ...(proposal.restore === undefined ? {} : { restore: proposal.restore }),
+    askedOn: origin,
+    askedAt: proposal.at / 1000,
+    waitsFor: waits.words(waitsFor),
+    waits: waitsFor,
+    cancelled: proposal.cancelled !== undefined,
+  }))
+}

@@ -1,0 +1,64 @@
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { masterOf } from '../../control/decide/cluster-facts.ts'
+
+/** How long a command that waits may be silent, in milliseconds. */
+const SILENT_MS = 10_000
+
+/** A step of waiting: the seconds that it has lasted are left out where it begins. */
+type Waiting = (so: { readonly seconds?: number }) => Step
+
+/**
+ * What a command that follows a change says: each step once, and where it waits, every 10 s that it still
+ * does.
+ */
+export class Telling {
+  private readonly tell: Say
+  private readonly told = new Set<string>()
+  private readonly began = performance.now()
+  private spoke = this.began
+  private news = this.began
+
+  constructor(tell: Say) {
+    this.tell = tell
+  }
+
+  readonly say: Say = (step) => {
+    const sentence = steps.words(step)
+    if (this.told.has(sentence)) return
+    this.told.add(sentence)
+    this.spoke = performance.now()
+    this.news = this.spoke
+    this.tell(step)
+  }
+
+  /**
+   * For how long nothing new was said, in milliseconds: as long as there is something, the others are at
+   * work.
+   */
+  get quietMs(): number {
+    return performance.now() - this.news
+  }
+
+  /** What is waited for, or done, now. */
+  waits(what: Waiting): void {
+    this.say(what({}))
+    this.still(what)
+  }
+
+  /** The same, said only where nothing else was for a while. */
+  still(what: Waiting): void {
+    const now = performance.now()
+    if (now - this.spoke < SILENT_MS) return
+    this.spoke = now
+    this.tell(what({ seconds: Math.round((now - this.began) / 1000) }))
+  }
+
+  /** What the master, which makes the changes, says that it does or waits for. */
+  progress(reports: readonly ServerReport[]): void {
+    const master = masterOf(reports)
+    if (!master) this.waits((so) => steps.of('waiting-for-master', so))
+    else if (master.doing.code !== 'idle')
+      this.waits((so) => steps.of('doing', { server: master.ip, reason: master.doing, ...so }))
+  }
+}

@@ -1,0 +1,279 @@
+import { PassThrough } from 'node:stream'
+import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
+import { validateServers } from '../../config/servers.ts'
+import { withoutSchemas } from '../../http/fastify-options.ts'
+import { type Checked, checkOutput } from '../../model/cluster/health.ts'
+import { exitOf, problemForOperator, wellFormed } from '../../model/messages/error-http.ts'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
+import { type Say, steps } from '../../model/messages/progress.ts'
+import { exitLine } from '../../model/messages/results.ts'
+import { whyNoWrite } from '../../model/messages/write-errors.ts'
+import {
+  type AcceptRequest,
+  type AddServersRequest,
+  type ConfirmRequest,
+  type DecommissionRequest,
+  EXIT_HEADER,
+  EXIT_MARK,
+  type JsonRequest,
+  type Names,
+  NEEDS_YES,
+  type RestoreRequest,
+  type ShowServersRequest,
+  type TrustRequest,
+} from '../../model/protocol/local-api.ts'
+import { questions } from '../../model/protocol/peer.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { findNewestBackup } from '../../store/history-backup.ts'
+import { jsonText } from '../../text/format/safe-json.ts'
+import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
+import { backupsJson, backupsText } from '../backup/render.ts'
+import { historyJson, historyText, masterChanges } from '../control/observe/failover-history.ts'
+import { follow, type Taken } from './cluster/add-server.ts'
+import { untilLeft } from './cluster/await-leave.ts'
+import { backUp } from './cluster/backup.ts'
+import { cancelChanges } from './cluster/cancel.ts'
+import { turnOff } from './cluster/disable-ha.ts'
+import { resetCluster } from './cluster/reset.ts'
+import { restoreBackup } from './cluster/restore.ts'
+import { stepDown } from './cluster/step-down.ts'
+import { trustServer, whomToTrust } from './cluster/trust.ts'
+import type { Stays } from './core/deps.ts'
+import { showCopy } from './core/master-forward.ts'
+import { pendingChanges, pendingJson, pendingText } from './core/pending.ts'
+import { look } from './core/poll.ts'
+import { tokensHere } from './settings/api-tokens.ts'
+import { acceptAgents, whomToAccept } from './settings/approve-agent.ts'
+import { decommission } from './settings/decommission.ts'
+import { enrolmentHere } from './settings/enrollment.ts'
+import { suppressionsHere } from './settings/suppressions.ts'
+import { validationsHere } from './settings/validations.ts'
+import { clusterView, viewOnWire } from './status/cluster-view.ts'
+import { configLines, configText } from './status/config-view.ts'
+import { consoleView } from './status/console-view.ts'
+import { type Shown, showServers } from './status/show-servers.ts'
+
+export interface ApiParts extends Shown {
+  /** The address that this server works with; undefined as long as it knows none. */
+  readonly address: string | undefined
+  readonly paths: Paths
+  /** The addresses that may become its own by an operator's list. */
+  ownAddresses(): readonly string[]
+  /** Ends this process, so that the next one works with another address. */
+  startAnew(why: string): void
+  renewSentinel(master: string, epoch: number): Promise<void>
+  /** How the servers are as a whole. */
+  check(): Checked
+}
+
+/** What `netq config ts ...` asks of cts-auth, on its unix socket. */
+export function configurationApi(parts: ApiParts): FastifyInstance {
+  const server = fastify({ ...withoutSchemas, bodyLimit: 64 * 1024, forceCloseConnections: true })
+  const decline = (reply: FastifyReply, error: unknown) => {
+    const problem = problemForOperator(error)
+    const exit = exitOf(problem)
+    if (exit !== undefined) reply.header(EXIT_HEADER, exit)
+    return reply.code(problem.status).type(PROBLEM_TYPE).send(problem)
+  }
+  server.setReplySerializer((answer) => jsonText(answer))
+  server.setErrorHandler(async (error, _call, reply) => decline(reply, error))
+  server.setNotFoundHandler(async ({ method, url }, reply) =>
+    decline(reply, new Declined(refusals.of('no-question', { method, path: url }))),
+  )
+  // The others may take seconds to be asked: who asked is to know that this is at work (cli/core/http-client.ts).
+  server.addHook('preHandler', async (_call, reply) => reply.raw.writeProcessing())
+  server.post<{ Body: AddServersRequest }>('/v1/servers', async (call, reply) => {
+    await untilLeft(parts)
+    const taken = configure(parts, call.body)
+    if (taken.kind === 'formation' && taken.self !== parts.address) {
+      const why = `this server takes the address ${taken.self}`
+      reply.raw.once('close', () => parts.startAnew(why))
+      throw new Declined(refusals.of('starting-anew', { why }))
+    }
+    return streamed(reply, (say, stays) => follow(parts, taken, say, stays), call.body)
+  })
+  server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (call, reply) => {
+    const asked = whomToTrust(parts, call.body)
+    return streamed(reply, (say) => trustServer(parts, asked, say), call.body)
+  })
+  server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (call, reply) => {
+    const { hostname, yes } = call.body ?? {}
+    if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
+    return streamed(reply, (say) => decommission(parts, { hostname, yes: yes === true }, say), call.body)
+  })
+  server.post<{ Body: AcceptRequest }>('/v1/enrolment/accept', async (call, reply) => {
+    const asked = whomToAccept(call.body ?? {})
+    return streamed(reply, (say) => acceptAgents(parts, asked, say), call.body)
+  })
+  server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (call, reply) => {
+    return streamed(reply, (say, stays) => turnOff(parts, call.body?.yes === true, say, stays), call.body)
+  })
+  server.post<{ Body: JsonRequest }>('/v1/cancel', async (call, reply) => {
+    return streamed(reply, (say) => cancelChanges(parts, say), call.body)
+  })
+  server.post<{ Body: ConfirmRequest }>('/v1/reset', async (call, reply) => {
+    return streamed(reply, (say) => resetCluster(parts, call.body?.yes === true, say), call.body)
+  })
+  server.post<{ Body: JsonRequest }>('/v1/step-down', async (call, reply) => {
+    return streamed(reply, (say) => stepDown(parts, say), call.body)
+  })
+  server.post<{ Body: JsonRequest }>('/v1/backup', async (call, reply) => {
+    return streamed(reply, (say) => backUp(parts, say), call.body)
+  })
+  server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
+    const { file, yes } = call.body ?? {}
+    if (typeof file !== 'string' || file === '') throw new Declined(refusals.of('file-missing'))
+    // The console has no files, and this is root.
+    if (call.headers.authorization !== undefined && !isListed(parts.paths, file))
+      throw new Declined(refusals.of('not-listed'))
+    const asked = { file, yes: yes === true }
+    return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
+  })
+  server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
+    const restored = (await parts.controller.report()).redis?.restored
+    const history = findNewestBackup(parts.paths.historyBackups)
+    const shown = { made: backupsOf(parts.paths), aside: storesPutAside(parts.paths), history, restored }
+    return call.body?.json
+      ? backupsJson(shown)
+      : reply.type('text/plain').send(backupsText(shown, Date.now()))
+  })
+  server.post<{ Body: JsonRequest }>('/v1/history', async (call, reply) => {
+    const changes = await masterChanges(await parts.local.redis(), parts.controller.secrets.prefix)
+    const shown = { json: () => historyJson(changes), text: () => historyText(changes) }
+    return showCopy(parts, reply, call.body, shown)
+  })
+  server.post<{ Body: JsonRequest }>('/v1/servers/config', async (call, reply) => {
+    const { mine, peers, reports } = await look(parts)
+    const [lines, pending] = [configLines(mine, peers), pendingChanges(reports)]
+    if (call.body?.json) return { servers: lines, pending: pendingJson(pending) }
+    return reply.type('text/plain').send(configText(lines) + pendingText(pending, Date.now()))
+  })
+  server.post<{ Body: JsonRequest }>('/v1/check', async (call, reply) => {
+    const checked = parts.check()
+    const output = checkOutput(checked, call.body?.json === true)
+    return reply.type('text/plain').send(`${output}${EXIT_MARK}${checked.exit}\n`)
+  })
+  server.post('/v1/names', async (): Promise<Names> => {
+    const { desired } = parts.state
+    const enrolment = await enrolmentHere(parts, Date.now()).catch(() => undefined)
+    return {
+      servers: desired?.order ?? [parts.self],
+      backups: backupsOf(parts.paths).map(({ name }) => name),
+      enrolmentTokens: (enrolment?.tokens ?? []).map(({ name }) => name),
+      asking: (enrolment?.asking ?? []).map(({ hostname }) => hostname),
+      tokens: (await tokensHere(parts).catch(() => [])).map(({ name }) => name),
+      suppressions: (await suppressionsHere(parts).catch(() => [])).map(({ name }) => name),
+      validations: (await validationsHere(parts).catch(() => [])).map(({ name }) => name),
+    }
+  })
+  server.post('/v1/console', async () => consoleView(parts))
+  server.post('/v1/view', async () => viewOnWire(await clusterView(parts)))
+  server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
+  server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
+    const question = wellFormed(questions.stats, call.body, 'that is no question about statistics')
+    const { peers, ip } = otherNamed(parts, call.body)
+    return peers.stats(ip, question)
+  })
+  server.post<{ Body: Relayed }>('/v1/past/ask', async (call) => {
+    const question = wellFormed(questions.past, call.body, 'that is no question about the past')
+    const { peers, ip } = otherNamed(parts, call.body)
+    return peers.past(ip, question)
+  })
+  server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (call, reply) => {
+    const answer = await showServers(parts, call.body ?? {})
+    return 'json' in answer ? answer.json : reply.type('text/plain').send(answer.text)
+  })
+  return server
+}
+
+/**
+ * Sends the steps of an operation as it goes on, a line each, and its exit status at the end: as sentences,
+ * or as JSON. What broke off by a fault may have changed something before.
+ */
+function streamed(
+  reply: FastifyReply,
+  run: (say: Say, stays: Stays) => Promise<number>,
+  asked: JsonRequest | undefined,
+): FastifyReply {
+  const json = asked?.json === true
+  const stream = new PassThrough()
+  const line = (text: string) => stream.writable && stream.write(`${text}\n`)
+  const say: Say = (step) => line(json ? jsonText(steps.json(step)) : steps.words(step))
+  run(say, () => !reply.raw.destroyed)
+    .catch((error: unknown) => {
+      if (error instanceof Declined) {
+        say(steps.of('declined', { why: error.reason }))
+        return EXIT.no
+      }
+      const problem = sentenceOf(error)
+      const why = whyNoWrite(problem)
+      say(
+        steps.of('failed', {
+          problem: why === undefined ? problem : `The master takes no writes now: ${why}`,
+        }),
+      )
+      say(steps.of('not-known'))
+      return EXIT.unjudged
+    })
+    .then((exit) => {
+      // A plan that waits for a `yes` has not ended: whoever asks for that does.
+      if (json && exit !== NEEDS_YES) line(exitLine(exit))
+      stream.end(`${EXIT_MARK}${exit}\n`)
+    })
+  return reply.type('text/plain').send(stream)
+}
+
+/** Takes the operator's list. Throws Declined if it cannot be; then nothing has changed. */
+function configure(
+  { address, ownAddresses, state, controller }: ApiParts,
+  request: AddServersRequest,
+): Taken {
+  const words: unknown = request?.addresses
+  if (!Array.isArray(words) || !words.every((word) => typeof word === 'string')) {
+    throw new Declined(refusals.of('addresses-missing'))
+  }
+  const valid = validateServers(words)
+  if ('problem' in valid) throw new Declined(refusals.of('bad-addresses', valid))
+  const order = valid.addresses
+  const known = state.desired
+  const own = known?.formed && address !== undefined ? [address] : ownAddresses()
+  const mine = order.find((ip) => own.includes(ip))
+  if (mine === undefined) {
+    throw new Declined(refusals.of('not-this-server', { order, own }))
+  }
+  if (!known?.formed) {
+    if (request.dryRun) return { kind: 'plan', order }
+    state.setDesired({ order, clusterId: '', generation: 0, formed: false })
+    controller.hurry()
+    return { kind: 'formation', order, self: mine }
+  }
+  if (known.order.join(' ') === order.join(' ')) return { kind: 'same', order }
+  const added = order.filter((ip) => !known.order.includes(ip))
+  if (added.length > 1) {
+    throw new Declined(refusals.of('several-new', { added, order: known.order }))
+  }
+  if (added[0] !== undefined && order[0] === added[0])
+    throw new Declined(refusals.of('new-first', { server: added[0] }))
+  if (request.dryRun) return { kind: 'plan', order }
+  return { kind: 'change', asked: { order, base: known.generation }, from: known.order }
+}
+
+/** A question of a service of this server to another one, which is handed on. */
+interface Relayed {
+  readonly server?: unknown
+}
+
+function otherNamed(parts: ApiParts, { server }: Relayed) {
+  const ip = String(server)
+  if (!parts.peers || !othersOf(parts).includes(ip))
+    throw new Declined(refusals.of('no-other-server', { server: ip }))
+  return { peers: parts.peers, ip }
+}
+
+/** The other members of the cluster that this server belongs to. */
+function othersOf({ state, self }: ApiParts): string[] {
+  return state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []
+}

@@ -1,0 +1,107 @@
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { type AcceptRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
+import { HOSTS_AT_ONCE } from '../../../model/protocol/peer.ts'
+import type { EnrolmentOutcome } from '../../../model/settings/enrollment.ts'
+import { keysUnder } from '../../../store/client/keys.ts'
+import { agentFingerprint, agentFingerprintTyped } from '../../../text/net/agent-fingerprint.ts'
+import { canonicalHost, hostMatcher } from '../../../text/net/hostname.ts'
+import { isPattern } from '../../../text/parse/glob.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { atMaster } from '../core/master-forward.ts'
+import { look, writerIn } from '../core/poll.ts'
+import { someOf } from './decommission.ts'
+import { enrolHere, enrolmentHere } from './enrollment.ts'
+
+/** Who is to be let in. */
+interface Asked {
+  /** A name, or a glob over names. */
+  readonly hostname: string
+  /** The beginning of the digest of its secret, where an operator named it. */
+  readonly digest?: string
+  readonly yes: boolean
+}
+
+/** What an operator asks for. Throws Declined if it makes no sense; then nothing has changed. */
+export function whomToAccept({ hostname, fingerprint, yes }: AcceptRequest): Asked {
+  if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
+  if (fingerprint === undefined) return { hostname, yes: yes === true }
+  const digest = agentFingerprintTyped(String(fingerprint))
+  if (digest === undefined)
+    throw new Declined(refusals.of('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
+  if (isPattern(hostname)) throw new Declined(refusals.of('fingerprint-of-several', { hostname }))
+  return { hostname: canonicalHost(hostname), digest, yes: yes === true }
+}
+
+/**
+ * `netq config ts accept agent`: gives host names to the agents that ask for them.
+ * @returns the exit status of the command
+ */
+export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): Promise<number> {
+  const { hostname, digest, yes } = asked
+  const master = writerIn(await look(parts))?.ip
+  if (master === undefined) {
+    say(steps.of('none-to-accept-at'))
+    return EXIT.unjudged
+  }
+  const { asking } = await enrolmentHere(parts, Date.now())
+  const fits = hostMatcher(hostname)
+  const fitting = asking.filter(
+    (one) => fits(one.hostname) && (digest === undefined || one.digest?.startsWith(digest)),
+  )
+  const agents = fitting.map((one) => ({ host: one.hostname, digest: one.digest ?? '-' }))
+  // Who is named by its fingerprint need not be listed: another may have asked first, or it is still to come.
+  const named = digest !== undefined && agents.length === 0 ? digest : undefined
+  if (named !== undefined) agents.push({ host: hostname, digest: named })
+  if (agents.length === 0) {
+    say(steps.of('nobody-asks', { hostname }))
+    return EXIT.no
+  }
+  if (!yes) {
+    for (const one of fitting.filter(({ known }) => known).slice(0, SHOWN))
+      say(
+        steps.of('name-to-go', {
+          hostname: one.hostname,
+          ...(one.digest === undefined ? {} : { fingerprint: agentFingerprint(one.digest) }),
+          ...(one.address === undefined ? {} : { address: one.address }),
+        }),
+      )
+    if (named !== undefined) {
+      const facts = { hostname, fingerprint: agentFingerprint(named) }
+      say((await isKnown(parts, hostname)) ? steps.of('name-to-go', facts) : steps.of('host-to-come', facts))
+    }
+    const fresh = fitting.filter(({ known }) => !known).map((one) => one.hostname)
+    if (fresh.length > 0) say(steps.of('hosts-to-come', someOf(fresh)))
+    return NEEDS_YES
+  }
+  const changed: string[] = []
+  for (let i = 0; i < agents.length; i += HOSTS_AT_ONCE)
+    changed.push(...(await acceptAt(parts, master, agents.slice(i, i + HOSTS_AT_ONCE))).changed)
+  const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
+  if (changed.length > 0) say(steps.of('asker-changed', someOf(changed)))
+  if (accepted.length > 0) say(steps.of('agents-accepted', someOf(accepted)))
+  return changed.length > 0 ? EXIT.no : EXIT.done
+}
+
+/** Of so many a plan says what becomes of their names. */
+const SHOWN = 20
+
+function acceptAt(
+  parts: ServerParts,
+  master: string,
+  agents: readonly { readonly host: string; readonly digest: string }[],
+): Promise<EnrolmentOutcome> {
+  const edit = { do: 'accept', agents } as const
+  return atMaster(
+    parts,
+    master,
+    () => enrolHere(parts, edit),
+    (peers) => peers.enrolment(master, edit),
+  )
+}
+
+async function isKnown({ local, controller }: ServerParts, hostname: string): Promise<boolean> {
+  const { hosts } = keysUnder(controller.secrets.prefix)
+  return (await (await local.redis()).sismember(hosts, hostname)) === 1
+}

@@ -1,0 +1,129 @@
+import type { FastifyInstance } from 'fastify'
+import { cablesIn } from '../../../config/blueprint.ts'
+import { ConfigMistakes } from '../../../config/yml-file.ts'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { done, doneText } from '../../../model/messages/results.ts'
+import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/local-api.ts'
+import { MOST_TEXT } from '../../../model/protocol/peer.ts'
+import type { OwnCheck } from '../../../model/settings/custom-check.ts'
+import type { Log } from '../../../platform/log.ts'
+import { BLUEPRINT, blueprintIn, checksOf, operatorsChecksIn } from '../../../store/settings/checks.ts'
+import { textTable } from '../../../text/format/table.ts'
+import type { Cable } from '../../../text/net/cable.ts'
+import { copyHere, type KeptParts, showCopy } from '../core/master-forward.ts'
+import { keep } from './api-tokens.ts'
+
+/** How often the folder of checks is looked at, in milliseconds. */
+const LOOK_MS = 5000
+
+/** What operators have checks judge by: `netq config ts add|show|del blueprint`, and `show checks`. */
+export function judgedByApi(server: FastifyInstance, parts: KeptParts, own: OwnChecks): void {
+  server.post<{ Body: BlueprintRequest }>(
+    '/v1/blueprint/add',
+    { bodyLimit: 2 * MOST_TEXT },
+    async (call, reply) => {
+      const cables = await cablesOf(call.body)
+      const text = JSON.stringify(cables)
+      if (text.length > MOST_TEXT) throw new Declined(refusals.of('large-blueprint'))
+      await keep(parts, { do: 'set-basis', name: BLUEPRINT, text })
+      const said = done.of('blueprint-added', { cables: cables.length })
+      return reply.type('text/plain').send(doneText(call.body, [said]))
+    },
+  )
+  server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (call, reply) => {
+    await keep(parts, { do: 'set-basis', name: BLUEPRINT, text: '' })
+    return reply.type('text/plain').send(doneText(call.body, [done.of('blueprint-deleted')]))
+  })
+  server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (call, reply) => {
+    const cables = (await blueprintIn(await copyHere(parts))) ?? []
+    return showCopy(parts, reply, call.body, {
+      json: () => ({
+        links: cables.map(([node, port, peer, peerPort]) => [end(node, port), end(peer, peerPort)]),
+      }),
+      text: () => blueprintText(cables),
+    })
+  })
+  server.post<{ Body: JsonRequest }>('/v1/checks/show', async (call, reply) => {
+    const checks = await operatorsChecksIn(await copyHere(parts))
+    const { mistakes } = own
+    return showCopy(parts, reply, call.body, {
+      json: () => ({ checks, mistakes }),
+      text: () => [...mistakes.map((one) => `${one}\n`), checksText(checks)].join(''),
+    })
+  })
+}
+
+/** Keeps the checks in this server's folder in the store, from where all servers have them. */
+export class OwnChecks {
+  private readonly parts: KeptParts
+  private readonly read: () => Promise<readonly OwnCheck[]>
+  private readonly log: Log
+  /** What is wrong in the folder, a line each: what was there before stays in force. */
+  mistakes: readonly string[] = []
+
+  /** @param read rejects with ConfigMistakes if they make no sense */
+  constructor(parts: KeptParts, read: () => Promise<readonly OwnCheck[]>, log: Log) {
+    this.parts = parts
+    this.read = read
+    this.log = log
+  }
+
+  /** @returns the milliseconds until the next look */
+  async look(): Promise<number> {
+    const checks = await this.right()
+    const opened = await copyHere(this.parts).catch(() => undefined)
+    if (!checks || !opened) return LOOK_MS
+    const name = checksOf(this.parts.self)
+    const text = checks.length === 0 ? '' : JSON.stringify(checks)
+    if (((await opened.redis.hget(opened.keys.checks, name)) ?? '') === text) return LOOK_MS
+    await keep(this.parts, { do: 'set-basis', name, text })
+    this.log.info(`the checks of this server's folder are used by all servers now: ${checks.length}`)
+    return LOOK_MS
+  }
+
+  private async right(): Promise<readonly OwnCheck[] | undefined> {
+    let mistakes: readonly string[] = []
+    try {
+      return await this.read()
+    } catch (error) {
+      if (!(error instanceof ConfigMistakes)) throw error
+      mistakes = error.mistakes
+      if (mistakes.join() !== this.mistakes.join()) for (const line of mistakes) this.log.error(line)
+      return undefined
+    } finally {
+      this.mistakes = mistakes
+    }
+  }
+}
+
+async function cablesOf({ file, text }: BlueprintRequest): Promise<Cable[]> {
+  if (typeof text !== 'string') throw new Declined(refusals.of('file-missing'))
+  try {
+    return await cablesIn(typeof file === 'string' ? file : 'the blueprint', text)
+  } catch (error) {
+    if (!(error instanceof ConfigMistakes)) throw error
+    throw new Declined(refusals.of('mistakes', { mistakes: error.mistakes }))
+  }
+}
+
+const end = (node: string, port: string) => ({ node, interface: port })
+
+function blueprintText(cables: readonly Cable[]): string {
+  if (cables.length === 0) return 'There is no blueprint. To add one: netq config ts add blueprint <file>\n'
+  return textTable(
+    ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'],
+    cables.map((cable) => [...cable]),
+  )
+}
+
+function checksText(checks: readonly OwnCheck[]): string {
+  if (checks.length === 0) return 'No operator has written a check: they are files in /etc/netq/checks.d.\n'
+  return textTable(
+    ['Name', 'Table', 'Hosts', 'Message'],
+    checks.map((one) => [
+      one.name,
+      ...('query' in one ? ['(SQL)', '*'] : [one.table, one.hosts]),
+      one.message,
+    ]),
+  )
+}

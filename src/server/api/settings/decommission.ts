@@ -1,0 +1,115 @@
+import type { Redis } from 'ioredis'
+import { EXIT } from '../../../model/messages/exit.ts'
+import { type Say, steps } from '../../../model/messages/progress.ts'
+import { silentAfter } from '../../../model/protocol/heartbeat.ts'
+import { type DecommissionRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
+import { HOSTS_AT_ONCE, type Removal, type RemovedHosts } from '../../../model/protocol/peer.ts'
+import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader.ts'
+import { keysUnder } from '../../../store/client/keys.ts'
+import { LocalReader } from '../../../store/read/reader.ts'
+import { removeHosts } from '../../../store/settings/hosts.ts'
+import { byNature } from '../../../text/format/natural-sort.ts'
+import { hostMatcher } from '../../../text/net/hostname.ts'
+import { isPattern } from '../../../text/parse/glob.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { atMaster } from '../core/master-forward.ts'
+import { look, writerIn } from '../core/poll.ts'
+
+/** So many are named of many. */
+const NAMED = 20
+
+type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<AgentInfo, 'heartbeatMs'> }
+
+/**
+ * `netq decommission`: hosts that are gone are so on every screen. Only those whose agents are silent: a host
+ * that is heard would be back with its next batch. But who has filled the memory need not fall silent: one
+ * host that is named in full goes then in any case, and has its share only when it is back.
+ * @returns the exit status of the command
+ */
+export async function decommission(
+  parts: ServerParts,
+  asked: DecommissionRequest,
+  say: Say,
+): Promise<number> {
+  const { hostname, yes } = asked
+  const { ip: master, redis } = writerIn(await look(parts)) ?? {}
+  if (master === undefined) {
+    say(steps.of('none-to-remove-at'))
+    return EXIT.unjudged
+  }
+  const known = await knownHosts(parts, hostname)
+  if (known.length === 0) {
+    say(steps.of('no-such-host', { hostname }))
+    return EXIT.no
+  }
+  const now = Date.now()
+  const isHeard = ({ seen, info }: Known) => now - seen < silentAfter(info.heartbeatMs)
+  const thoughHeard = redis?.memoryFull === true && !isPattern(hostname) && known.some(isHeard)
+  if (thoughHeard) say(steps.of('heard-and-full', { hostname }))
+  const silent = known.filter((one) => thoughHeard || !isHeard(one))
+  const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
+  if (heard.length > 0) say(steps.of('hosts-heard', someOf(heard)))
+  if (silent.length === 0) return EXIT.no
+  const hosts = silent.map((one) => one.hostname)
+  if (!yes) {
+    say(steps.of('hosts-to-go', someOf(hosts)))
+    return NEEDS_YES
+  }
+  const gone: string[] = []
+  const late: string[] = []
+  for (let i = 0; i < hosts.length; i += HOSTS_AT_ONCE) {
+    const removed = await removeAt(parts, master, {
+      hosts: hosts.slice(i, i + HOSTS_AT_ONCE),
+      ...(thoughHeard && { thoughHeard }),
+    })
+    gone.push(...removed.gone)
+    late.push(...removed.heard)
+  }
+  if (late.length > 0) say(steps.of('hosts-heard', someOf(late)))
+  if (gone.length > 0) say(steps.of('hosts-gone', someOf(gone)))
+  return late.length > 0 || heard.length > 0 ? EXIT.no : EXIT.done
+}
+
+/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+export async function removeHere(
+  { local, controller }: Pick<ServerParts, 'local' | 'controller'>,
+  { hosts, thoughHeard = false }: Removal,
+): Promise<RemovedHosts> {
+  const { desired } = await controller.report()
+  const servers = desired?.formed ? desired.order.length : 1
+  return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
+}
+
+function removeAt(parts: ServerParts, master: string, removal: Removal): Promise<RemovedHosts> {
+  return atMaster(
+    parts,
+    master,
+    () => removeHere(parts, removal),
+    (peers) => peers.decommission(master, removal),
+  )
+}
+
+/** What a copy of the store knows of the agents whose names fit. */
+export function agentsOf(redis: Redis, prefix: string, fits?: (hostname: string) => boolean) {
+  return new LocalReader({ get: async () => ({ redis, keys: keysUnder(prefix) }) }).agents(fits)
+}
+
+/** Those of this server's copy whose names fit; also who was accepted and never came. */
+async function knownHosts({ local, controller }: ServerParts, hostname: string): Promise<Known[]> {
+  const keys = keysUnder(controller.secrets.prefix)
+  const redis = await local.redis()
+  const fits = hostMatcher(hostname)
+  const agents = await agentsOf(redis, controller.secrets.prefix, fits)
+  const there = new Set(agents.map((one) => one.hostname))
+  const owners = await redis.hkeys(keys.owners)
+  const expected = owners
+    .filter((host) => fits(host) && !there.has(host))
+    .map((host) => ({ hostname: host, seen: 0, info: { heartbeatMs: 0 } }))
+  return [...agents, ...expected].sort((a, b) => byNature(a.hostname, b.hostname))
+}
+
+/** The first of many, and how many more there are. */
+export const someOf = (hosts: readonly string[]) => ({
+  hosts: hosts.slice(0, NAMED),
+  more: Math.max(0, hosts.length - NAMED),
+})

@@ -1,0 +1,155 @@
+import type { FastifyInstance } from 'fastify'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { done, doneText } from '../../../model/messages/results.ts'
+import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import {
+  type Asking,
+  CHOICES,
+  type EnrolmentEdit,
+  type EnrolmentOutcome,
+  FORGOTTEN_MS,
+  howLetIn,
+  MAX_ASKING,
+} from '../../../model/settings/enrollment.ts'
+import { askingIn } from '../../../store/read/reader.ts'
+import {
+  editEnrolment,
+  enrolmentDigestOf,
+  enrolmentIn,
+  newEnrolmentToken,
+} from '../../../store/settings/enrollment.ts'
+import { ago } from '../../../text/format/duration.ts'
+import { byNature } from '../../../text/format/natural-sort.ts'
+import { textTable } from '../../../text/format/table.ts'
+import { agentFingerprint } from '../../../text/net/agent-fingerprint.ts'
+import {
+  atTheMaster,
+  copyHere,
+  howManyServers,
+  type KeptParts,
+  type StoreParts,
+  showCopy,
+} from '../core/master-forward.ts'
+import { type Named, nameIn, sendToken, type TokenParts, tokenAsked, tokensJson } from './api-tokens.ts'
+
+/** Of a SHA-1 in hex. */
+const DIGEST_LENGTH = 40
+
+/** What this server's copy has of who is let in, and who asks. */
+export interface Enrolment extends Awaited<ReturnType<typeof enrolmentIn>> {
+  readonly asking: readonly (Asking & { readonly known: boolean })[]
+  /** Agents that were accepted by their fingerprints and have not come yet. */
+  readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
+}
+
+/** `netq config ts set|show enrolment`, `netq config ts add|del enrolment-token`. */
+export function enrolmentApi(server: FastifyInstance, parts: TokenParts): void {
+  server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (call, reply) => {
+    const choice = CHOICES.find((one) => one === call.body?.choice)
+    if (choice === undefined) throw new Declined(refusals.of('bad-choice'))
+    await keep(parts, { do: 'choose', choice })
+    const said = done.of('enrolment-set', { enrolment: choice })
+    return reply.type('text/plain').send(doneText(call.body, [said]))
+  })
+  server.post<Named>('/v1/enrolment/tokens/add', async (call, reply) => {
+    const token = tokenAsked(parts, call)
+    const { name } = token
+    const text = newEnrolmentToken()
+    const { outcome } = await keep(parts, { do: 'add', digest: enrolmentDigestOf(text), token })
+    if (outcome === 'TAKEN') throw new Declined(refusals.of('enrolment-token-taken', { name }))
+    if (outcome === 'FULL') throw new Declined(refusals.of('many-enrolment-tokens'))
+    return sendToken(reply, call.body, 'enrolment-token-made', { name, token: text })
+  })
+  server.post<Named>('/v1/enrolment/tokens/delete', async (call, reply) => {
+    const name = nameIn(call.body)
+    const { outcome } = await keep(parts, { do: 'del', name })
+    if (outcome === 'UNKNOWN') throw new Declined(refusals.of('no-enrolment-token', { name }))
+    const said = done.of('enrolment-token-deleted', { name })
+    return reply.type('text/plain').send(doneText(call.body, [said]))
+  })
+  server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (call, reply) => {
+    const now = Date.now()
+    const enrolment = await enrolmentHere(parts, now)
+    const shown = { json: () => enrolmentJson(enrolment), text: () => enrolmentText(enrolment, now) }
+    return showCopy(parts, reply, call.body, shown)
+  })
+}
+
+/**
+ * As this server's copy has it; who has not asked for ten minutes is left out. Rejects if Redis does not
+ * answer.
+ */
+export async function enrolmentHere(parts: StoreParts, now: number): Promise<Enrolment> {
+  const opened = await copyHere(parts)
+  const { redis, keys } = opened
+  const [{ choice, tokens }, list, owners, agents] = await Promise.all([
+    enrolmentIn(opened),
+    redis.hgetall(keys.asking),
+    redis.hgetall(keys.owners),
+    redis.smembers(keys.hosts),
+  ])
+  const known = new Set(agents)
+  const asking = askingIn(list).filter(({ asked }) => now - asked < FORGOTTEN_MS)
+  const expected = Object.entries(owners)
+    .filter(([hostname, digest]) => digest.length < DIGEST_LENGTH || !known.has(hostname))
+    .map(([hostname, digest]) => ({ hostname, digest }))
+  return {
+    choice,
+    tokens: tokens.sort((a, b) => byNature(a.name, b.name)),
+    asking: asking.map((one) => ({ ...one, known: known.has(one.hostname) })),
+    expected: expected.sort((a, b) => byNature(a.hostname, b.hostname)),
+  }
+}
+
+/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+export async function enrolHere(parts: StoreParts, edit: EnrolmentEdit): Promise<EnrolmentOutcome> {
+  return editEnrolment(await parts.local.patientRedis(), await howManyServers(parts), edit)
+}
+
+const keep = (parts: KeptParts, edit: EnrolmentEdit) =>
+  atTheMaster(
+    parts,
+    () => enrolHere(parts, edit),
+    (peers, master) => peers.enrolment(master, edit),
+  )
+
+function enrolmentJson({ choice, tokens, asking, expected }: Enrolment) {
+  return {
+    enrolment: choice,
+    ...tokensJson(tokens),
+    asking: asking.map(({ hostname, known, since, asked, digest, address }) => ({
+      hostname,
+      known,
+      since: since / 1000,
+      lastAsked: asked / 1000,
+      address: address ?? null,
+      fingerprint: digest === undefined ? null : agentFingerprint(digest),
+    })),
+    expected: expected.map(({ hostname, digest }) => ({ hostname, fingerprint: agentFingerprint(digest) })),
+  }
+}
+
+function enrolmentText({ choice, tokens, asking, expected }: Enrolment, now: number): string {
+  const said = [`${howLetIn[choice]} (${choice})\n`]
+  if (tokens.length > 0) {
+    const rows = tokens.map(({ name, created, by }) => [name, `${ago(now - created)} ago`, by])
+    said.push(`\n${textTable(['Token', 'Made', 'By'], rows)}`)
+  }
+  if (expected.length > 0) {
+    const rows = expected.map(({ hostname, digest }) => [hostname, agentFingerprint(digest)])
+    said.push(`\n${textTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
+  }
+  if (asking.length === 0) return `${said.join('')}\nNo agent asks to be let in.\n`
+  const rows = asking.map(({ hostname, known, since, asked, digest, address }) => [
+    ...[hostname, known ? 'the name of another agent' : 'to be let in', ago(now - since)],
+    ...[`${ago(now - asked)} ago`, address ?? '-', digest === undefined ? '-' : agentFingerprint(digest)],
+  ])
+  const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
+  said.push(`\n${textTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
+  if (asking.length >= MAX_ASKING)
+    said.push(
+      `The list is full: who asks besides is not in it. To let one in: netq config ts accept agent <hostname> ` +
+        `fingerprint <its fingerprint>\n`,
+    )
+  return said.join('')
+}

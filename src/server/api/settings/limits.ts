@@ -1,0 +1,90 @@
+import type { FastifyInstance } from 'fastify'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { done, doneText } from '../../../model/messages/results.ts'
+import type { JsonRequest } from '../../../model/protocol/local-api.ts'
+import {
+  LIMITS,
+  type LimitEdit,
+  type LimitName,
+  type Limits,
+  limitNames,
+  limitsOf,
+  limitsOfTables,
+  MOST_OF_A_LIMIT,
+  pastTables,
+  tableLimitsIn,
+  unitOf,
+} from '../../../model/settings/limits.ts'
+import { setLimit } from '../../../store/settings/limits.ts'
+import { textTable } from '../../../text/format/table.ts'
+import {
+  atTheMaster,
+  copyHere,
+  howManyServers,
+  type KeptParts,
+  type StoreParts,
+  showCopy,
+} from '../core/master-forward.ts'
+
+/** `netq config ts set limit`, `netq config ts show limits`. */
+export function limitsApi(server: FastifyInstance, parts: KeptParts): void {
+  server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
+    '/v1/limits/set',
+    async (call, reply) => {
+      const { name: asked, amount, table } = call.body ?? {}
+      const name = limitNames.find((one) => one === asked)
+      if (name === undefined) throw new Declined(refusals.of('no-limit', { known: [...limitNames] }))
+      if (amount !== undefined && !isAmount(amount)) throw new Declined(refusals.of('bad-limit'))
+      const ofTable = table === undefined ? {} : { table: tableNamed(name, table) }
+      const edit = { name, ...(amount === undefined ? {} : { amount }), ...ofTable }
+      await atTheMaster(
+        parts,
+        () => limitHere(parts, edit),
+        (peers, master) => peers.limit(master, edit),
+      )
+      const set =
+        ofTable.table === undefined || amount !== undefined
+          ? done.of('limit-set', { limit: name, amount: amount ?? LIMITS[name].amount, ...ofTable })
+          : done.of('limit-of-all', { limit: name, table: ofTable.table })
+      return reply.type('text/plain').send(doneText(call.body, [set]))
+    },
+  )
+  server.post<{ Body: JsonRequest }>('/v1/limits/show', async (call, reply) => {
+    const { redis, keys } = await copyHere(parts)
+    const set = await redis.hgetall(keys.limits)
+    const shown = { json: () => ({ limits: limitsJson(set) }), text: () => limitsText(set) }
+    return showCopy(parts, reply, call.body, shown)
+  })
+}
+
+/** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
+export async function limitHere(parts: StoreParts, edit: LimitEdit): Promise<void> {
+  await setLimit(await parts.local.patientRedis(), await howManyServers(parts), edit)
+}
+
+/** Throws Declined if this limit is none of single tables, or there is no such table. */
+function tableNamed(limit: LimitName, asked: unknown): string {
+  const table = pastTables.find((one) => one === asked)
+  if (table === undefined || !limitsOfTables.some((one) => one === limit))
+    throw new Declined(refusals.of('no-limit-of-table', { known: [...limitsOfTables] }))
+  return table
+}
+
+const isAmount = (amount: unknown): amount is number =>
+  Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MOST_OF_A_LIMIT
+
+function limitsJson(set: Limits) {
+  const limits = limitsOf(set)
+  const all = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
+  const ofTables = tableLimitsIn(set).map(({ table, ...limit }) => ({ ...limit, of: table }))
+  return [...all, ...ofTables].map((one) => ({
+    ...{ ...one, unit: LIMITS[one.name].unit || null, default: LIMITS[one.name].amount },
+  }))
+}
+
+function limitsText(set: Limits): string {
+  const rows = limitsJson(set).map(({ name, amount, of, default: usual }) => [
+    ...[name, `${amount}${unitOf(name)}`, of, `${usual}${unitOf(name)}`],
+  ])
+  return textTable(['Limit', 'Amount', 'Of', 'Default'], rows)
+}

@@ -1,0 +1,95 @@
+import type { FastifyInstance } from 'fastify'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { done, doneText } from '../../../model/messages/results.ts'
+import type { JsonRequest, SuppressionRequest } from '../../../model/protocol/local-api.ts'
+import { checkNames } from '../../../model/queries/check-specs.ts'
+import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
+import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
+import { sentenceOf } from '../../../platform/log.ts'
+import { suppressionsIn } from '../../../store/settings/suppressions.ts'
+import { ago } from '../../../text/format/duration.ts'
+import { printable, textTable } from '../../../text/format/table.ts'
+import { isoSecond } from '../../../text/parse/time.ts'
+import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
+import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
+
+/** The longest pattern, in letters. */
+const LONGEST = 253
+
+/** `netq config ts add|show|del suppression`. */
+export function suppressionsApi(server: FastifyInstance, parts: TokenParts): void {
+  server.post<{ Body: SuppressionRequest }>('/v1/suppressions/add', async (call, reply) => {
+    const suppression = suppressionIn(call.body, whoAsks(parts, call.raw), Date.now())
+    const { name } = suppression
+    const outcome = await keep(parts, { do: 'add-suppression', suppression })
+    if (outcome === 'TAKEN') throw new Declined(refusals.of('suppression-taken', { name }))
+    if (outcome === 'FULL') throw new Declined(refusals.of('many-suppressions'))
+    const facts = { name, check: suppression.check, end: endOf(suppression) }
+    return reply.type('text/plain').send(doneText(call.body, [done.of('suppression-added', facts)]))
+  })
+  deletesByName(server, parts, '/v1/suppressions/delete', [
+    'del-suppression',
+    'no-suppression',
+    'suppression-deleted',
+  ])
+  server.post<{ Body: JsonRequest }>('/v1/suppressions/show', async (call, reply) => {
+    const all = await suppressionsHere(parts)
+    const shown = { json: () => suppressionsJson(all), text: () => suppressionsText(all, Date.now()) }
+    return showCopy(parts, reply, call.body, shown)
+  })
+}
+
+/** Those that this server's copy has. Rejects if its Redis does not answer. */
+export async function suppressionsHere(parts: StoreParts): Promise<Suppression[]> {
+  return suppressionsIn(await copyHere(parts))
+}
+
+function suppressionIn(body: SuppressionRequest, by: string, created: number): Suppression {
+  const name = nameIn(body)
+  const { check, tests, hostname, about, forMs } = body
+  const patterns = [tests, hostname, about].filter((one) => one !== undefined)
+  if (!checkNames.some((one) => one === check))
+    throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))
+  const isRight =
+    TOKEN_NAME.test(name) &&
+    patterns.every((one) => typeof one === 'string' && one.length <= LONGEST) &&
+    (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
+  if (!isRight) throw new Declined(refusals.of('bad-suppression'))
+  try {
+    aboutMatcher(about ?? '')
+  } catch (error) {
+    throw new Declined(
+      refusals.of('bad-argument', { problem: `${printable(sentenceOf(error))}. Nothing was changed.` }),
+    )
+  }
+  return {
+    ...{ name, created, by, check },
+    ...(tests === undefined ? {} : { tests }),
+    ...(hostname === undefined ? {} : { hostname }),
+    ...(about === undefined ? {} : { about }),
+    ...(forMs === undefined ? {} : { until: created + forMs }),
+  }
+}
+
+const endOf = ({ until }: Suppression) => (until === undefined ? 'what fails has changed' : isoSecond(until))
+
+function suppressionsJson(all: readonly Suppression[]) {
+  return {
+    suppressions: all.map(
+      ({ created, until, tests = null, hostname = null, about = null, name, check, by }) => ({
+        ...{ name, check, tests, hostname, about, by, created: created / 1000 },
+        until: until === undefined ? null : until / 1000,
+      }),
+    ),
+  }
+}
+
+function suppressionsText(all: readonly Suppression[], now: number): string {
+  if (all.length === 0) return 'No failure is suppressed: the checks count all.\n'
+  const rows = all.map((one) => [
+    ...[one.name, one.check, one.tests ?? '*', one.hostname ?? '*', one.about ?? '*'],
+    one.until !== undefined && one.until <= now ? 'over' : endOf(one),
+    ...[`${ago(now - one.created)} ago`, one.by],
+  ])
+  return textTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
+}

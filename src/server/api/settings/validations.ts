@@ -1,0 +1,84 @@
+import type { FastifyInstance } from 'fastify'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { done, doneText } from '../../../model/messages/results.ts'
+import type { JsonRequest, ValidationRequest } from '../../../model/protocol/local-api.ts'
+import { checkNames } from '../../../model/queries/check-specs.ts'
+import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
+import { LEAST_EVERY_MS, type Validation, withBuiltIn } from '../../../model/settings/validation.ts'
+import { validationsIn } from '../../../store/settings/validations.ts'
+import { span } from '../../../text/format/duration.ts'
+import { textTable } from '../../../text/format/table.ts'
+import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
+import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
+
+/** What a check may be asked besides, and how long that may be. */
+const ARGUMENTS = ['include', 'exclude', 'tests', 'hostnames']
+const LONGEST = 1000
+
+/** `netq config ts add|show|del validation`. */
+export function validationsApi(server: FastifyInstance, parts: TokenParts): void {
+  server.post<{ Body: ValidationRequest }>('/v1/validations/add', async (call, reply) => {
+    const validation = validationIn(call.body, whoAsks(parts, call.raw), Date.now())
+    const { name, check, every } = validation
+    const outcome = await keep(parts, { do: 'add-validation', validation })
+    if (outcome === 'TAKEN') throw new Declined(refusals.of('validation-taken', { name }))
+    if (outcome === 'FULL') throw new Declined(refusals.of('many-validations'))
+    const said = done.of('validation-added', { name, check, every: span(every) })
+    return reply.type('text/plain').send(doneText(call.body, [said]))
+  })
+  deletesByName(server, parts, '/v1/validations/delete', [
+    'del-validation',
+    'no-validation',
+    'validation-deleted',
+  ])
+  server.post<{ Body: JsonRequest }>('/v1/validations/show', async (call, reply) => {
+    const all = withBuiltIn(await validationsHere(parts))
+    return showCopy(parts, reply, call.body, {
+      json: () => validationsJson(all),
+      text: () => validationsText(all),
+    })
+  })
+}
+
+/** Those of the operators that this server's copy has. Rejects if its Redis does not answer. */
+export async function validationsHere(parts: StoreParts): Promise<Validation[]> {
+  return validationsIn(await copyHere(parts))
+}
+
+function validationIn(body: ValidationRequest, by: string, created: number): Validation {
+  const name = nameIn(body)
+  const { check, every, args = {} } = body
+  if (!checkNames.some((one) => one === check))
+    throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))
+  if (!(every >= LEAST_EVERY_MS)) throw new Declined(refusals.of('often-validation'))
+  const isRight =
+    TOKEN_NAME.test(name) &&
+    Number.isSafeInteger(every) &&
+    Object.entries(args).every(
+      ([key, value]) =>
+        ARGUMENTS.includes(key) && (value === true || (typeof value === 'string' && value.length <= LONGEST)),
+    )
+  if (!isRight) throw new Declined(refusals.of('bad-validation'))
+  return { name, created, by, check, every, args }
+}
+
+/** `include 0,2 hostnames leaf*`, as it was typed. */
+const askedOf = ({ args }: Validation) =>
+  ARGUMENTS.flatMap((name) => {
+    const value = args[name]
+    return value === undefined ? [] : value === true ? [name] : [...(name === 'tests' ? [] : [name]), value]
+  }).join(' ')
+
+function validationsJson(all: readonly Validation[]) {
+  return {
+    validations: all.map((one) => ({
+      ...{ name: one.name, check: one.check, every: one.every / 1000, asked: askedOf(one), by: one.by },
+      created: one.created === 0 ? null : one.created / 1000,
+    })),
+  }
+}
+
+function validationsText(all: readonly Validation[]): string {
+  const rows = all.map((one) => [one.name, one.check, span(one.every), askedOf(one) || '-', one.by])
+  return textTable(['Name', 'Type', 'Every', 'Asked', 'By'], rows)
+}

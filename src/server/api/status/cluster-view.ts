@@ -1,0 +1,42 @@
+import { statusSent } from '../../../model/messages/server-status.ts'
+import type { ClusterView } from '../../../model/protocol/local-api.ts'
+import { masterChanges } from '../../control/observe/failover-history.ts'
+import { serverLines } from '../../control/observe/server-status.ts'
+import { datesOf } from '../../pki/validity.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { look } from '../core/poll.ts'
+
+/** For the other daemons of this server. */
+export async function clusterView({
+  controller,
+  local,
+  self,
+}: Pick<ServerParts, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
+  const { mine, peers, reports } = await look({ controller })
+  const lines = serverLines({ mine, peers, roles: new Map(), now: Date.now() })
+  const [lastChange] = await masterChanges(await local.redis(), controller.secrets.prefix, 1).catch(() => [])
+  return {
+    self,
+    formed: mine.desired?.formed === true,
+    servers: lines.map(({ server, role, status }) => {
+      const report = reports.find(({ ip }) => ip === server)
+      const { redis, clock, certificate, backups, policed, notifierSilentSeconds: silent } = report ?? {}
+      const dates = certificate === undefined ? undefined : datesOf(certificate)
+      return {
+        ...{ server, role, status },
+        ...(redis?.load ? { room: redis.load } : {}),
+        ...(clock === undefined ? {} : { clock }),
+        ...(dates ? { certificateEnd: dates.until } : {}),
+        ...(backups ? { backups } : {}),
+        ...(policed ? { held: policed.held } : {}),
+        ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
+      }
+    }),
+    ...(lastChange ? { lastChange } : {}),
+  }
+}
+
+/** The view as it is told to another process, which may be of a former version. */
+export function viewOnWire({ servers, ...rest }: ClusterView): object {
+  return { ...rest, servers: servers.map(({ status, ...one }) => ({ ...one, ...statusSent(status) })) }
+}

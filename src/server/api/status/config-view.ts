@@ -1,0 +1,57 @@
+import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
+import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
+import { textTable } from '../../../text/format/table.ts'
+
+/** One line of `netq config ts show server config`: what was asked for, against what is. */
+export interface ConfigLine {
+  readonly server: string
+  readonly configured: readonly string[]
+  readonly generation: number | null
+  readonly actual: string
+  readonly sentinel: string
+  /** What the server's control loop is doing about the difference, or that there is none. */
+  readonly doing: string
+  /** The value of which `doing` is the sentence; or why the server could not be asked. */
+  readonly reason: Reason | Unreachable
+}
+
+export function configLines(mine: ServerReport, peers: ReadonlyMap<string, Seen>): ConfigLine[] {
+  const order = mine.desired?.order ?? [mine.ip]
+  return order.map((ip) => {
+    const seen: Seen | undefined = ip === mine.ip ? { report: mine } : peers.get(ip)
+    if (!seen || !('report' in seen)) {
+      const reason = seen?.unreachable ?? unreachable.of('not-asked')
+      const doing = `unreachable: ${unreachable.words(reason)}`
+      return { server: ip, configured: [], generation: null, actual: '-', sentinel: '-', doing, reason }
+    }
+    const { desired, redis, sentinel, redisProblem, sentinelProblem, doing } = seen.report
+    return {
+      server: ip,
+      configured: desired?.order ?? [],
+      generation: desired?.formed ? desired.generation : null,
+      actual: !redis
+        ? (redisProblem ?? 'Redis is not running')
+        : redis.role === 'master'
+          ? 'master'
+          : `replica of ${redis.follows ?? 'nobody'}`,
+      sentinel: sentinel ? `watches ${sentinel.master}` : (sentinelProblem ?? 'not running'),
+      doing: reasons.words(doing),
+      reason: doing,
+    }
+  })
+}
+
+export function configText(lines: readonly ConfigLine[]): string {
+  return textTable(
+    ['Server', 'Configured', 'Generation', 'Actual', 'Sentinel', 'Doing'],
+    lines.map((line) => [
+      line.server,
+      line.configured.join(' ') || '-',
+      line.generation === null ? '-' : String(line.generation),
+      line.actual,
+      line.sentinel,
+      line.doing,
+    ]),
+  )
+}

@@ -1,0 +1,66 @@
+import type { Checked } from '../../../model/cluster/health.ts'
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { gradeOf, statuses } from '../../../model/messages/server-status.ts'
+import type { ConsoleCluster, ConsoleServer } from '../../../model/protocol/console.ts'
+import { majorityOf } from '../../control/decide/cluster-facts.ts'
+import type { ServerLine } from '../../control/observe/server-status.ts'
+import { look } from '../core/poll.ts'
+import { type AgentsSeen, linesOf, type Shown } from './show-servers.ts'
+
+/** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
+export async function consoleView(parts: Shown & { check(): Checked }): Promise<ConsoleCluster> {
+  const [looked, agents] = await Promise.all([look(parts), parts.agents()])
+  const now = Date.now()
+  const lines = await linesOf(parts, looked, now)
+  const { state, writesTaken, reasons } = parts.check()
+  return {
+    self: parts.self,
+    at: now / 1000,
+    formed: looked.mine.desired?.formed === true,
+    state,
+    writesTaken,
+    reasons: reasons.map(({ sentence }) => sentence),
+    servers: lines.map((line) => serverOf(line, looked.reports, agents)),
+    agents: agents?.words ?? null,
+    sentinels: looked.mine.desired?.formed ? sentinelsOf(looked.reports, looked.mine.desired.order) : null,
+  }
+}
+
+/** One that cannot be asked agrees with nobody, as far as is known here. */
+function sentinelsOf(reports: readonly ServerReport[], { length: all }: readonly string[]) {
+  const named = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
+  const agree = Math.max(0, ...named.map((master) => named.filter((one) => one === master).length))
+  return { agree, all, needed: majorityOf(all) }
+}
+
+function serverOf(
+  line: ServerLine,
+  reports: readonly ServerReport[],
+  agents: AgentsSeen | undefined,
+): ConsoleServer {
+  const { server, role, master, status, since } = line
+  const report = reports.find(({ ip }) => ip === server)
+  const heard = reports.find(({ ip }) => ip === master)?.redis?.replicas.find(({ ip }) => ip === server)
+  const load = report?.redis?.load
+  return {
+    server,
+    role,
+    status: statuses.words(status),
+    grade: gradeOf(status.code) ?? null,
+    since: since === undefined ? null : since / 1000,
+    redis: report ? report.redis !== undefined : null,
+    sentinel: report ? report.sentinel !== undefined : null,
+    agents: role === 'replica' ? 0 : (agents?.reporting ?? null),
+    lagSeconds: heard?.lag ?? null,
+    applied: report?.redis?.applied ?? null,
+    version: report?.version ?? null,
+    room: load
+      ? {
+          memoryUsed: load.memoryUsed,
+          memoryMax: load.memoryMax,
+          diskFree: load.diskFree,
+          diskTotal: load.diskTotal,
+        }
+      : null,
+  }
+}

@@ -1,0 +1,112 @@
+import type { ServerReport } from '../../../model/cluster/report.ts'
+import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { Declined, refusals } from '../../../model/messages/errors.ts'
+import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
+import { keysUnder } from '../../../store/client/keys.ts'
+import { roleIn } from '../../../store/client/role.ts'
+import { detailJson, serverDetail } from '../../control/observe/server-detail.ts'
+import {
+  type ServerLine,
+  type StoredRoles,
+  serverLines,
+  serversJson,
+  serversText,
+} from '../../control/observe/server-status.ts'
+import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { ServerParts } from '../core/deps.ts'
+import { pendingChanges, pendingJson, pendingText } from '../core/pending.ts'
+import { type Looked, look } from '../core/poll.ts'
+import { agentsOf } from '../settings/decommission.ts'
+import { type Fill, fillOf, fillText, isShort } from './memory-usage.ts'
+
+export interface Shown extends ServerParts {
+  /** Undefined while the store does not answer. */
+  agents(): Promise<AgentsSeen | undefined>
+}
+
+export interface AgentsSeen {
+  /** How they are. */
+  readonly words: string
+  /** How many report to the master of now. */
+  readonly reporting: number
+}
+
+/** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
+export async function showServers(
+  parts: Shown,
+  request: ShowServersRequest,
+): Promise<{ text: string } | { json: object }> {
+  const { controller, self } = parts
+  const looked = await look(parts)
+  const { mine, peers, reports } = looked
+  const now = Date.now()
+  const pending = pendingChanges(reports)
+  const lines = await linesOf(parts, looked, now)
+  if (request.address === undefined) {
+    const waiting =
+      mine.desired && !mine.desired.formed ? `\n${reasons.words(controller.decision.why)}\n` : ''
+    const fill = await fillHere(parts, lines, reports)
+    if (request.json)
+      return { json: { ...serversJson(lines), pending: pendingJson(pending), memory: fill ?? null } }
+    return { text: serversText(lines, now) + waiting + pendingText(pending, now) + fillText(fill) }
+  }
+  const line = lines.find(({ server }) => server === request.address)
+  if (!line) {
+    const servers = lines.map(({ server }) => server)
+    throw new Declined(refusals.of('no-server', { server: request.address, servers }))
+  }
+  const seen = line.server === self ? { report: mine } : peers.get(line.server)!
+  const master = reports.find(({ ip }) => ip === line.master)
+  const detail = serverDetail(line, seen, now, (await parts.agents())?.words, master)
+  if (request.json) return { json: detailJson(line, seen) }
+  const width = Math.max(...detail.map(([name]) => name.length))
+  return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
+}
+
+/** A line for each server, with since when it is so. @param now ms since the epoch */
+export async function linesOf(
+  { controller, local }: Shown,
+  { mine, peers }: Looked,
+  now: number,
+): Promise<ServerLine[]> {
+  const roles = await readRoles(local, controller.secrets.prefix)
+  return controller.rowTimes.dated(serverLines({ mine, peers, roles, now }), now)
+}
+
+/** What fills the memory of the master, with the hosts whose rows take most, as the copy here has it. */
+async function fillHere(
+  { local, controller }: Shown,
+  lines: readonly ServerLine[],
+  reports: readonly ServerReport[],
+): Promise<Fill | undefined> {
+  const master = lines.find(({ role }) => role === 'master')?.server
+  const report = reports.find(({ ip }) => ip === master)
+  const hosts = isShort(report)
+    ? await agentsOf(await local.redis(), controller.secrets.prefix).catch(() => [])
+    : []
+  return fillOf(report, hosts)
+}
+
+/**
+ * When the master or the list changed last, and the roles since then, from the local copy; empty when it
+ * cannot be read.
+ */
+async function readRoles(local: LocalConnections, prefix: string): Promise<StoredRoles> {
+  const keys = keysUnder(prefix)
+  try {
+    const redis = await local.redis()
+    const [hash, changed] = await Promise.all([
+      redis.hgetall(keys.roles),
+      redis.hget(keys.cluster, 'changed'),
+    ])
+    return new Map(
+      Object.entries(hash).map(([ip, text]) => {
+        const { role, since } = roleIn(text)
+        // A store of a version that did not write it down has the time of the role.
+        return [ip, { role, since: Number(changed ?? since) }]
+      }),
+    )
+  } catch {
+    return new Map()
+  }
+}

@@ -1,0 +1,129 @@
+import type { Server, Socket } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import type { Log } from '../../platform/log.ts'
+import type { Peer } from '../../platform/native/ffi.ts'
+import type { Callers } from './callers.ts'
+
+/**
+ * What every user of this machine may ask of cts-auth; everything else, also what is not listed at all, is
+ * for administrators.
+ */
+const SHOWN: Readonly<Record<string, (body: unknown) => boolean>> = {
+  '/v1/backups/show': () => true,
+  '/v1/blueprint/show': () => true,
+  '/v1/check': () => true,
+  '/v1/checks/show': () => true,
+  '/v1/console': () => true,
+  '/v1/enrolment/show': () => true,
+  '/v1/clear-text/show': () => true,
+  '/v1/history': () => true,
+  '/v1/limits/show': () => true,
+  '/v1/moments/show': () => true,
+  '/v1/suppressions/show': () => true,
+  '/v1/validations/show': () => true,
+  '/v1/names': () => true,
+  '/v1/notifier/explain': () => true,
+  '/v1/notifier/service': (body) => (body as { do?: unknown } | null)?.do === 'status',
+  '/v1/notifier/names': () => true,
+  '/v1/notifier/show': () => true,
+  '/v1/others': () => true,
+  '/v1/servers/config': () => true,
+  '/v1/servers/show': () => true,
+  '/v1/tokens/show': () => true,
+  '/v1/view': () => true,
+}
+
+/**
+ * What the services of this server ask besides, and no user: what was sent is shown as it says, the console
+ * asks who somebody is, and netq-history and netq-stats-pushd have the past and the samples of other servers.
+ * Those are of a hundred megabytes, all of which goes through cts-auth. And they say whom they refuse.
+ */
+export const OF_SERVICES: readonly string[] = [
+  ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
+  ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
+]
+
+/** What the others are called in the log: all that changes something, by its path. */
+export const COMMANDS: Readonly<Record<string, string>> = {
+  '/v1/decommission': 'netq decommission',
+  '/v1/enrolment/accept': 'netq config ts accept agent',
+  '/v1/enrolment/set': 'netq config ts set enrolment',
+  '/v1/clear-text/set': 'netq config ts set clear-text',
+  '/v1/enrolment/tokens/add': 'netq config ts add enrolment-token',
+  '/v1/enrolment/tokens/delete': 'netq config ts del enrolment-token',
+  '/v1/backup': 'netq config ts backup',
+  '/v1/blueprint/add': 'netq config ts add blueprint',
+  '/v1/blueprint/delete': 'netq config ts del blueprint',
+  '/v1/servers/trust': 'netq config ts trust server',
+  '/v1/cancel': 'netq config ts cancel',
+  '/v1/limits/set': 'netq config ts set limit',
+  '/v1/log-in': 'a log-in to the console',
+  '/v1/log-in/end': 'a log-out from the console',
+  '/v1/log-in/session': 'whose a session of the console is',
+  '/v1/moments/add': 'netq config ts add moment',
+  '/v1/moments/delete': 'netq config ts del moment',
+  '/v1/notifier/edit': 'netq config ts add|del notifier',
+  '/v1/notifier/service': 'netq config ts start|stop|restart notifier',
+  '/v1/notifier/test': 'netq config ts notifier test',
+  '/v1/past/ask': 'a look at the past of another server',
+  '/v1/stats/ask': 'a look at the samples of another server',
+  '/v1/reset': 'netq config ts reset-cluster',
+  '/v1/restore': 'netq config ts restore',
+  '/v1/servers': 'netq config ts add server',
+  '/v1/servers/delete': 'netq config ts del server',
+  '/v1/step-down': 'netq config ts step-down',
+  '/v1/suppressions/add': 'netq config ts add suppression',
+  '/v1/suppressions/delete': 'netq config ts del suppression',
+  '/v1/tokens/add': 'netq config ts add api-token',
+  '/v1/tokens/delete': 'netq config ts del api-token',
+  '/v1/validations/add': 'netq config ts add validation',
+  '/v1/validations/delete': 'netq config ts del validation',
+}
+
+/**
+ * Lets nobody change anything by this API but those who ask on the socket for administrators: who may connect
+ * to it is decided by the kernel, from its mode. And those for whom the console asks, with the session of an
+ * administrator. The others are refused with a sentence, and nothing is changed. Refusals and changes are
+ * logged with who it was; what a change was asked to do is not, as it may hold a secret.
+ * @param changes takes the same questions as `api.server`, on the socket for administrators
+ * @param services the user that the services run as, by number
+ */
+export function onlyAdministratorsChange(
+  api: FastifyInstance,
+  changes: Server,
+  callers: Callers,
+  log: Log,
+  services: number | undefined,
+): void {
+  const peers = new WeakMap<
+    Socket,
+    { readonly name: string; readonly service: boolean; readonly mayChange: boolean }
+  >()
+  for (const server of [api.server, changes]) {
+    server.on('connection', (socket: Socket) => {
+      const peer = callers.peerOf(socket)
+      const service = peer !== undefined && peer.uid === services
+      peers.set(socket, { name: userOf(peer), service, mayChange: server === changes })
+    })
+  }
+  api.addHook('preHandler', async (call) => {
+    const path = call.routeOptions.url ?? call.url
+    if (SHOWN[path]?.(call.body)) return
+    const command = COMMANDS[path] ?? path
+    const peer = peers.get(call.raw.socket)
+    if (peer?.service && OF_SERVICES.includes(path)) return
+    if (peer?.mayChange) {
+      log.info(`${command}, by ${peer.name}`)
+      return
+    }
+    if (peer?.service && call.headers.authorization !== undefined) {
+      log.info(`${command}, by ${await callers.administrator(call.raw, command)} in the console`)
+      return
+    }
+    log.warning(`refused ${command} to ${peer?.name}, who is not in the group netq`)
+    throw new Declined(refusals.of('not-an-administrator', { command }))
+  })
+}
+
+const userOf = (peer: Peer | undefined) => (peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'somebody')

@@ -1,0 +1,134 @@
+import { copyFileSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Redis } from 'ioredis'
+import type { BackupSettings } from '../../config/netq-yml.ts'
+import type { ServiceSecrets } from '../../config/secrets.ts'
+import { publishFile, syncFolder } from '../../platform/files.ts'
+import { lockFolder } from '../../platform/lock.ts'
+import { type Log, sentenceOf } from '../../platform/log.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { openAsReader } from '../../store/client/local-connection.ts'
+import { count } from '../../text/format/plural.ts'
+import { amount } from '../../text/format/units.ts'
+import { type BackupFile, backupName, backupsOf, type Role } from './files.ts'
+import { makeRoom, outdated } from './retention.ts'
+import { writeVerifiedCopy } from './verified-copy.ts'
+
+/** A large store takes a while to tell the marks of its agents. Milliseconds. */
+const ANSWER_MS = 10_000
+/** A timer is not exact: a backup that is due within this time is due, in milliseconds. */
+const SLACK_MS = 30_000
+
+export interface BackupParts {
+  readonly paths: Paths
+  readonly secrets: ServiceSecrets
+  readonly settings: BackupSettings
+  readonly log: Log
+  /** Only if the last one is as old as the interval. */
+  readonly ifDue: boolean
+  /** Runs after a successful backup, under the same lock. */
+  afterBackup(): Promise<void>
+}
+
+/**
+ * Makes one backup of the local store, which goes on meanwhile: copied, compressed, unpacked again, loaded,
+ * compared, and only then given its name. Rejects with a sentence; what there was is then as it was.
+ * @returns what was made, or why none was to be
+ */
+export async function takeBackup(parts: BackupParts): Promise<BackupFile | string> {
+  const { paths, settings, log } = parts
+  const earlier = backupsOf(paths)
+  const age = Date.now() - (earlier[0]?.time ?? 0)
+  if (parts.ifDue && age >= 0 && age < settings.intervalMs - SLACK_MS) return 'the next backup is not due yet'
+  for (const folder of [paths.backup, paths.earlierBackups])
+    mkdirSync(folder, { recursive: true, mode: 0o750 })
+  const unlock = lockFolder(paths.backup, log, {
+    what: 'the folder of the backups',
+    advice: 'another cts-backup is running; look into its log',
+  })
+  const store = await connectStore(parts).catch((error: unknown) => {
+    unlock()
+    throw error
+  })
+  try {
+    for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
+    const role: Role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+    if (settings.on === 'master' && role !== 'master')
+      return 'this server is a replica, and backups are made on the master only'
+    const made = await make(parts, store, role)
+    await parts.afterBackup()
+    return made
+  } finally {
+    store.disconnect()
+    unlock()
+  }
+}
+
+async function make(parts: BackupParts, store: Redis, role: Role): Promise<BackupFile> {
+  const { paths, settings, secrets, log } = parts
+  const began = Date.now()
+  const name = freeName(role, backupsOf(paths), began)
+  const fresh = join(paths.backup, `${name}.unchecked.new`)
+  const { uncompressedBytes, agents, method } = await writeVerifiedCopy({
+    ...{ paths, store, prefix: secrets.prefix, target: fresh },
+    async reserveSpace(needs) {
+      const removed = await makeRoom(needs, backupsOf(paths))
+      if (removed.length > 0) log.warning(`removed ${count(removed.length, 'old backup')} to make room`)
+    },
+  })
+  publish(paths, fresh, name, log)
+  const bytes = statSync(join(paths.backup, name)).size
+  for (const { path } of outdated(backupsOf(paths), settings, Date.now())) rmSync(path, { force: true })
+  log.info(
+    `made ${name}: ${amount(bytes, 'B')} of ${amount(uncompressedBytes, 'B')}, ${count(agents, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${method}`,
+  )
+  return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
+}
+
+/**
+ * Names go by the second. Two backups one after the other may be of the same one: the second would take the
+ * place of the first, and be moved away as the earlier one.
+ */
+function freeName(role: Role, earlier: readonly BackupFile[], now: number): string {
+  const name = backupName(role, now)
+  return earlier.some((file) => file.name === name) ? freeName(role, earlier, now + 1000) : name
+}
+
+/**
+ * The new one takes the place of the newest, which goes to the earlier ones; or stays, where their disk is
+ * full: it is as good there.
+ */
+function publish(paths: Paths, fresh: string, name: string, log: Log): void {
+  const before = backupsOf(paths).filter(({ path }) => path.startsWith(join(paths.backup, '/')))
+  publishFile(fresh, join(paths.backup, name))
+  for (const file of before) {
+    try {
+      move(file.path, join(paths.earlierBackups, file.name))
+    } catch (error) {
+      log.warning(`${file.path} stays there: ${sentenceOf(error)}`)
+    }
+  }
+}
+
+function move(from: string, to: string): void {
+  if (from === to) return
+  try {
+    renameSync(from, to)
+    syncFolder(dirname(to))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
+    const fresh = `${to}.new`
+    try {
+      copyFileSync(from, fresh)
+      publishFile(fresh, to)
+    } catch (error) {
+      rmSync(fresh, { force: true })
+      throw error
+    }
+    rmSync(from)
+  }
+}
+
+function connectStore({ paths, secrets }: BackupParts): Promise<Redis> {
+  return openAsReader({ paths, commandMs: ANSWER_MS }, secrets.reader)
+}

@@ -1,0 +1,39 @@
+import { existsSync } from 'node:fs'
+import { readNetqConfig } from '../../config/netq-yml.ts'
+import type { BackupsTold } from '../../model/cluster/report.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { findNewestBackup } from '../../store/history-backup.ts'
+import { backupsOf } from './files.ts'
+
+/** How often it looks, in milliseconds. */
+const LOOK_MS = 60_000
+
+/** Looks now and then whether backups are made here: who reports of them each second reads no folder. */
+export class BackupWatch {
+  told: BackupsTold | undefined
+  private readonly paths: Paths
+  private readonly since = Date.now()
+
+  constructor(paths: Paths) {
+    this.paths = paths
+  }
+
+  /**
+   * Rejects with ConfigMistakes: cts-backup makes none then.
+   * @returns the milliseconds until the next look
+   */
+  async look(): Promise<number> {
+    const { backup } = await readNetqConfig(this.paths)
+    const [newest] = backupsOf(this.paths)
+    const historyMs = findNewestBackup(this.paths.historyBackups)?.manifest.createdMs
+    this.told = {
+      ...{ every: backup.intervalMs, since: this.since },
+      ...(newest ? { last: newest.time } : {}),
+      ...(existsSync(this.paths.history)
+        ? { history: historyMs === undefined ? {} : { last: historyMs } }
+        : {}),
+      ...(backup.on === 'master' ? { onMaster: true } : {}),
+    }
+    return LOOK_MS
+  }
+}

@@ -1,0 +1,62 @@
+import { type HistoryBackup, sumBytes } from '../../store/history-backup.ts'
+import { ago } from '../../text/format/duration.ts'
+import { textTable } from '../../text/format/table.ts'
+import { amount } from '../../text/format/units.ts'
+import { isoSecond } from '../../text/parse/time.ts'
+import type { BackupFile } from './files.ts'
+
+export interface BackupsShown {
+  /** What cts-backup made, and what restores put aside; the newest first. */
+  readonly made: readonly BackupFile[]
+  readonly aside: readonly BackupFile[]
+  readonly history: HistoryBackup | undefined
+  /** The last backup that was restored, and when, ms since the epoch. */
+  readonly restored: { readonly name: string; readonly time: number } | undefined
+}
+
+/** `netq config ts show backups`. */
+export function backupsText({ made, aside, history, restored }: BackupsShown, now: number): string {
+  const line = (why: string) => (file: BackupFile) => [
+    file.path,
+    `${ago(now - file.time)} ago`,
+    file.role,
+    amount(file.bytes, 'B'),
+    why,
+  ]
+  const lines = [...made.map(line('backup')), ...aside.map(line('before a restore'))]
+  const table = textTable(['File', 'Made', 'On The', 'Size', 'Why'], lines)
+  const none = 'There are no backups on this server. To make one: netq config ts backup\n'
+  const last = restored ? `\nRestored ${ago(now - restored.time)} ago: ${restored.name}\n` : ''
+  return (lines.length > 0 ? table + formatHistoryBackup(history, now) : none) + last
+}
+
+function formatHistoryBackup(history: HistoryBackup | undefined, now: number): string {
+  if (!history) return '\nHistory: not backed up\n'
+  const { createdMs, beginMs, untilMs, files } = history.manifest
+  const range = `${isoSecond(beginMs)} to ${isoSecond(untilMs)}`
+  return `\nHistory: ${range}, ${amount(sumBytes(files), 'B')}, backed up ${ago(now - createdMs)} ago in ${history.directory}\n`
+}
+
+/** The JSON of the same: times are seconds since the epoch. */
+export function backupsJson({ made, aside, history, restored }: BackupsShown): object {
+  const line = (why: string) => (file: BackupFile) => ({
+    file: file.path,
+    made: file.time / 1000,
+    role: file.role,
+    bytes: file.bytes,
+    why,
+  })
+  return {
+    backups: [...made.map(line('backup')), ...aside.map(line('before a restore'))],
+    history: history
+      ? {
+          directory: history.directory,
+          made: history.manifest.createdMs / 1000,
+          from: history.manifest.beginMs / 1000,
+          until: history.manifest.untilMs / 1000,
+          bytes: sumBytes(history.manifest.files),
+        }
+      : null,
+    restored: restored ? { name: restored.name, time: restored.time / 1000 } : null,
+  }
+}

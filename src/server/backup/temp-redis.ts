@@ -1,0 +1,246 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import {
+  chownSync,
+  closeSync,
+  createReadStream,
+  createWriteStream,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { Transform } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { createGunzip } from 'node:zlib'
+import type { Redis } from 'ioredis'
+import { asServices, removeTheirs, servicesAccount } from '../../platform/accounts.ts'
+import { hasSystemd } from '../../platform/daemon/systemd.ts'
+import { type FileOwner, openTheirs } from '../../platform/files.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { processState } from '../../platform/process.ts'
+import { type AofEncoding, checkAofFile, readEncoding } from '../../store/aof/format.ts'
+import { connect } from '../../store/client/connection.ts'
+import { RedisInfo } from '../../store/client/info.ts'
+import { roomIn } from './disk-space.ts'
+
+/** How often the room on the disk is looked at while a backup is unpacked, in bytes. */
+const LOOK_EVERY_BYTES = 16 << 20
+/** How often it is asked whether it has loaded its data, in milliseconds. */
+const ASK_EVERY_MS = 50
+/** The most that an answer of it may take: while it loads it answers between two parts of it. */
+const ANSWER_MS = 30_000
+/** PrivateTmp and ProtectHome in cts-auth.service hide these. */
+const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
+
+/**
+ * A Redis that nobody else knows of, with a backup in it: in a private folder, on a unix socket, and gone
+ * with the process that made it, however that ends. Nothing of it is ever taken over into the store as it is.
+ */
+export class Scratch {
+  readonly folder: string
+  private readonly paths: Paths
+  private readonly account: FileOwner | undefined
+  /** What is put before a program that reads the backup, so that it is not root who does. */
+  private readonly as: readonly string[]
+  private child: ChildProcess | undefined
+  private redis: Redis | undefined
+  private ended = false
+  private encoding: AofEncoding | undefined
+
+  private constructor(folder: string, paths: Paths) {
+    this.folder = folder
+    this.paths = paths
+    this.account = servicesAccount(paths)
+    this.as = asServices(paths)
+  }
+
+  static make(paths: Paths): Scratch {
+    const me = processState(process.pid)!
+    // What root makes is below a folder of root's, where nobody else can put a link in its way.
+    const place = servicesAccount(paths) ? paths.restoring : paths.scratch
+    mkdirSync(place, { recursive: true, mode: 0o750 })
+    for (const name of readdirSync(place)) if (isLeft(name)) removeTheirs(paths, join(place, name))
+    const folder = join(place, `${me.pid}-${me.started}-${Date.now().toString(36)}`)
+    mkdirSync(folder, { mode: 0o700 })
+    return new Scratch(folder, paths)
+  }
+
+  private get file(): string {
+    return join(this.folder, 'appendonly.aof')
+  }
+
+  /**
+   * Unpacks a backup; @returns its size unpacked, in bytes. Rejects with a sentence if it is no whole gzip
+   * file of a Redis' data, or if the disk has no room for it.
+   */
+  async unpack(path: string): Promise<number> {
+    const { folder } = this
+    let [bytes, looked] = [0, -LOOK_EVERY_BYTES]
+    const counted = new Transform({
+      async transform(chunk: Buffer, _, done) {
+        bytes += chunk.length
+        if (bytes - looked >= LOOK_EVERY_BYTES) {
+          looked = bytes
+          const room = await roomIn(folder).catch(() => 0)
+          if (room < LOOK_EVERY_BYTES) {
+            done(new Error(`there is no room to unpack ${path} in ${folder}: make room on its disk`))
+            return
+          }
+        }
+        done(null, chunk)
+      },
+    })
+    try {
+      await pipeline(
+        createReadStream(path, { fd: openTheirs(path) }),
+        createGunzip(),
+        counted,
+        createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
+      )
+    } catch (error) {
+      throw new Error(
+        unpackProblem(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
+      )
+    }
+    this.encoding = readEncoding(this.file)
+    if (this.encoding === undefined)
+      throw new Error(`${path} is not a backup: what is packed in it are not the data of a Redis`)
+    return bytes
+  }
+
+  /** Loads what was unpacked. Rejects with a sentence if Redis cannot read all of it. */
+  async load(path: string): Promise<Redis> {
+    const socket = join(this.folder, 's')
+    const settings = {
+      port: '0',
+      unixsocket: socket,
+      unixsocketperm: '700',
+      dir: this.folder,
+      logfile: this.log,
+      appendonly: 'yes',
+      appendfsync: 'no',
+      save: '',
+      'aof-load-truncated': 'no',
+      'auto-aof-rewrite-percentage': '0',
+    }
+    const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
+    this.handOver([this.file])
+    // It dies with this process, also where that is killed.
+    const [command = '', ...rest] = [...this.as, 'setpriv', '--pdeathsig', 'KILL', 'redis-server', ...argv]
+    this.child = spawn(command, rest, { stdio: 'ignore' })
+    this.child.once('error', () => this.end())
+    this.child.once('exit', () => this.end())
+    for (;;) {
+      if (this.ended) throw new Error(`${path} cannot be loaded: ${this.whyNot()}`)
+      try {
+        this.redis ??= await connect({ path: socket, commandMs: ANSWER_MS })
+        if (new RedisInfo(await this.redis.info('persistence')).text('loading') === '0') return this.redis
+      } catch {
+        this.redis?.disconnect()
+        this.redis = undefined
+      }
+      await new Promise((resolve) => setTimeout(resolve, ASK_EVERY_MS))
+    }
+  }
+
+  /**
+   * Reads what was unpacked without loading it, which takes no memory. Rejects with a sentence if it is
+   * damaged.
+   * @param baseBytes the offset at which the increments start
+   */
+  async read(path: string, baseBytes: number): Promise<void> {
+    const files = [this.file]
+    if (this.encoding === 'valkey-rdb') {
+      // The checker stops at the end of Valkey's RDB, so the increments need a file of their own.
+      const increments = join(this.folder, 'increments.aof')
+      await pipeline(
+        createReadStream(this.file, { start: baseBytes }),
+        createWriteStream(increments, { flags: 'wx', mode: 0o600 }),
+      )
+      files.push(increments)
+    }
+    this.handOver(files)
+    for (const file of files) {
+      const result = await checkAofFile(file, this.as)
+      if (result === 'corrupt') throw new Error(`${path} is damaged: redis-check-aof cannot read all of it`)
+      if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
+    }
+  }
+
+  async close(): Promise<void> {
+    this.redis?.disconnect()
+    if (this.child && !this.ended) {
+      const gone = new Promise((resolve) => this.child!.once('exit', resolve))
+      this.child.kill('SIGKILL')
+      await gone
+    }
+    removeTheirs(this.paths, this.folder)
+  }
+
+  /**
+   * What was unpacked is the services' user's from here on: it is about to be read by a program that it may
+   * deceive.
+   */
+  private handOver(files: readonly string[]): void {
+    const { account } = this
+    if (!account) return
+    for (const path of [...files, this.folder]) chownSync(path, account.uid, account.gid)
+  }
+
+  private get log(): string {
+    return join(this.folder, 'log')
+  }
+
+  private end(): void {
+    this.ended = true
+  }
+
+  /** The folder is the services' user's by then; what it says may stand on root's screen. */
+  private logged(): string {
+    try {
+      const file = openTheirs(this.log)
+      try {
+        return readFileSync(file, 'utf8')
+      } finally {
+        closeSync(file)
+      }
+    } catch {
+      return ''
+    }
+  }
+
+  /** What Redis wrote last, in an operator's words where they are known. */
+  private whyNot(): string {
+    const text = this.logged()
+    if (/Can't handle RDB format version/.test(text))
+      return 'it was made by a newer version of Redis than this server runs. Install that version to restore it'
+    if (this.encoding === 'valkey-rdb' && !/Valkey/.test(text))
+      return 'it was made by Valkey 9 or later, whose format Redis cannot read. Install Valkey to restore it'
+    if (/Unexpected end of file|Short read|truncated/i.test(text)) return 'it ends in the middle'
+    if (/Bad file format/.test(text)) return 'it is damaged'
+    const [last = 'Redis did not start'] = text.trim().split('\n').slice(-1)
+    return last.replace(/^.*? [*#.-] /, '')
+  }
+}
+
+/** Why a file could not be unpacked, in an operator's words. */
+function unpackProblem(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
+  const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
+  if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
+    return `${path} is in a directory that netq's services cannot see. Copy the backup elsewhere, such as /srv`
+  if (error.code === 'ENOENT') return `${path} is not there`
+  if (error.code === 'ELOOP') return `${path} is a link, which is not followed: name the file itself`
+  if (error.code === 'EACCES') return `${path} may not be read`
+  if (error.code === 'ENOSPC')
+    return `there is no room to unpack ${path}: make room on the disk of this server`
+  if (error.code === 'Z_BUF_ERROR') return `${path} is cut off: it ends in the middle`
+  if (error.message === 'incorrect header check') return `${path} is not a backup: it is no gzip file`
+  if (error.code?.startsWith('Z_')) return `${path} is damaged: it cannot be unpacked (${error.message})`
+  return error.message
+}
+
+/** Whether a folder is of a process that is no more: `<pid>-<started>-<time>`. */
+function isLeft(name: string): boolean {
+  const [pid, started] = name.split('-')
+  return processState(Number(pid))?.started !== started
+}

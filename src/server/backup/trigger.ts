@@ -1,0 +1,42 @@
+import { spawn } from 'node:child_process'
+import { existsSync, unlinkSync } from 'node:fs'
+import { join } from 'node:path'
+import { programs } from '../../platform/daemon/supervisor.ts'
+import { hasSystemd } from '../../platform/daemon/systemd.ts'
+import { replaceFile } from '../../platform/files.ts'
+import type { Paths } from '../../platform/paths.ts'
+
+/** Where it is written that the next run of cts-backup makes a backup, due or not. */
+const wishIn = (paths: Paths) => join(paths.scratch, 'asked-for')
+
+/** Whether a backup was asked for since the last run. */
+export function wasAskedFor(paths: Paths): boolean {
+  if (!existsSync(wishIn(paths))) return false
+  unlinkSync(wishIn(paths))
+  return true
+}
+
+/**
+ * Has cts-backup make a backup, by its own service where there is systemd: this process may not write where
+ * backups are. Resolves once it has ended to whether that was well; its log says what it did.
+ */
+export async function backUpNow(paths: Paths): Promise<boolean> {
+  // This is root, and the folder is the services' user's, who may have put a link there.
+  replaceFile(wishIn(paths), '')
+  const isWell = await runBackup(paths)
+  // One that was under way had begun without knowing of it.
+  return isWell && existsSync(wishIn(paths)) ? runBackup(paths) : isWell
+}
+
+function runBackup(paths: Paths): Promise<boolean> {
+  const [command = '', ...rest] =
+    paths.root === '/' && hasSystemd()
+      ? ['systemctl', 'start', 'cts-backup.service']
+      : [process.execPath, join(programs, 'cts-backup.js'), '--due']
+  return new Promise((resolve, reject) => {
+    const env = { ...process.env, NETQ_ROOT: paths.root }
+    const child = spawn(command, rest, { env, stdio: 'ignore' })
+    child.once('error', reject)
+    child.once('exit', (code) => resolve(code === 0))
+  })
+}

@@ -1,0 +1,45 @@
+import type { Secrets } from '../../../config/secrets.ts'
+import type { Log } from '../../../platform/log.ts'
+import { connect, type Target } from '../../../store/client/connection.ts'
+import { MASTER_NAME, REDIS_PORT, SENTINEL, SENTINEL_PORT } from '../../../store/client/constants.ts'
+import type { ClusterState } from '../../peers/cluster-state.ts'
+import { NOWHERE } from '../../redis/redis-conf.ts'
+
+/**
+ * Sends servers away that were replaced and still run: one whose cts-auth is dead learns nothing of that. Its
+ * Sentinel would go on naming itself to the members', and its Redis, a replica with everything, could be
+ * promoted. The Sentinel forgets the cluster, and the Redis follows nobody from then on; what it holds stays.
+ * A server that has left by itself has other log-ins and is not touched, and one that does not answer does no
+ * harm. It is told as a Sentinel would tell it: that log-in is known to a former member, and may no more than
+ * this takes. Never rejects.
+ * @param judgeOf how one is judged over TLS, where clear text is refused
+ */
+export async function sendAway(
+  strangers: readonly string[],
+  state: ClusterState,
+  secrets: Secrets,
+  log: Log,
+  judgeOf: (ip: string) => Target['judge'],
+): Promise<void> {
+  // The log-in is shown to servers only that were members once, and know it.
+  for (const host of strangers.filter((ip) => state.pin(ip) !== undefined)) {
+    const order = async (port: number, ...words: [string, ...(string | number)[]]) => {
+      try {
+        const login = { username: SENTINEL, password: secrets.sentinel }
+        const judge = judgeOf(host)
+        const way = { connectMs: 300, commandMs: 500, ...(judge ? { judge } : {}) }
+        const redis = await connect({ host, port, login, ...way })
+        try {
+          await redis.call(...words)
+          log.info(`sent ${host}:${port} away: it is no member, and nobody there has noticed`)
+        } finally {
+          redis.disconnect()
+        }
+      } catch {
+        // Gone, or no Sentinel of this cluster any more.
+      }
+    }
+    await order(SENTINEL_PORT, 'SENTINEL', 'REMOVE', MASTER_NAME)
+    await order(REDIS_PORT, 'SLAVEOF', NOWHERE.ip, NOWHERE.port)
+  }
+}

@@ -1,0 +1,111 @@
+import { randomBytes } from 'node:crypto'
+import { newSecrets, type Secrets, secretsFrom, writeSecrets } from '../../../config/secrets.ts'
+import type { ClusterList } from '../../../model/cluster/report.ts'
+import type { Services } from '../../../platform/daemon/supervisor.ts'
+import type { Log } from '../../../platform/log.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import type { PeerClient } from '../../peers/client.ts'
+import type { ClusterState } from '../../peers/cluster-state.ts'
+import type { LocalConnections } from '../../redis/admin-connections.ts'
+import { moveToArchive } from '../../redis/archive.ts'
+import { call } from '../../redis/fcall.ts'
+import type { View } from '../decide/types.ts'
+import { required } from './require-peers.ts'
+
+/**
+ * How long a replica may take to confirm a new list, in milliseconds: less than any command may take
+ * (admin-connections.ts).
+ */
+const CONFIRM_MS = 400
+
+/** Takes this server into a cluster and out of it, and changes the list. Its secrets change with that. */
+export class Membership {
+  private readonly paths: Paths
+  private readonly address: string | undefined
+  private readonly services: Services
+  private readonly local: LocalConnections
+  private readonly state: ClusterState
+  private readonly peers: PeerClient | undefined
+  private readonly log: Log
+  secrets: Secrets
+
+  constructor(parts: {
+    paths: Paths
+    address: string | undefined
+    services: Services
+    local: LocalConnections
+    state: ClusterState
+    peers: PeerClient | undefined
+    secrets: Secrets
+    log: Log
+  }) {
+    this.paths = parts.paths
+    this.address = parts.address
+    this.services = parts.services
+    this.local = parts.local
+    this.state = parts.state
+    this.peers = parts.peers
+    this.secrets = parts.secrets
+    this.log = parts.log
+  }
+
+  async form(): Promise<void> {
+    const { order } = this.state.desired!
+    const clusterId = randomBytes(6).toString('hex')
+    this.state.setDesired({ order, clusterId, generation: 1, formed: true })
+  }
+
+  /**
+   * Becomes a member: what this server held alone is put aside, never thrown away; its Redis starts empty
+   * after this.
+   */
+  async join(member: string, view: View): Promise<void> {
+    const seen = view.peers.get(member)
+    const theirs = seen && 'report' in seen ? seen.report.desired : undefined
+    if (!theirs) throw new Error(`${member} does not answer any more`)
+    const key = await required(this.peers).clusterKey(member)
+    await this.services.stop('redis')
+    const place = moveToArchive(this.paths)
+    if ((view.mine.redis?.applied ?? 0) > 0)
+      this.log.warning(`what this server held alone is kept in ${place}`)
+    writeSecrets(this.paths, key)
+    this.secrets = secretsFrom(key)
+    this.state.setDesired({ ...theirs, formed: true })
+  }
+
+  /**
+   * Writes the new list to the store; it counts once a replica has it, and every server takes it from there.
+   */
+  async commit(order: readonly string[], generation: number): Promise<void> {
+    const redis = await this.local.redis()
+    const { desired } = this.state
+    const alone = order.length === 1 ? order : []
+    // Agents take the list from here: that of before until this server really goes on alone, so that they
+    // wait for replicas.
+    const servers = alone.length === 1 ? desired!.order : order
+    await call(redis, 'netq_cluster', desired!.clusterId, String(generation), servers.join(' '), ...alone)
+    if (Number(await redis.call('WAIT', 1, CONFIRM_MS)) < 1)
+      throw new Error('no replica confirmed the new list yet')
+    if (alone.length === 1) this.leave(generation)
+    else this.state.setDesired({ ...desired!, order, generation })
+  }
+
+  leave(generation: number): void {
+    const { clusterId } = this.state.desired!
+    this.state.leave({ clusterId, generation, order: [required(this.address)] })
+  }
+
+  /**
+   * Leaves the cluster: what it held is put aside, its secrets are given up, and it is a single server again.
+   * That it has left is written down last: until then, whatever ends this, it is a member that has to leave.
+   */
+  async retire(ended?: ClusterList): Promise<void> {
+    await this.services.stop('sentinel')
+    await this.services.stop('redis')
+    this.log.warning(
+      `this server is in the cluster no more; what it held is kept in ${moveToArchive(this.paths)}`,
+    )
+    this.secrets = newSecrets(this.paths)
+    this.state.leave(ended)
+  }
+}

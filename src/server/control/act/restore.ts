@@ -1,0 +1,98 @@
+import { mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Aside } from '../../../model/cluster/report.ts'
+import { publishFile } from '../../../platform/files.ts'
+import { type Log, sentenceOf } from '../../../platform/log.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import { backupName } from '../../backup/files.ts'
+import { makeRoom } from '../../backup/retention.ts'
+import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
+import type { LocalConnections } from '../../redis/admin-connections.ts'
+import { newPlace } from '../../redis/archive.ts'
+import type { Action } from '../decide/types.ts'
+
+/** Carries out the steps of a restore that server/control/decide/restore.ts decides on. */
+export class RestoreActor {
+  private readonly paths: Paths
+  private readonly local: LocalConnections
+  private readonly log: Log
+  private readonly keyPrefix: () => string
+  /** What became of the last copy that was put aside; undefined: there was none. */
+  aside: Aside | undefined
+
+  constructor(parts: { paths: Paths; local: LocalConnections; log: Log }, keyPrefix: () => string) {
+    this.keyPrefix = keyPrefix
+    this.paths = parts.paths
+    this.local = parts.local
+    this.log = parts.log
+  }
+
+  async act(
+    action: Extract<Action, { do: 'put-aside' | 'fence' | 'drop-restore' | 'restore' }>,
+  ): Promise<void> {
+    switch (action.do) {
+      case 'put-aside':
+        this.putAside(action.id)
+        return
+      case 'fence':
+        return this.step('fence', action.id)
+      case 'drop-restore':
+        return this.step('drop', action.id)
+      case 'restore':
+        return this.step('swap', action.id, action.name)
+    }
+  }
+
+  /** The control loop goes on meanwhile: a gigabyte takes ten seconds. */
+  private putAside(id: string): void {
+    this.aside = { id, done: false }
+    this.copy().then(
+      (path) => {
+        this.log.info(`what this server held before the restore is in ${path}`)
+        this.aside = { id, done: true }
+      },
+      (error: unknown) => {
+        this.log.error(`what this server holds could not be put aside: ${sentenceOf(error)}`)
+        this.aside = { id, done: true, problem: sentenceOf(error) }
+      },
+    )
+  }
+
+  /**
+   * Writes the safety copy: a verified backup of the current data. The swap waits for it, so a copy that
+   * fails verification refuses the restore. @returns its path
+   */
+  private async copy(): Promise<string> {
+    const { paths } = this
+    const store = await this.local.patientRedis()
+    const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+    const directory = newPlace(paths)
+    mkdirSync(directory, { mode: 0o750 })
+    const path = join(directory, backupName(role, Date.now()))
+    const target = `${path}.unchecked.new`
+    try {
+      await writeVerifiedCopy({
+        ...{ paths, store, prefix: this.keyPrefix(), target },
+        reserveSpace: async (needs) => void (await makeRoom(needs, [])),
+      })
+      publishFile(target, path)
+      return path
+    } catch (error) {
+      // An empty directory would count against the number of safety copies that are retained.
+      rmSync(directory, { recursive: true, force: true })
+      throw error
+    }
+  }
+
+  /**
+   * With the swap the agents' connections end in the same transaction: what they have on the way would else
+   * be held against marks that are no more.
+   */
+  private async step(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
+    const transaction = (await this.local.patientRedis())
+      .multi()
+      .call('FCALL', 'netq_restore', 0, step, ...args)
+    if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')
+    for (const [error] of (await transaction.exec()) ?? []) if (error) throw error
+  }
+}

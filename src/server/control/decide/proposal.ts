@@ -1,0 +1,50 @@
+import type { Desired, Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import { isRestored } from './restore.ts'
+
+/** How long a change may wait, e.g. for a new server's own operator, in milliseconds. */
+const WAITS_MS = 3600 * 1000
+
+/** How a change ended: it is made, or why it is not. */
+export type Outcome = 'made' | Reason
+
+/** The servers of changes that members were asked for: they are spoken with before they belong. */
+export function candidatesAmong(reports: readonly ServerReport[]): string[] {
+  return reports.flatMap(({ desired, proposal }) => (desired?.formed ? (proposal?.order ?? []) : []))
+}
+
+/** The servers that are not in this one's list, and were told of a list that a member was asked for. */
+export function newcomersAmong(
+  reports: readonly ServerReport[],
+  own: readonly string[] | undefined,
+): string[] {
+  const asked = reports.flatMap(({ desired, proposal }) =>
+    desired?.formed && proposal ? [proposal.order.join()] : [],
+  )
+  return reports
+    .filter(({ ip, desired }) => !own?.includes(ip) && asked.includes(desired?.order.join() ?? ''))
+    .map(({ ip }) => ip)
+}
+
+/**
+ * How a change ended that was asked for on this server: carried out, refused by the master, overtaken by
+ * another one, or given up; undefined while it goes on.
+ * @param desired the list of this server
+ * @param now ms since the epoch, by the clock of this server
+ */
+export function outcomeOf(
+  proposal: Proposal,
+  desired: Desired | undefined,
+  reports: readonly ServerReport[],
+  now: number,
+): Outcome | undefined {
+  const made = proposal.restore
+    ? isRestored(proposal.id, reports, desired?.formed === true)
+    : desired?.order.join() === proposal.order.join()
+  if (made) return 'made'
+  const refusal = reports.find((report) => report.refusal?.id === proposal.id)?.refusal
+  if (refusal) return refusal.reason
+  if ((desired?.generation ?? 0) !== proposal.base)
+    return reasons.of('overtaken', { order: desired?.order ?? [] })
+  return now - proposal.at > WAITS_MS ? reasons.of('given-up') : undefined
+}

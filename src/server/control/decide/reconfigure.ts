@@ -1,0 +1,132 @@
+import type { Proposal } from '../../../model/cluster/report.ts'
+import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import { unreachable } from '../../../model/messages/unreachable.ts'
+import { namedBySentinels, type Reports } from './cluster-facts.ts'
+import { decidePutAside, decideRestore, dropStaged, refusing, type Wait } from './restore.ts'
+import type { Decision, View } from './types.ts'
+
+/**
+ * How far a replica may be behind for a switchover to it, in seconds of replication lag; what is missing is
+ * waited for then.
+ */
+export const LAG_S = 2
+
+/**
+ * What the master does about a change that an operator asked for. Only the master carries changes out, and a
+ * change is made by writing it to the store, so that two operators, or two halves of a network, cannot make
+ * two.
+ *
+ * First the server that the list begins with becomes the master, then the list is written down; if it names a
+ * new server, that one joins and the one it replaces leaves by the list. Whatever dies between two steps, the
+ * next round, on whoever is the master then, finds the proposal and the state as they are.
+ */
+export function decideChange(
+  view: View,
+  members: Reports,
+  order: readonly string[],
+): Decision | Wait | undefined {
+  const restore = decidePutAside(view) ?? dropStaged(view, members)
+  if (restore) return restore
+  const { stepsDown } = view.mine
+  if (stepsDown?.to !== undefined) return switchOver(view, members, stepsDown.to)
+  const proposal = nextProposal(view, members)
+  if (!proposal) return undefined
+  const refuse = refusing(proposal)
+  if (proposal.cancelled !== undefined)
+    return refuse(reasons.of('taken-back', { server: proposal.cancelled }))
+  const { generation } = view.mine.desired!
+  if (proposal.base !== generation) {
+    return refuse(reasons.of('changed-before', { order }))
+  }
+  if (proposal.restore !== undefined) return decideRestore(view, members, proposal, proposal.restore, refuse)
+  const added = proposal.order.filter((ip) => !order.includes(ip))
+  if (added.length > 1) return refuse(reasons.of('several-new'))
+  if (added[0] !== undefined && added[0] === proposal.order[0]) {
+    return refuse(reasons.of('new-first', { server: added[0] }))
+  }
+  const wait = waitForNewcomer(view, members, proposal)
+  if (wait !== undefined) return { wait }
+  const first = proposal.order[0]!
+  if (first !== view.self) return switchOver(view, members, first)
+  if (view.mine.redis!.replicas.every(({ lag }) => lag > LAG_S))
+    return { wait: reasons.of('waiting-for-confirmation') }
+  // Until they name this server they may choose another, and with the list the proposal would be over.
+  if ((namedBySentinels(members)?.ip ?? first) !== first) return { wait: reasons.of('waiting-for-calm') }
+  return {
+    action: { do: 'commit', order: proposal.order, generation: generation + 1 },
+    why: reasons.of('committing', { order: proposal.order }),
+  }
+}
+
+/**
+ * Whether `named`, the master of the Sentinels, has handed over to this server. Where its cts-auth cannot say
+ * so, the Redis here can: untold, the Sentinels choose a master of their own after 4 s. A former master that
+ * was cut off has its successor among its replicas, too. But it was not prepared, its epoch is older, and it
+ * has not heard of that replica since.
+ * @param masters those whose copy is not older than the Sentinels' choice
+ */
+export function hasHandedOver(
+  named: string,
+  { mine, self }: View,
+  members: Reports,
+  masters: readonly string[],
+): boolean {
+  const theirs = members.get(named)
+  if (theirs) return theirs.redis?.follows === self
+  const { priority, replicas } = mine.redis!
+  return priority === 1 && masters.includes(self) && replicas.some(({ ip, lag }) => ip === named && lag <= 1)
+}
+
+/** The server that a change makes the master next; it prepares for that itself. */
+export function wantedMaster(view: View, members: Reports): string | undefined {
+  const givesWay = [...members.values()].find(
+    (r) => r.stepsDown?.to !== undefined && r.redis?.role === 'master',
+  )
+  if (givesWay) return givesWay.stepsDown?.to
+  const proposal = nextProposal(view, members)
+  if (!proposal || proposal.restore !== undefined || proposal.cancelled !== undefined) return undefined
+  if (proposal.base !== view.mine.desired!.generation) return undefined
+  return waitForNewcomer(view, members, proposal) === undefined ? proposal.order[0] : undefined
+}
+
+/** The oldest proposal that would change something and was not refused. */
+function nextProposal(view: View, members: Reports): Proposal | undefined {
+  const order = view.mine.desired!.order.join(' ')
+  const restored = view.mine.redis?.restored?.id
+  const refused = new Set([...members.values()].flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
+  return [...members.values()]
+    .flatMap((r) => (r.proposal ? [r.proposal] : []))
+    .filter((p) => !refused.has(p.id))
+    .filter((p) => (p.restore === undefined ? p.order.join(' ') !== order : p.id !== restored))
+    .sort((a, b) => a.at - b.at || (a.id < b.id ? -1 : 1))[0]
+}
+
+/** Why a replacement cannot begin yet: its own operator has to have told the new server too. */
+function waitForNewcomer({ mine, peers }: View, members: Reports, proposal: Proposal): Reason | undefined {
+  const newcomer = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
+  if (newcomer === undefined) return undefined
+  if ([...members.values()].some((r) => r.greets.includes(newcomer))) return undefined
+  const seen = peers.get(newcomer)
+  if (!seen || 'unreachable' in seen)
+    return reasons.of('waiting-for-server', {
+      server: newcomer,
+      why: seen?.unreachable ?? unreachable.of('not-asked'),
+    })
+  return reasons.of('waiting-for-operator', { server: newcomer, order: proposal.order })
+}
+
+function switchOver(view: View, members: Reports, server: string): Decision | Wait {
+  const report = members.get(server)
+  const replica = view.mine.redis!.replicas.find(({ ip }) => ip === server)
+  if (!report?.redis) return { wait: reasons.of('waiting-for-cts-auth', { server }) }
+  if (!replica) return { wait: reasons.of('waiting-for-replica', { server }) }
+  if (report.redis.syncing !== undefined || replica.lag > LAG_S)
+    return { wait: reasons.of('waiting-for-lag', { server }) }
+  const sentinels = [...members.values()].flatMap((r) => (r.sentinel ? [r.sentinel] : []))
+  if (sentinels.some((s) => s.tilt || s.failover)) return { wait: reasons.of('waiting-for-calm') }
+  const own = view.mine.sentinel
+  if (!own?.quorum || sentinels.length < 2) return { wait: reasons.of('waiting-for-quorum') }
+  if (report.redis.priority !== 1 || report.sentinel?.ownPriority !== 1)
+    return { wait: reasons.of('preparing', { server }) }
+  return { action: { do: 'switch-over', to: server }, why: reasons.of('switching-over', { server }) }
+}

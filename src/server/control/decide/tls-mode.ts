@@ -1,0 +1,134 @@
+import { X509Certificate } from 'node:crypto'
+import type { TLSSocket } from 'node:tls'
+import type { Redis } from 'ioredis'
+import type { RedisReport } from '../../../model/cluster/report.ts'
+import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { servicesAccount } from '../../../platform/accounts.ts'
+import { putFolderAside, readIfFile, replaceFile } from '../../../platform/files.ts'
+import type { Paths } from '../../../platform/paths.ts'
+import { speaksOnlyTls } from '../../../store/client/admin-connection.ts'
+import { REDIS_PORT, tlsPortBeside } from '../../../store/client/constants.ts'
+import { voucherOf } from '../../../store/ingest/dial.ts'
+import type { ClusterState } from '../../peers/cluster-state.ts'
+import { mastersAmong, membersOf, type Reports, reportsOf } from './cluster-facts.ts'
+import type { Decision, View } from './types.ts'
+
+/**
+ * Between clear text and TLS only. Addresses and ports stay the same, so that nothing which names a server
+ * has to change; what listens there does, while it runs. The master goes first: a replica that did would find
+ * nobody who speaks as it does. Its link is made again at once, and goes on where it was. The Sentinels,
+ * which keep their connections meanwhile, are restarted once all that answer have changed: all at the same
+ * time, as two that speak differently do not hear each other.
+ * @param master the Redis of the master, as it says itself
+ */
+export function otherWay(
+  { mine }: View,
+  master: RedisReport | undefined,
+  members: Reports,
+): Decision | undefined {
+  const { redis, sentinel } = mine
+  if (!redis?.tls || master?.role !== 'master') return undefined
+  const refused = master.clearText === 'refused'
+  const speaksSo = (one: { readonly onlyTls?: boolean } | undefined) => (one?.onlyTls === true) === refused
+  if (!speaksSo(redis)) {
+    if (redis.role !== 'master' && !speaksSo(master)) return undefined
+    const why = reasons.of(refused ? 'refusing-clear-text' : 'allowing-clear-text')
+    return { action: { do: 'refuse-clear-text', really: refused }, why }
+  }
+  const all = [...members.values()].every((report) => !report.redis || speaksSo(report.redis))
+  if (!sentinel || speaksSo(sentinel) || !all) return undefined
+  return { action: { do: 'stop-sentinel' }, why: reasons.of('sentinel-other-way') }
+}
+
+/** Has a running Redis speak over TLS only, or in clear text too. Rejects with what it refuses. */
+export async function refuseClearText(redis: Redis, paths: Paths, really: boolean): Promise<void> {
+  const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
+  if (really) {
+    await set('tls-ca-cert-file', paths.storeAuthorities, 'tls-replication', 'yes')
+    await set('port', 0, 'tls-port', REDIS_PORT)
+    // What is connected in clear text would stay so.
+    await redis.call('CLIENT', 'KILL', 'USER', 'default')
+  } else await set('tls-port', tlsPortBeside(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
+  await redis.call('CLIENT', 'KILL', 'TYPE', 'master')
+  // The programs here read there how it is to be spoken with.
+  await redis.call('CONFIG', 'REWRITE')
+}
+
+/** Whether a Redis that is started now is to speak over TLS only; as before, where no master says. */
+export function startsWithTlsOnly(view: View, paths: Paths): boolean {
+  if (!view.mine.desired?.formed) return speaksOnlyTls(paths)
+  const members = membersOf(view)
+  const [master] = mastersAmong(members)
+  const redis = master === undefined ? undefined : members.get(master)?.redis
+  return redis ? redis.clearText === 'refused' : speaksOnlyTls(paths)
+}
+
+/** Judges whom this server's cts-auth speaks with over TLS: by the certificate that is pinned on 9001. */
+export function judgeOf(state: ClusterState, ip: string): (socket: TLSSocket) => void {
+  return (socket) => {
+    if (voucherOf(socket) !== state.pin(ip)) throw new Error('its certificate is not the known one')
+  }
+}
+
+/** Of how many certificates the fingerprints are kept: a rogue server may show another each time. */
+const REMEMBERED = 16
+
+/**
+ * The certificates of the members, which their Redis and Sentinels believe where they speak TLS with each
+ * other: of those that the list or a change names, as pinned. What was known of one that is silent stays.
+ */
+export class Authorities {
+  private readonly paths: Paths
+  private readonly state: ClusterState
+  private written: string | undefined
+  private readonly fingerprints = new Map<string, string | undefined>()
+  private readonly tell: (sentence: string) => void
+
+  /** @param tell is told what was damaged and is rewritten */
+  constructor(paths: Paths, state: ClusterState, tell: (sentence: string) => void) {
+    this.paths = paths
+    this.state = state
+    this.tell = tell
+  }
+
+  /** Writes them down. @returns whether they are others than before */
+  keep(view: View): boolean {
+    const { storeAuthorities } = this.paths
+    const before = this.written ?? readIfFile(storeAuthorities) ?? ''
+    const own = view.mine.certificate
+    if (own === undefined) return false
+    const told = [...reportsOf(view).values()].flatMap(({ ip, certificate }) =>
+      ip !== view.self && certificate !== undefined && this.fingerprintOf(certificate) === this.state.pin(ip)
+        ? [certificate]
+        : [],
+    )
+    const pins = [...(view.mine.desired?.order ?? [])].map((ip) => this.state.pin(ip))
+    const kept = pemsIn(before).filter((pem) => pins.includes(this.fingerprintOf(pem)))
+    const all = new Set([own, ...told, ...kept].map((pem) => `${pem.trim()}\n`))
+    const text = [...all].sort().join('')
+    if (text !== before) {
+      putFolderAside(storeAuthorities, this.tell)
+      replaceFile(storeAuthorities, text, 0o644, servicesAccount(this.paths))
+    }
+    this.written = text
+    return text !== before
+  }
+
+  /** The same few come in each round: to read them each time was 2 % of all that cts-auth does. */
+  private fingerprintOf(pem: string): string | undefined {
+    if (this.fingerprints.size > REMEMBERED) this.fingerprints.clear()
+    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, fingerprintOf(pem))
+    return this.fingerprints.get(pem)
+  }
+}
+
+function fingerprintOf(pem: string): string | undefined {
+  try {
+    return new X509Certificate(pem).fingerprint256
+  } catch {
+    return undefined
+  }
+}
+
+const pemsIn = (text: string) =>
+  text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []

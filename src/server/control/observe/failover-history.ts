@@ -1,0 +1,127 @@
+import type { Redis } from 'ioredis'
+import { causeOf } from '../../../model/messages/failover-causes.ts'
+import { logEntryOf, type RawEntry } from '../../../model/protocol/batch.ts'
+import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
+import { keysUnder } from '../../../store/client/keys.ts'
+import { MARK_STALE_MS } from '../../../store/client/replica-lag.ts'
+import { textTable } from '../../../text/format/table.ts'
+import { type WriteGap, writeGapText } from '../../../text/format/write-gap.ts'
+
+/**
+ * One change of master, or its election again after a stop of all: then `from` is `to`. Times are ms since
+ * the epoch, by the new master's clock.
+ */
+export interface MasterChange extends Partial<WriteGap> {
+  readonly time: number
+  readonly from: string
+  readonly to: string
+  readonly why: string
+  readonly epoch: number
+  /** How many batches agents sent again because they had seen no answer. */
+  readonly resent: number
+}
+
+/** How long after a change agents may still send again, in milliseconds. */
+const RESEND_MS = 30_000
+
+/**
+ * The last `count` changes of master that the store has, the newest first. The write gap is the longest time
+ * without any write between the last mark of the old master and the first of the new one: marks are a second
+ * apart, the log's entries in between make it exact. It is absent for the first master, and where the log
+ * does not reach back.
+ */
+export async function masterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
+  const keys = keysUnder(prefix)
+  const events = (await redis.xrevrange(keys.events, '+', '-', 'COUNT', count)) as [string, string[]][]
+  const changes: MasterChange[] = []
+  for (const [id, flat] of events) {
+    const of = new Map<string, string>()
+    for (let i = 0; i + 1 < flat.length; i += 2) of.set(flat[i]!, flat[i + 1]!)
+    const time = timeOfEntry(id)
+    const last = Number(of.get('last') || 0)
+    const entries =
+      last > 0
+        ? ((await redis.xrange(keys.log, last, time + RESEND_MS, 'COUNT', 20_000)) as RawEntry[])
+            .map(logEntryOf)
+            // What the servers saw themselves is written by the new master as soon as it is one.
+            .filter(({ seq }) => seq !== 0)
+        : []
+    const points = [last, ...entries.map((entry) => timeOfEntry(entry.id)).filter((t) => t <= time), time]
+    changes.push({
+      time,
+      from: of.get('from') ?? '',
+      to: of.get('to') ?? '',
+      why: of.get('why') ?? '',
+      epoch: Number(of.get('epoch') ?? 0),
+      ...(last > 0 && of.get('from') ? gapOf(points, of.get('why') ?? '') : {}),
+      resent: entries.filter((entry) => entry.resent).length,
+    })
+  }
+  return changes
+}
+
+export function historyText(changes: readonly MasterChange[]): string {
+  if (changes.length === 0) return 'The master has never changed.\n'
+  return textTable(
+    ['When (UTC)', 'From', 'To', 'Why', 'Epoch', 'Write Gap', 'Batches Sent Again'],
+    changes.map((change) => [
+      new Date(change.time).toISOString().slice(0, 19).replace('T', ' '),
+      change.from || '-',
+      change.to,
+      change.why,
+      String(change.epoch),
+      isKnown(change) ? writeGapText(change) : '-',
+      String(change.resent),
+    ]),
+  )
+}
+
+/**
+ * The JSON of the same: points in time are seconds since the epoch, and lengths seconds; what is not known is
+ * null.
+ */
+export function historyJson(changes: readonly MasterChange[]): object {
+  return {
+    changes: changes.map((change) => {
+      const { time, from, to, why, epoch, resent } = change
+      const known = isKnown(change) ? change : undefined
+      return {
+        time: time / 1000,
+        from,
+        to,
+        why,
+        epoch,
+        gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
+        stopSeconds: known?.stopped ? known.gap / 1000 : null,
+        // The key of build f0105f5: milliseconds, and absent if unknown.
+        ...(known ? { gap: known.gap } : {}),
+        exact: known?.exact ?? null,
+        resent,
+      }
+    }),
+  }
+}
+
+function isKnown(change: Partial<WriteGap>): change is WriteGap {
+  return change.gap !== undefined
+}
+
+/**
+ * The longest step between neighbours; the first and the last point are marks, those between are agents'
+ * writes.
+ */
+function gapOf(points: readonly number[], why: string): WriteGap {
+  const gaps = points.slice(1).map((point, i) => point - points[i]!)
+  const gap = Math.max(...gaps)
+  const at = gaps.indexOf(gap)
+  return { gap, exact: at > 0 && at < gaps.length - 1, stopped: stoppedBefore(why, gap) }
+}
+
+/**
+ * Whether writes had stopped before the master changed. A switchover is over or given up within seconds, and
+ * up to it the former master marks its copy: a longer gap began before it.
+ */
+function stoppedBefore(why: string, gap: number): boolean {
+  const cause = causeOf(why)
+  return cause === 'election' || (cause === 'switchover' && gap > MARK_STALE_MS)
+}

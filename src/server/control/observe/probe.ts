@@ -1,0 +1,219 @@
+import { statfs } from 'node:fs/promises'
+import type { Redis } from 'ioredis'
+import type { RedisReport, SentinelReport } from '../../../model/cluster/report.ts'
+import type { Services } from '../../../platform/daemon/supervisor.ts'
+import { readIfFile } from '../../../platform/files.ts'
+import { sentenceOf } from '../../../platform/log.ts'
+import { FORMER_ADMIN, MASTER_NAME } from '../../../store/client/constants.ts'
+import { RedisInfo } from '../../../store/client/info.ts'
+import { keysUnder, requireSupportedStore } from '../../../store/client/keys.ts'
+import type { LocalConnections } from '../../redis/admin-connections.ts'
+import { pairs } from '../../redis/fcall.ts'
+import { NOWHERE } from '../../redis/redis-conf.ts'
+import { INFO_PERIOD_MS } from '../../redis/sentinel-start.ts'
+
+/** The part of a server's report that its processes answer: what is running, and what it says. */
+export interface Observed {
+  readonly redis?: RedisReport
+  /** Set when the process runs but does not answer: then it must not be started a second time. */
+  readonly redisProblem?: string
+  readonly sentinel?: Omit<SentinelReport, 'noQuorumMs'>
+  readonly sentinelProblem?: string
+}
+
+export async function observe(
+  services: Services,
+  local: LocalConnections,
+  prefix: string,
+): Promise<Observed> {
+  const [redis, sentinel] = await Promise.all([
+    heardFrom(services, 'redis', async () => redisReport(await local.redis(), prefix)),
+    heardFrom(services, 'sentinel', async () => sentinelReport(await local.sentinel(), local)),
+  ])
+  return {
+    ...('value' in redis ? { redis: redis.value } : redis.problem ? { redisProblem: redis.problem } : {}),
+    ...('value' in sentinel
+      ? sentinel.value && { sentinel: sentinel.value }
+      : sentinel.problem
+        ? { sentinelProblem: sentinel.problem }
+        : {}),
+  }
+}
+
+async function heardFrom<T>(
+  services: Services,
+  name: 'redis' | 'sentinel',
+  ask: () => Promise<T>,
+): Promise<{ value: T } | { problem?: string }> {
+  if (!(await services.running(name))) return {}
+  try {
+    return { value: await ask() }
+  } catch (error) {
+    return { problem: `${name} runs, but ${sentenceOf(error)}` }
+  }
+}
+
+async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
+  const keys = keysUnder(prefix)
+  const pipeline = redis.pipeline()
+  pipeline.info('replication', 'persistence', 'memory', 'clients')
+  pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
+  pipeline.hmget(
+    keys.cluster,
+    'format',
+    'marker-epoch',
+    'marker-n',
+    'marker-time',
+    'id',
+    'generation',
+    'servers',
+    'alone',
+    'certificates',
+    'clear-text',
+    'staged',
+    'staged-at',
+    'ready',
+    'fence',
+    'restored',
+  )
+  pipeline.get(keys.applied)
+  pipeline.call('ACL', 'GETUSER', 'default')
+  pipeline.call('ACL', 'GETUSER', FORMER_ADMIN)
+  const [info, config, cluster, applied, network, former] = ((await pipeline.exec()) ?? []).map(
+    ([error, value]) => {
+      // While it loads its data Redis answers INFO and refuses the rest.
+      if (error && !error.message.startsWith('LOADING')) throw error
+      return error ? undefined : value
+    },
+  )
+  const fields = new RedisInfo(info)
+  const master = fields.text('role') === 'master'
+  const follows = fields.text('master_host')
+  const fenced = follows === NOWHERE.ip && fields.number('master_port') === NOWHERE.port
+  const settings = pairs((config as string[] | undefined) ?? [])
+  const [
+    format,
+    epoch,
+    marker,
+    markerTime,
+    clusterId,
+    generation,
+    servers,
+    alone,
+    certificates,
+    clearText,
+    ...restoring
+  ] = (cluster as (string | null)[] | undefined) ?? []
+  // Without a report the control loop leaves this Redis alone, and logs the error.
+  requireSupportedStore(format)
+  const total = fields.number('master_sync_total_bytes')
+  const disk = await statfs(settings.get('dir') ?? '/')
+  return {
+    role: master ? 'master' : 'replica',
+    ...(isFull(fields) ? { memoryFull: true } : {}),
+    diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
+    ...(master || fenced || follows === undefined ? {} : { follows }),
+    load: {
+      memoryUsed: fields.number('used_memory'),
+      memoryMax: fields.number('maxmemory'),
+      aofBytes: fields.number('aof_current_size'),
+      diskFree: disk.bavail * disk.bsize,
+      diskTotal: disk.blocks * disk.bsize,
+      connections: fields.number('connected_clients'),
+    },
+    linkUp: fields.text('master_link_status') === 'up',
+    ...(fields.text('master_link_status') === 'up'
+      ? { silentSeconds: fields.number('master_last_io_seconds_ago') }
+      : {}),
+    everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
+    loading: fields.text('loading') === '1',
+    ...(isOff(network as unknown[] | undefined) ? { closed: true } : {}),
+    ...(former ? { letsFormerIn: true } : {}),
+    ...(fields.text('master_sync_in_progress') === '1'
+      ? { syncing: total > 0 ? Math.floor((100 * fields.number('master_sync_read_bytes')) / total) : 0 }
+      : {}),
+    offset: fields.number(master ? 'master_repl_offset' : 'slave_repl_offset'),
+    replicas: fields.listOnlineReplicas(),
+    minReplicas: Number(settings.get('min-replicas-to-write') ?? 0),
+    priority: Number(settings.get('replica-priority') ?? 100),
+    epoch: Number(epoch ?? 0),
+    marker: Number(marker ?? 0),
+    markerTime: Number(markerTime ?? 0),
+    applied: Number(applied ?? 0),
+    clusterId: clusterId ?? '',
+    generation: Number(generation ?? 0),
+    servers: alone ? [alone] : servers ? servers.split(' ') : [],
+    ...(Number(settings.get('tls-port') ?? 0) > 0 ? { tls: true } : {}),
+    ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
+    ...(certificates ? { certificates } : {}),
+    ...(clearText === 'refused' ? { clearText } : {}),
+    ...restoreReport(restoring),
+  }
+}
+
+/** As Redis reckons before every command (getMaxmemoryState): what it holds for replicas does not count. */
+function isFull(info: RedisInfo): boolean {
+  const most = info.number('maxmemory')
+  return most > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > most
+}
+
+/** Of the answer of ACL GETUSER: `flags`, a list of them, `passwords` ... */
+function isOff(user: readonly unknown[] | undefined): boolean {
+  return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
+}
+
+/** What the store says of restores: the fields as netq_restore writes them. */
+function restoreReport([id, at, ready, fence, restored]: readonly (string | null)[]): Pick<
+  RedisReport,
+  'staged' | 'restored'
+> {
+  const [, of = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
+  return {
+    ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
+    ...(restored ? { restored: { id: of, time: Number(time), name } } : {}),
+  }
+}
+
+async function sentinelReport(
+  sentinel: Redis,
+  { address: self, paths }: LocalConnections,
+): Promise<Omit<SentinelReport, 'noQuorumMs'> | undefined> {
+  const pipeline = sentinel.pipeline()
+  pipeline.call('SENTINEL', 'MASTER', MASTER_NAME)
+  pipeline.call('SENTINEL', 'CKQUORUM', MASTER_NAME)
+  pipeline.info('sentinel')
+  pipeline.call('SENTINEL', 'REPLICAS', MASTER_NAME)
+  pipeline.call('SENTINEL', 'SENTINELS', MASTER_NAME)
+  pipeline.call('SENTINEL', 'DEBUG')
+  const [master, quorum, info, replicas, sentinels, periods] = (await pipeline.exec()) ?? []
+  // It was told to forget the cluster: a Sentinel that watches nothing is none, and is restarted.
+  if (/No such master/.test(master?.[0]?.message ?? '')) return undefined
+  if (master?.[0]) throw master[0]
+  const of = pairs(master![1] as string[])
+  const flags = (of.get('flags') ?? '').split(',')
+  const members = (reply: typeof replicas) => ((reply?.[1] as string[][] | undefined) ?? []).map(pairs)
+  const usable = members(replicas).filter(
+    (replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''),
+  )
+  const own = members(replicas)
+    .find((replica) => replica.get('ip') === self)
+    ?.get('slave-priority')
+  const known = [...members(replicas), ...members(sentinels)].map((member) => member.get('ip') ?? '')
+  return {
+    master: of.get('ip') ?? '',
+    epoch: Number(of.get('config-epoch') ?? 0),
+    replicas: usable.length,
+    others: Number(of.get('num-other-sentinels') ?? 0),
+    knows: [...new Set(known)],
+    quorum: !quorum?.[0],
+    ...(own === undefined ? {} : { ownPriority: Number(own) }),
+    ...(Number(pairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')) > INFO_PERIOD_MS
+      ? { slow: true }
+      : {}),
+    tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',
+    failover: flags.includes('failover_in_progress'),
+    masterDown: flags.includes('s_down') || flags.includes('o_down'),
+    // It cannot be asked.
+    ...(/^tls-replication yes$/m.test(readIfFile(paths.sentinelConfig) ?? '') ? { onlyTls: true } : {}),
+  }
+}

@@ -1,0 +1,135 @@
+import { type Policed, PROGRAMS } from '../../../model/cluster/connections.ts'
+import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
+import { statuses } from '../../../model/messages/server-status.ts'
+import { unreachable } from '../../../model/messages/unreachable.ts'
+import { reportOnWire } from '../../../model/protocol/peer-report.ts'
+import { ago } from '../../../text/format/duration.ts'
+import { inSeconds } from '../../../text/format/json-times.ts'
+import { count } from '../../../text/format/plural.ts'
+import { binaryAmount } from '../../../text/format/units.ts'
+import { datesOf } from '../../pki/validity.ts'
+import { clockOfMarks } from '../decide/cluster-facts.ts'
+import { replicasText, type ServerLine, serversJson } from './server-status.ts'
+
+/* The output of `netq config ts show server <ip>`. */
+
+/** The detail of one server in JSON: its line, and what it says of itself, or why it does not. */
+export function detailJson(line: ServerLine, seen: Seen): object {
+  const [shown] = (serversJson([line]) as { servers: object[] }).servers
+  const common = { ...shown, ...(seen.newer ? { newer: seen.newer } : {}) }
+  if (!('report' in seen)) return { ...common, unreachable: unreachable.words(seen.unreachable) }
+  const { certificate: _, redis, sentinel, ...report } = seen.report
+  const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
+  const said = { ...reportOnWire(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
+  return {
+    ...common,
+    report: {
+      ...(inSeconds(said, ['at', 'time', 'markerTime', 'clock']) as object),
+      // `noQuorumMs`, like `lag` above, is the key of build f0105f5.
+      ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
+    },
+  }
+}
+
+/**
+ * The detail of one server, a line each, in the order in which an operator asks.
+ * @param agents what the store says of the agents and their spools, if it answers
+ * @param master what the master says, if it answers
+ */
+export function serverDetail(
+  line: ServerLine,
+  seen: Seen,
+  now: number,
+  agents: string | undefined,
+  master: ServerReport | undefined,
+): [string, string][] {
+  const rows: [string, string][] = [
+    ['Server', line.server],
+    ['Role', line.role],
+    ['Master', line.master],
+    ['Replicas', replicasText(line)],
+    ['Status', statuses.words(line.status)],
+    ['Last Changed', line.since === undefined ? '-' : ago(now - line.since)],
+    ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
+  ]
+  if (!('report' in seen)) return rows
+  const {
+    redis,
+    sentinel,
+    redisProblem,
+    sentinelProblem,
+    fingerprint,
+    version,
+    protocol,
+    desired,
+    refuses,
+    policed,
+    certificate,
+    doorFingerprint,
+  } = seen.report
+  const markNow = clockOfMarks(seen.report, master, now)
+  rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
+  if (doorFingerprint) rows.push(['Fingerprint in a browser', doorFingerprint])
+  if (certificate) rows.push(['Certificate', validity(certificate, now)])
+  rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
+  if (redis) {
+    rows.push(
+      [
+        'Redis',
+        redis.role === 'master'
+          ? 'master'
+          : redis.follows
+            ? `replica of ${redis.follows}`
+            : 'fenced (a replica of nobody)',
+      ],
+      ['Link to the master', redis.role === 'master' ? '-' : redis.linkUp ? 'up' : 'down'],
+      ['Replication offset', String(redis.offset)],
+      [
+        'Replicas online',
+        redis.replicas.map((r) => `${r.ip} (lag ${r.lag} s, offset ${r.offset})`).join(', ') || '-',
+      ],
+      ['Replicas required for writes', String(redis.minReplicas)],
+      ['Epoch, mark', `${redis.epoch}, ${redis.marker}`],
+      ['Age of the last mark', redis.markerTime === 0 ? '-' : ago(Math.max(0, markNow - redis.markerTime))],
+      ['Batches applied', String(redis.applied)],
+    )
+    if (redis.onlyTls)
+      rows.push(['Clear text', 'refused: agents of protocol 1 (build f0105f5) cannot report'])
+    if (redis.load) {
+      const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
+      const disk = redis.diskOk ? 'ok' : 'the last write failed'
+      rows.push(
+        ['Memory', `${binaryAmount(memoryUsed)} of ${binaryAmount(memoryMax)}`],
+        ['Persistence', `append-only file of ${binaryAmount(aofBytes)}, ${disk}`],
+        ['Disk', `${binaryAmount(diskFree)} of ${binaryAmount(diskTotal)} free`],
+        ['Connections', String(connections)],
+      )
+    }
+  } else rows.push(['Redis', redisProblem ?? 'not running'])
+  if (sentinel) {
+    rows.push(
+      ['Sentinel', `watches ${sentinel.master}, epoch ${sentinel.epoch}`],
+      [
+        'Sentinel knows',
+        `${count(sentinel.replicas, 'replica')}, ${count(sentinel.others, 'other Sentinel')}`,
+      ],
+      ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
+    )
+  } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
+  if (refuses) rows.push(['Refused', `${PROGRAMS[refuses]} refuses connections: all are taken`])
+  if (policed) rows.push(['Held back', heldText(policed)])
+  return rows
+}
+
+/** Until when a certificate is valid, or why it is not. */
+function validity(pem: string, now: number): string {
+  const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
+  const dates = datesOf(pem)
+  if (!dates) return 'cannot be read'
+  const { from, until } = dates
+  if (from > now) return `not valid before ${day(from)}: is a clock wrong?`
+  return until < now ? `has expired on ${day(until)}` : `valid until ${day(until)}`
+}
+
+const heldText = ({ held, off }: Policed) =>
+  [...held, ...(off ? [`at the store nobody: ${off}`] : [])].join(', ') || '-'

@@ -1,0 +1,134 @@
+import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
+import { namedBySentinels, reportsOf } from '../decide/cluster-facts.ts'
+import type { Action, View } from '../decide/types.ts'
+
+/** For how long whoever stages a backup may be silent between two parts of it, in milliseconds. */
+const STAGING_MS = 5000
+/**
+ * For how long the loop may be in a hurry; a cluster that nobody can help does not keep its servers busy.
+ * Milliseconds.
+ */
+const URGENT_MS = 30_000
+
+/**
+ * What the loop keeps between two rounds: since when something has been so. A restart loses none of it for
+ * good: it is only later that something has been so for long enough.
+ */
+export class Durations {
+  private readonly now: () => number
+  private leaderSeen: number
+  private leaderless = false
+  private urgentSince: number | undefined
+  private ownMasterSeen: number | undefined
+  private straySince: number | undefined
+  private sentinelAstraySince: number | undefined
+  private rivalSince: number | undefined
+  private stagedOrphanSince: number | undefined
+  /**
+   * What was said of a staging at last, and since when nothing else was: not by the clocks of two masters.
+   */
+  private staged: { readonly said: string; readonly since: number } | undefined
+  private unstaged: { readonly id: string; readonly since: number } | undefined
+  private noQuorumSince: number | undefined
+  private settledAs = ''
+  private sentinelRestarted = Number.NEGATIVE_INFINITY
+  private restartedFor: readonly string[] = []
+
+  /** @param now a time in milliseconds that goes on evenly, whatever is done to the clock */
+  constructor(now: () => number) {
+    this.now = now
+    this.leaderSeen = now()
+  }
+
+  /** What was just seen, with how long it has been so. */
+  view(self: string, mine: ServerReport, peers: ReadonlyMap<string, Seen>): View {
+    const now = this.now()
+    const reports = reportsOf({ mine, peers })
+    const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)
+    this.leaderless = masters.length === 0
+    if (!this.leaderless) this.leaderSeen = now
+    this.rivalSince =
+      masters.length > 1 && mine.redis?.role === 'master' ? (this.rivalSince ?? now) : undefined
+    if (mine.redis?.role !== 'master') this.settledAs = ''
+    if (mine.redis) this.ownMasterSeen = mine.redis.role === 'master' ? now : undefined
+    this.stagedOrphanSince = this.isOrphan(mine, reports) ? (this.stagedOrphanSince ?? now) : undefined
+    const unstaged = unstagedProposal(mine, reports)
+    if (unstaged === undefined) this.unstaged = undefined
+    else if (this.unstaged?.id !== unstaged) this.unstaged = { id: unstaged, since: now }
+    const named = namedBySentinels(reports)?.ip
+    const stray = named !== undefined && mine.redis?.follows !== undefined && mine.redis.follows !== named
+    this.straySince = stray ? (this.straySince ?? now) : undefined
+    const astray = named !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== named
+    this.sentinelAstraySince = astray ? (this.sentinelAstraySince ?? now) : undefined
+    return {
+      self,
+      mine,
+      peers,
+      leaderlessMs: now - this.leaderSeen,
+      ...(this.ownMasterSeen === undefined ? {} : { sinceOwnMasterDiedMs: now - this.ownMasterSeen }),
+      sinceSentinelRestartMs: now - this.sentinelRestarted,
+      restartedFor: this.restartedFor,
+      rivalMs: now - (this.rivalSince ?? now),
+      ...(this.stagedOrphanSince === undefined ? {} : { stagedOrphanMs: now - this.stagedOrphanSince }),
+      ...(this.unstaged === undefined ? {} : { unstagedMs: now - this.unstaged.since }),
+      strayMs: now - (this.straySince ?? now),
+      sentinelAstrayMs: now - (this.sentinelAstraySince ?? now),
+      settled: this.settledAs === settlement(mine),
+    }
+  }
+
+  /** An action on what `mine` said was done. */
+  done(action: Action, mine: ServerReport): void {
+    if (action.do === 'settle') this.settledAs = settlement(mine)
+    if (action.do === 'stop-sentinel') {
+      this.sentinelRestarted = this.now()
+      this.restartedFor = action.strangers ?? []
+    }
+  }
+
+  /**
+   * Whether a backup is staged that no server has asked for: it is still being read, or who read it is gone.
+   */
+  private isOrphan({ redis }: ServerReport, reports: ReadonlyMap<string, ServerReport>): boolean {
+    const now = this.now()
+    if (!redis?.staged) {
+      this.staged = undefined
+      return false
+    }
+    const { id, at } = redis.staged
+    const said = `${id} ${at}`
+    if (this.staged?.said !== said) this.staged = { said, since: now }
+    const asked = [...reports.values()].some(({ proposal }) => proposal?.id === id)
+    return !asked && now - this.staged.since > STAGING_MS
+  }
+
+  /** For how long the Sentinel here has had no majority, in milliseconds. */
+  withoutQuorum(sentinel: { readonly quorum: boolean } | undefined): number {
+    const now = this.now()
+    this.noQuorumSince = sentinel && !sentinel.quorum ? (this.noQuorumSince ?? now) : undefined
+    return now - (this.noQuorumSince ?? now)
+  }
+
+  /** Whether every look counts: a cluster has no master, or `alarmed` says that it may have lost it. */
+  urgent(formed: boolean, alarmed: boolean): boolean {
+    const now = this.now()
+    this.urgentSince = formed && (this.leaderless || alarmed) ? (this.urgentSince ?? now) : undefined
+    return this.urgentSince !== undefined && now - this.urgentSince < URGENT_MS
+  }
+}
+
+/** The id of a restore that is asked for and whose backup is not ready here. */
+function unstagedProposal(
+  { redis }: ServerReport,
+  reports: ReadonlyMap<string, ServerReport>,
+): string | undefined {
+  const ready = redis?.staged?.ready ? redis.staged.id : undefined
+  return [...reports.values()]
+    .flatMap(({ proposal }) => (proposal?.restore === undefined ? [] : [proposal.id]))
+    .find((id) => id !== ready && id !== redis?.restored?.id)
+}
+
+/** What settings depend on: when any of it changes they are applied again. */
+function settlement({ redis, desired }: ServerReport): string {
+  return `${redis?.role} ${redis?.clusterId} ${desired?.formed} ${desired?.generation} ${redis?.minReplicas}`
+}

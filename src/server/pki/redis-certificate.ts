@@ -1,0 +1,28 @@
+import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
+import { servicesAccount } from '../../platform/accounts.ts'
+import { putFolderAside, readIfFile, replaceFile } from '../../platform/files.ts'
+import type { Paths } from '../../platform/paths.ts'
+import type { Identity } from './identity.ts'
+import { isSignedBy, signedBy } from './issue.ts'
+
+/**
+ * Makes the key and the certificate that Redis and Sentinel show (issue.ts), unless there are such of this
+ * identity. Their user may read them.
+ * @param tell is told what was damaged and is rewritten
+ * @returns whether it was made: what runs shows the former one until it is restarted
+ */
+export function ensureStoreCertificate(
+  paths: Paths,
+  identity: Identity,
+  tell: (sentence: string) => void = () => {},
+): boolean {
+  const there = { key: readIfFile(paths.storeKey) ?? '', chain: readIfFile(paths.storeCertificate) ?? '' }
+  if (isSignedBy(there, identity, STORE_SUBJECT)) return false
+  const { key, chain } = signedBy(paths, identity, STORE_SUBJECT)
+  const account = servicesAccount(paths)
+  for (const path of [paths.storeKey, paths.storeCertificate]) putFolderAside(path, tell)
+  replaceFile(paths.storeKey, key, 0o600, account)
+  // The certificate is there last: an interrupted start makes a new pair rather than keeping half of one.
+  replaceFile(paths.storeCertificate, chain, 0o644, account)
+  return true
+}

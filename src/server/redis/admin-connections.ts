@@ -1,0 +1,62 @@
+import type { Redis } from 'ioredis'
+import type { Secrets } from '../../config/secrets.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { openAsAdmin } from '../../store/client/admin-connection.ts'
+import { OwnRedis } from '../../store/client/local-connection.ts'
+
+/** Shorter than the others wait for this server's report: a frozen Sentinel is then seen as just that. */
+const LIMITS = { connectMs: 300, commandMs: 500 }
+/** For a backup that is brought into the store: 50,000 keys take half a second. */
+const PATIENT = { commandMs: 30_000 }
+
+/** cts-auth's connections to the Redis and the Sentinel of its own server, as their administrator. */
+export class LocalConnections {
+  readonly address: string
+  readonly paths: Paths
+  private readonly toRedis: OwnRedis<Secrets>
+  private readonly toRedisPatiently: OwnRedis<Secrets>
+  private readonly toSentinel: OwnRedis<Secrets>
+
+  /**
+   * @param secrets those of now: with others, as of a cluster that this server joins, the connections are
+   * made again
+   * @param onRedisLost told when the connection to Redis ends: it may have died
+   */
+  constructor(
+    paths: Paths,
+    address: string | undefined,
+    secrets: () => Secrets,
+    onRedisLost: () => void = () => {},
+  ) {
+    this.address = address ?? '127.0.0.1'
+    this.paths = paths
+    const own = (service: 'redis' | 'sentinel', limits: { connectMs?: number; commandMs: number }) =>
+      new OwnRedis(secrets, (secrets) => openAsAdmin({ paths, address, secrets }, service, limits))
+    this.toRedis = new OwnRedis(secrets, async (secrets) => {
+      const redis = await openAsAdmin({ paths, address, secrets }, 'redis', LIMITS)
+      redis.once('end', onRedisLost)
+      return redis
+    })
+    this.toRedisPatiently = own('redis', PATIENT)
+    this.toSentinel = own('sentinel', LIMITS)
+  }
+
+  async redis(): Promise<Redis> {
+    return (await this.toRedis.get()).redis
+  }
+
+  async sentinel(): Promise<Redis> {
+    return (await this.toSentinel.get()).redis
+  }
+
+  /** For commands that may take long, up to half a minute. */
+  async patientRedis(): Promise<Redis> {
+    return (await this.toRedisPatiently.get()).redis
+  }
+
+  close(): void {
+    this.toRedis.close()
+    this.toRedisPatiently.close()
+    this.toSentinel.close()
+  }
+}

@@ -1,0 +1,104 @@
+import type { Redis } from 'ioredis'
+import { Declined, refusals } from '../../model/messages/errors.ts'
+import { connect, type Target } from '../../store/client/connection.ts'
+import { REDIS_PORT } from '../../store/client/constants.ts'
+import { RedisInfo } from '../../store/client/info.ts'
+
+/**
+ * How long writes may be paused; then Redis takes them again by itself. Less than the Sentinels' patience;
+ * milliseconds.
+ */
+const PAUSE_MS = 900
+/**
+ * How long the successor may take to have everything, in milliseconds: far less, so that the pause still
+ * holds.
+ */
+const CATCH_UP_MS = 400
+/**
+ * How long its answer may take, in milliseconds: whether it is the master is asked after that, and within the
+ * pause.
+ */
+export const TAKE_OVER_MS = 600
+const LOOK_MS = 200
+
+/**
+ * Hands the master's role over without losing a write: writes are paused, the successor is told the master's
+ * offset and promotes itself once it is at the very same, and the master follows it. Where it stops before
+ * the promotion, the pause runs out and nothing has changed; after it, the former master is a replica of its
+ * successor, whose own cts-auth then tells the Sentinels.
+ *
+ * Redis' own FAILOVER was measured first: 45-1040 ms, median 750 ms, because it waits for a replica's
+ * periodic acknowledgement whenever a WAIT came just before, and agents always WAIT. Reading the offsets
+ * instead takes 2-5 ms.
+ *
+ * Rejects with a sentence if nothing was changed.
+ * @param promote has the successor take over at this offset of the replication (bytes)
+ * @param judge how the successor is judged over TLS, where clear text is refused
+ */
+export async function handOver(
+  master: Redis,
+  to: string,
+  promote: (offset: number) => Promise<void>,
+  judge?: Target['judge'],
+): Promise<void> {
+  // A ping to the replicas in between would put the master's offset beyond its successor's: a full copy would
+  // follow.
+  const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
+  await master.config('SET', 'repl-ping-replica-period', '3600')
+  try {
+    await master.call('CLIENT', 'PAUSE', PAUSE_MS, 'WRITE')
+    try {
+      await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
+    } catch (error) {
+      // An answer that is lost, or late, is none that says no.
+      if (!(await isMaster(to, judge))) throw error
+    }
+    await master.call('REPLICAOF', to, REDIS_PORT)
+  } finally {
+    await master.call('CLIENT', 'UNPAUSE')
+    await master.config('SET', 'repl-ping-replica-period', period)
+  }
+}
+
+/**
+ * The successor's part: it is promoted at this offset of its master, neither before nor after. A master that
+ * has taken writes since, because its pause has run out, is further: a request that comes late does no harm.
+ * Rejects with a sentence if it was not promoted.
+ * @param ip the successor's address
+ * @param wanted whether the master still waits for the answer
+ */
+export async function takeOver(
+  successor: Redis,
+  ip: string,
+  master: string,
+  offset: number,
+  wanted: () => boolean = () => true,
+): Promise<void> {
+  for (const end = performance.now() + CATCH_UP_MS; ; ) {
+    const info = new RedisInfo(await successor.info('replication'))
+    if (info.text('master_host') !== master) throw notTakenOver(`${ip} does not follow ${master}`)
+    const own = info.requireNumber('slave_repl_offset')
+    if (!wanted() || own > offset) throw notTakenOver(`${master} has gone on meanwhile; nothing was changed`)
+    if (own === offset) break
+    if (performance.now() > end)
+      throw notTakenOver(`${ip} did not catch up within ${CATCH_UP_MS} ms; nothing was changed`)
+  }
+  await successor.call('REPLICAOF', 'NO', 'ONE')
+}
+
+const notTakenOver = (problem: string) => new Declined(refusals.of('not-taken-over', { problem }))
+
+/** Whether the Redis of a server says that it is a master; anybody may ask it that. */
+async function isMaster(host: string, judge: Target['judge']): Promise<boolean> {
+  try {
+    const limits = { connectMs: LOOK_MS, commandMs: LOOK_MS, ...(judge ? { judge } : {}) }
+    const redis = await connect({ host, port: REDIS_PORT, ...limits })
+    try {
+      return ((await redis.call('ROLE')) as string[])[0] === 'master'
+    } finally {
+      redis.disconnect()
+    }
+  } catch {
+    return false
+  }
+}

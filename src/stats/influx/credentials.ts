@@ -1,0 +1,29 @@
+import { randomBytes } from 'node:crypto'
+import { replaceFile } from '../../platform/files.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { readVersionedFile } from '../../platform/versioned-files.ts'
+
+/** Where an InfluxDB is asked, and with which password as its administrator. */
+export interface InfluxPlace {
+  readonly socket: string
+  readonly passwordFile: string
+}
+
+export const influxOf = (paths: Paths): InfluxPlace => ({
+  socket: paths.influxSocket,
+  passwordFile: paths.influxPassword,
+})
+
+/** A password that was made by chance; undefined as long as there is none. */
+export function passwordIn(file: string): string | undefined {
+  return /^([0-9a-f]{40})\n$/.exec(readVersionedFile('influx-password', file) ?? '')?.[1]
+}
+
+/** The same; it is made now if there is none. Whoever may read the file may use it. */
+export function ensurePassword(file: string): string {
+  const there = passwordIn(file)
+  if (there !== undefined) return there
+  const made = randomBytes(20).toString('hex')
+  replaceFile(file, `${made}\n`, 0o600)
+  return made
+}

@@ -1,0 +1,86 @@
+/** The on-disk format of the append-only file (AOF), as Redis 7, Redis 8 and Valkey write it. */
+import { execFile } from 'node:child_process'
+import { closeSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { openTheirs } from '../../platform/files.ts'
+
+export const AOF_DIRECTORY = 'appendonlydir'
+export const AOF_MANIFEST = 'appendonly.aof.manifest'
+const HEADER_BYTES = 6
+const MAX_MANIFEST_BYTES = 2 ** 20
+const MAX_CHECKER_OUTPUT_BYTES = 2 ** 24
+
+/**
+ * Returns the files of a manifest in load order: the base, then the increments. A line is a list of keys and
+ * values, such as `file appendonly.aof.2.incr.aof seq 2 type i startoffset 0`; Redis itself ignores unknown
+ * keys. Any other line throws, because skipping it would leave a file out of a backup.
+ */
+export function parseManifest(manifest: string): string[] {
+  const files = { b: [] as string[], i: [] as string[], h: [] as string[] }
+  for (const line of manifest.split('\n')) {
+    if (line === '' || line.startsWith('#')) continue
+    const words = line.trim().split(/\s+/)
+    const values = new Map(words.flatMap((word, i) => (i % 2 === 0 ? [[word, words[i + 1]] as const] : [])))
+    const [name = '', sequence = '', type] = ['file', 'seq', 'type'].map((key) => values.get(key))
+    const isWellFormed = words.length % 2 === 0 && /^\w[\w.-]*$/.test(name) && /^\d+$/.test(sequence)
+    if (!isWellFormed || (type !== 'b' && type !== 'i' && type !== 'h'))
+      throw new Error(`${AOF_MANIFEST} has an unrecognized line: ${JSON.stringify(line.slice(0, 200))}`)
+    files[type].push(name)
+  }
+  // Files of type h (history) are superseded by the base and about to be deleted.
+  return [...files.b, ...files.i]
+}
+
+/** How an AOF file starts: with an RDB snapshot in Redis' or Valkey's format, or with a command. */
+export type AofEncoding = 'redis-rdb' | 'valkey-rdb' | 'commands'
+
+/** Returns undefined for an empty file and for a file that is not an AOF. */
+export function readEncoding(path: string): AofEncoding | undefined {
+  const header = readStart(path, HEADER_BYTES)
+  if (header.startsWith('REDIS')) return 'redis-rdb'
+  if (header.startsWith('VALKEY')) return 'valkey-rdb'
+  return /^\*\d/.test(header) ? 'commands' : undefined
+}
+
+export const readManifestText = (directory: string): string =>
+  readStart(join(directory, AOF_MANIFEST), MAX_MANIFEST_BYTES)
+
+/** Root reads these files in a directory of the service user, so it follows no link and reads little. */
+function readStart(path: string, maxBytes: number): string {
+  const file = openTheirs(path, true)
+  try {
+    const buffer = Buffer.alloc(maxBytes)
+    return buffer.toString('latin1', 0, readSync(file, buffer))
+  } finally {
+    closeSync(file)
+  }
+}
+
+/** Returns false for a file that cannot be opened: reporting that is the checker's job. */
+export function isValkeyRdb(path: string): boolean {
+  try {
+    return readEncoding(path) === 'valkey-rdb'
+  } catch {
+    return false
+  }
+}
+
+/**
+ * Runs the engine's own checker on an AOF file or a manifest. Valkey 9's redis-check-aof rejects every RDB
+ * that Valkey 9 writes, so redis-check-rdb checks those; it does not read commands that follow the RDB.
+ * @param runAs the command prefix that drops root
+ * @returns `unknown` if the checker could not be run or was killed
+ */
+export function checkAofFile(
+  path: string,
+  runAs: readonly string[],
+): Promise<'valid' | 'corrupt' | 'unknown'> {
+  const checker = isValkeyRdb(path) ? 'redis-check-rdb' : 'redis-check-aof'
+  const [command = '', ...args] = [...runAs, checker, path]
+  return new Promise((resolve) => {
+    execFile(command, args, { maxBuffer: MAX_CHECKER_OUTPUT_BYTES }, (error) => {
+      if (error) resolve(error.code === 1 ? 'corrupt' : 'unknown')
+      else resolve('valid')
+    })
+  })
+}

@@ -1,0 +1,62 @@
+import type { Redis } from 'ioredis'
+import { readAdminPassword, type Secrets } from '../../config/secrets.ts'
+import { readIfFile } from '../../platform/files.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { connect, type Target } from './connection.ts'
+import { ADMIN, FORMER_ADMIN, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
+
+/** A server whose Redis and Sentinel are administered on its own machine. */
+export interface Administered {
+  readonly paths: Paths
+  readonly address: string | undefined
+  readonly secrets: Pick<Secrets, 'formerAdmin'> | undefined
+}
+
+/**
+ * A connection to the Redis or the Sentinel of this server as its administrator, over the unix socket; the
+ * caller disconnects it. What build f0105f5 started, and has not been started since, has no such socket: it
+ * is asked over this machine's own address. Rejects with one sentence.
+ */
+export async function openAsAdmin(
+  administered: Administered,
+  service: 'redis' | 'sentinel',
+  limits: Pick<Target, 'connectMs' | 'commandMs'> = {},
+): Promise<Redis> {
+  const redis = await connect(placeOf(administered, service, limits))
+  // It is not among those that are ended when all connections together take too much memory.
+  await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
+  return redis
+}
+
+function placeOf(
+  { paths, address, secrets }: Administered,
+  service: 'redis' | 'sentinel',
+  limits: Pick<Target, 'connectMs' | 'commandMs'>,
+): Target {
+  const redis = service === 'redis'
+  if (isAdministeredOverSocket(paths, service)) {
+    const login = { username: ADMIN, password: readAdminPassword(paths) ?? '' }
+    return { path: redis ? paths.redisSocket : paths.sentinelSocket, login, ...limits }
+  }
+  return {
+    host: address ?? '127.0.0.1',
+    port: redis ? REDIS_PORT : SENTINEL_PORT,
+    login: { username: FORMER_ADMIN, password: secrets?.formerAdmin ?? '' },
+    ...limits,
+  }
+}
+
+/**
+ * Whether what runs (or ran last) was started with a unix socket, as every build after f0105f5 does. Only a
+ * whole file without one is that version's: one that is gone or damaged says nothing, and what runs still has
+ * its socket.
+ */
+export function isAdministeredOverSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
+  const startedWith = readIfFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
+  return /^unixsocket /m.test(startedWith) || !/^port \d+$/m.test(startedWith)
+}
+
+/** Whether the Redis of this server listens for TLS only: what it was started with, or has written since. */
+export function speaksOnlyTls({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
+  return /^port 0$/m.test(readIfFile(redisConfig) ?? '')
+}

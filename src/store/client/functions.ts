@@ -1,0 +1,63 @@
+import { createHash } from 'node:crypto'
+import type { Redis } from 'ioredis'
+import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
+import { tables } from '../../tables/index.ts'
+import admission from '../lua/admission.lua'
+import agents from '../lua/agents.lua'
+import batch from '../lua/batch.lua'
+import lines from '../lua/batch-parse.lua'
+import cluster from '../lua/cluster.lua'
+import decommission from '../lua/decommission.lua'
+import enrolment from '../lua/enrollment.lua'
+import limits from '../lua/limits.lua'
+import names from '../lua/migrate-hostnames.lua'
+import notifier from '../lua/notifier.lua'
+import prelude from '../lua/prelude.lua'
+import restore from '../lua/restore.lua'
+import tokens from '../lua/settings.lua'
+import openTable from '../lua/table-state.lua'
+import { FORMAT } from './keys.ts'
+
+/** One chunk to Lua: each part sees the locals of those before it. */
+const PARTS = [
+  ...[prelude, admission, limits, agents, lines, openTable, batch, cluster, names],
+  ...[restore, notifier, tokens, decommission, enrolment],
+]
+
+/** The library's text for this cluster. */
+export function librarySource(prefix: string): string {
+  const told = tables.filter(({ happening }) => happening).map(({ name }) => `['${name}'] = true`)
+  const named = tables.map(({ name }) => `'${name}'`)
+  return PARTS.join('\n')
+    .replaceAll('@PREFIX@', prefix)
+    .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
+    .replace('@FORMAT@', FORMAT)
+    .replace('@TOLD@', told.join(', '))
+    .replace('@TABLES@', named.join(', '))
+}
+
+/**
+ * Loads the function library into a master unless it has this very text. Replicas get it by replication. In
+ * the same transaction hosts get their canonical names: an agent that said hello in between would begin
+ * again.
+ * @returns whether it had to be loaded
+ */
+export async function loadLibrary(admin: Redis, prefix: string): Promise<boolean> {
+  const wanted = librarySource(prefix)
+  const [known] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
+  if (known && digest(String(known[known.indexOf('library_code') + 1])) === digest(wanted)) return false
+  // A store that is full refuses FUNCTION LOAD, and only the library makes room in it. All three are sent at
+  // once: the limit is back, whatever becomes of this process meanwhile.
+  const [, most = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
+  const [, answers] = await Promise.all([
+    admin.config('SET', 'maxmemory', 0),
+    admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', wanted).call('FCALL', 'netq_names', 0).exec(),
+    admin.config('SET', 'maxmemory', most),
+  ])
+  for (const [error] of answers ?? []) if (error) throw error
+  return true
+}
+
+function digest(text: string): string {
+  return createHash('sha256').update(text).digest('hex')
+}

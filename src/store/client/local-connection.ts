@@ -1,0 +1,142 @@
+import type { Redis } from 'ioredis'
+import type { ServiceSecrets } from '../../config/secrets.ts'
+import type { Paths } from '../../platform/paths.ts'
+import { connect, despiteHangUps } from './connection.ts'
+import { NOTIFIER, READER } from './constants.ts'
+import { keysUnder } from './keys.ts'
+
+/**
+ * A connection that was open when it was given out, and the keys of the cluster whose secrets it was opened
+ * with.
+ */
+export interface Opened {
+  readonly redis: Redis
+  readonly keys: ReturnType<typeof keysUnder>
+}
+
+/**
+ * A connection to the Redis (or the Sentinel) of this server. It is opened when it is first asked for, and
+ * again once it has ended or the secrets have changed, as when this server joins a cluster. All who ask while
+ * it is being opened get that one.
+ */
+export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
+  private readonly secrets: () => S
+  private readonly open: (secrets: S) => Promise<Redis>
+  private attempt: Attempt | undefined
+  private closed = false
+
+  /**
+   * @param secrets those of now; throws a sentence if there are none. The prefix tells one cluster's from
+   * another's.
+   * @param open logs in with these; rejects with a sentence
+   */
+  constructor(secrets: () => S, open: (secrets: S) => Promise<Redis>) {
+    this.secrets = secrets
+    this.open = open
+  }
+
+  /** Rejects with one sentence if Redis does not answer. */
+  async get(): Promise<Opened> {
+    if (this.closed) throw new Error(CLOSED)
+    const secrets = this.secrets()
+    if (this.attempt?.over || this.attempt?.prefix !== secrets.prefix) this.drop()
+    this.attempt ??= new Attempt(secrets.prefix, this.open(secrets))
+    return this.attempt.opened
+  }
+
+  /** What `reading` finds, also through a change of role: see `despiteHangUps`. */
+  read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
+    return despiteHangUps(() => this.get().then(reading))
+  }
+
+  /**
+   * Closes what is open or being opened, for one on which nothing comes any more: who asks next gets another.
+   */
+  drop(): void {
+    this.attempt?.giveUp()
+    this.attempt = undefined
+  }
+
+  /** For good. */
+  close(): void {
+    this.closed = true
+    this.drop()
+  }
+}
+
+/** ioredis calls it ready for a moment longer than its socket can be written to. */
+const isOpen = ({ status, stream }: Redis) => status === 'ready' && stream.writable
+
+const CLOSED = 'the connection to Redis was closed by this process'
+
+class Attempt {
+  readonly prefix: string
+  readonly opened: Promise<Opened>
+  private redis: Redis | undefined
+  private failed = false
+  private givenUp = false
+
+  constructor(prefix: string, opening: Promise<Redis>) {
+    this.prefix = prefix
+    this.opened = this.finish(opening)
+    // Nobody may be waiting for it any more.
+    this.opened.catch(() => {})
+  }
+
+  /** Whether nothing comes of it, or what came of it has ended. */
+  get over(): boolean {
+    return this.failed || (this.redis !== undefined && !isOpen(this.redis))
+  }
+
+  giveUp(): void {
+    this.givenUp = true
+    this.redis?.disconnect()
+  }
+
+  private async finish(opening: Promise<Redis>): Promise<Opened> {
+    try {
+      this.redis = await opening
+      if (!this.givenUp) return { redis: this.redis, keys: keysUnder(this.prefix) }
+      this.redis.disconnect()
+      throw new Error(CLOSED)
+    } catch (error) {
+      this.failed = true
+      throw error
+    }
+  }
+}
+
+/** Where a service finds the Redis of its server, and how long it waits for it. */
+export interface Service {
+  readonly paths: Pick<Paths, 'redisSocket'>
+  /** Those of now (see `serviceSecrets` in config/secrets.ts). */
+  readonly secrets: () => ServiceSecrets
+  /** Milliseconds: as in store/client/connection.ts. */
+  readonly connectMs?: number
+  readonly commandMs: number
+}
+
+type Place = Omit<Service, 'secrets'>
+
+/** The Redis of this server for who reads it. */
+export function redisForReader({ secrets, ...service }: Service): OwnRedis {
+  return new OwnRedis(secrets, ({ reader }) => openAsReader(service, reader))
+}
+
+/** One connection for who reads once; the caller disconnects it. Rejects with one sentence. */
+export function openAsReader(service: Place, password: string): Promise<Redis> {
+  return logIn(service, READER, password)
+}
+
+/** The Redis of this server for the notifier. */
+export function redisForNotifier({ secrets, ...service }: Service): OwnRedis {
+  return new OwnRedis(secrets, ({ notifier }) => logIn(service, NOTIFIER, notifier))
+}
+
+/**
+ * On the unix socket, never on the port: another program may have taken that, and only the configuration says
+ * whether it speaks TLS, which has the log-ins of replication and is hidden from the services.
+ */
+function logIn({ paths, ...limits }: Place, username: string, password: string): Promise<Redis> {
+  return connect({ path: paths.redisSocket, login: { username, password }, ...limits })
+}

@@ -1,0 +1,51 @@
+import { isIPv4 } from 'node:net'
+import { checked } from '../../model/protocol/primitives.ts'
+import { type FunctionAnswer, functionAnswer } from '../../model/protocol/store.ts'
+import { FINGERPRINT } from '../../text/net/fingerprint.ts'
+import type { Dialled } from './dial.ts'
+
+/** What the store said last: the agent's mark, and where the cluster's servers are. */
+export interface Standing {
+  readonly mark: number
+  /** The cluster's servers in order; empty while the store belongs to no cluster yet (HA off). */
+  readonly servers: readonly string[]
+  readonly clusterId: string
+  /**
+   * The servers' certificates, by address; said over TLS only, by a server that is known by its own, and by
+   * no server of before.
+   */
+  readonly certificates?: ReadonlyMap<string, string>
+  /** The clusters that this store was of before HA was turned off, and on again; not said with a batch. */
+  readonly former?: readonly string[]
+}
+
+export const standingOf = ([, mark, servers, clusterId]: FunctionAnswer): Standing => ({
+  mark,
+  servers,
+  clusterId,
+})
+
+/** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
+export function vouched(answer: FunctionAnswer, secure: boolean): Standing {
+  const [, , , , , said, former = ''] = answer
+  const known = { ...standingOf(answer), former: former.split(' ') }
+  return secure && said ? { ...known, certificates: certificatesIn(said) } : known
+}
+
+/**
+ * What a server has of its cluster, replica or master, without a word of any agent. Rejects where it does not
+ * say: build f0105f5 cannot.
+ */
+export async function standingAt({ redis, secure }: Dialled): Promise<Standing> {
+  const reply = await redis.call('FCALL', 'netq_vouched', '0')
+  return vouched(checked(functionAnswer, reply, 'it answered what no telemetry server answers'), secure)
+}
+
+/** `<address> <fingerprint> <address> <fingerprint> ...`; anything else is no certificate. */
+function certificatesIn(said: string): ReadonlyMap<string, string> {
+  const words = said.split(' ')
+  const pairs = words.flatMap((word, i) =>
+    FINGERPRINT.test(word) ? [[words[i - 1] ?? '', word] as const] : [],
+  )
+  return new Map(pairs.filter(([address]) => isIPv4(address)))
+}

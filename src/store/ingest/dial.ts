@@ -1,0 +1,135 @@
+import type { TLSSocket } from 'node:tls'
+import type { Redis } from 'ioredis'
+import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
+import { sentenceOf } from '../../platform/log.ts'
+import { signerOn } from '../../platform/net/tls-connect.ts'
+import { connect, despiteHangUps } from '../client/connection.ts'
+import { tlsPortBeside } from '../client/constants.ts'
+
+/** The servers' certificates as an agent knows them. */
+export interface KnownCertificates {
+  knows(address: string): boolean
+  /**
+   * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
+   * known from now on.
+   */
+  check(address: string, fingerprint: string | undefined): void
+}
+
+/** A connection to a server, and whether it is over TLS, with the certificate by which it is known. */
+export interface Dialled {
+  readonly redis: Redis
+  readonly secure: boolean
+}
+
+export type Dial = (to: { readonly host: string; readonly port: number }) => Promise<Dialled>
+
+/** How long a search waits for a connection and for the answer to a question, in milliseconds. */
+const LIMITS = { connectMs: 300, commandMs: 800 }
+/** How long TLS is not tried again where its port does not answer at all, in milliseconds. */
+const SILENT_MS = 60_000
+/**
+ * How often it must be late until that is believed. A server that a whole fabric comes to at once is
+ * late, too: an agent gave it its secret in clear text for one slow handshake.
+ */
+const LATE_TIMES = 3
+
+/** In clear text: for who is no agent. */
+export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, ...LIMITS }), secure: false })
+
+/**
+ * As an agent: over TLS wherever it is offered. A server that was ever known by its certificate is spoken
+ * with over TLS only: whoever is in its place cannot talk an agent into clear text. One that was never seen
+ * with TLS (build f0105f5, or a firewall that lets the page's ports through only) is spoken with as before.
+ * It is its Redis that shows that first: in an upgrade a Sentinel has TLS before. Where clear text is
+ * refused, TLS is on the page's port, and nothing on the one beside it.
+ * @param redisPort where the Redis of the servers is in clear text
+ * @param vrf the VRF in which the servers are; the default one if left out
+ */
+export function dialAsAgent(
+  known: KnownCertificates,
+  redisPort: number,
+  vrf: string | undefined,
+  timeouts = LIMITS,
+): Dial {
+  const way = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
+  const silentUntil = new Map<string, number>()
+  const timesLate = new Map<string, number>()
+  const secure = async (host: string, port: number): Promise<Dialled> => {
+    const judge = (socket: TLSSocket) => known.check(host, voucherOf(socket))
+    return { redis: await connect({ host, port, judge, ...way }), secure: true }
+  }
+  const clear = async (host: string, port: number): Promise<Dialled> => {
+    const redis = await connect({ host, port, ...way })
+    try {
+      // Who speaks TLS only takes the connection, and ends it at the first word.
+      await redis.ping()
+    } catch (error) {
+      // A refusal is a word, too.
+      if ((error as Error).name !== 'ReplyError') {
+        redis.disconnect()
+        throw new Error(`${host}:${port} ends connections in clear text (${sentenceOf(error)})`)
+      }
+    }
+    return { redis, secure: false }
+  }
+  return async ({ host, port }) => {
+    const place = `${host}:${port}`
+    // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
+    // then cost 0.8 s, in a fifth of all failovers (measured).
+    const beside = () => despiteHangUps(() => secure(host, tlsPortBeside(port)))
+    const instead = () => secure(host, port)
+    if (known.knows(host)) return orAtOnce(beside, instead)
+    const begun = performance.now()
+    const tries = port === redisPort && begun >= (silentUntil.get(place) ?? 0)
+    try {
+      if (tries) return await beside()
+    } catch (error) {
+      if (known.knows(host)) throw error
+      // Refused at once, it costs nothing to ask the next time, too.
+      if (performance.now() - begun >= LIMITS.connectMs) {
+        timesLate.set(place, (timesLate.get(place) ?? 0) + 1)
+        if (timesLate.get(place)! < LATE_TIMES) throw error
+        silentUntil.set(place, performance.now() + SILENT_MS)
+      }
+    }
+    return orAtOnce(() => clear(host, port), instead)
+  }
+}
+
+/** Whether the Redis of a server speaks TLS now; it is known by its certificate then. Never rejects. */
+export async function offersTls(
+  known: KnownCertificates,
+  to: Parameters<Dial>[0],
+  vrf: string | undefined,
+): Promise<boolean> {
+  const dialled = await dialAsAgent(known, to.port, vrf)(to).catch(() => undefined)
+  dialled?.redis.disconnect()
+  return dialled?.secure === true
+}
+
+/**
+ * The second way, if the first one was refused at once: what does not answer will not in another way either.
+ * If neither goes, the first one says why.
+ */
+async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): Promise<T> {
+  const begun = performance.now()
+  try {
+    return await first()
+  } catch (error) {
+    if (performance.now() - begun >= LIMITS.connectMs) throw error
+    return second().catch(() => {
+      throw error
+    })
+  }
+}
+
+/**
+ * The fingerprint of the server whose word this certificate has: the one that its operator sees, and that
+ * 9001 shows. Throws a sentence if it is none of a telemetry server.
+ */
+export function voucherOf(socket: TLSSocket): string {
+  const signer = signerOn(socket, STORE_SUBJECT)
+  if (signer !== undefined) return signer
+  throw new Error('its certificate is none of a telemetry server')
+}

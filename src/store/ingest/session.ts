@@ -1,0 +1,236 @@
+import { randomUUID } from 'node:crypto'
+import type { Redis } from 'ioredis'
+import { limitationOf, limitations } from '../../model/messages/quota-reasons.ts'
+import { whyNoWrite } from '../../model/messages/write-errors.ts'
+import type { Batch } from '../../model/protocol/batch.ts'
+import { checked } from '../../model/protocol/primitives.ts'
+import { type FunctionAnswer, functionAnswer, parseStoreProtocol } from '../../model/protocol/store.ts'
+import { PROTOCOL } from '../../model/protocol/version.ts'
+import type { AgentInfo } from '../../model/queries/store-reader.ts'
+import { type Standing, standingOf, vouched } from './cluster-info.ts'
+
+/** The store will never take this batch; `reason` says why. Nothing of it was applied. */
+export class BatchRefused extends Error {
+  readonly seq: number
+  readonly reason: string
+  constructor(seq: number, reason: string) {
+    super(`the store refused batch ${seq}: ${reason}`)
+    this.seq = seq
+    this.reason = reason
+  }
+}
+
+/** A backup is being restored there: it takes a while, and asking at once again is of no use. */
+export class Restoring extends Error {}
+
+/**
+ * The store takes nothing of this agent now, and says when to try again, on the same connection. Nothing that
+ * was sent with this call was applied.
+ */
+export class NotNow extends Error {
+  readonly waitMs: number
+  constructor(sentence: string, waitMs: number) {
+    super(sentence)
+    this.waitMs = waitMs
+  }
+}
+
+/** Another agent has this host name. */
+export class NameTaken extends Error {}
+
+/** An operator has to let this agent have its host name. */
+export class NotAdmitted extends NameTaken {}
+
+/** What an agent presents to be let in (agent/identity/secret.ts). */
+export interface Credentials {
+  readonly secret?: string | undefined
+  /** Where new hosts are let in with a token. */
+  readonly token?: string | undefined
+}
+
+/**
+ * How long a WAIT for the first replica may take; past it the master may be cut off, so the agent looks
+ * again.
+ */
+const WAIT_MS = 600
+
+/** How long to leave a master whose memory is full, in milliseconds: it makes room once a second. */
+const FULL_MS = 500
+/** An agent is sent away for no longer, in milliseconds, whatever who says so would have. */
+const AWAY_MS = 60_000
+
+/**
+ * One agent's conversation with one master. Anything that rejects, other than BatchRefused, NotNow and
+ * NameTaken, means that it is over: close it, find the master again, say hello, and go on from the mark that
+ * it answers.
+ */
+export class Session {
+  readonly ip: string
+  private readonly redis: Redis
+  private readonly secure: boolean
+  private readonly host: string
+  private readonly agent: string
+  private readonly id = randomUUID()
+  private highAvailability = false
+  /** The protocol version of the master, known after the hello. */
+  private protocol: number = PROTOCOL.initial
+
+  /** @param secure whether the connection is over TLS, to a server that is known by its certificate */
+  constructor(ip: string, redis: Redis, host: string, agent: string, secure = false) {
+    this.ip = ip
+    this.redis = redis
+    this.secure = secure
+    this.host = host
+    this.agent = agent
+  }
+
+  /**
+   * Takes the host name, and proves that everything up to the answered mark is on a replica too: the hello is
+   * itself a write, so that the WAIT behind it on the same connection covers what came before (a WAIT as a
+   * connection's first command returned 2 at once for an unreplicated write, measured).
+   */
+  async hello(now: number, { secret, token }: Credentials = {}): Promise<Standing> {
+    // Redis tells its functions nothing of a connection: where the agent is, it says itself.
+    const presented = secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
+    const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...presented]
+    const [reply] = await this.run([hello])
+    const answer = answerIn(reply)
+    const standing = vouched(answer, this.secure)
+    this.protocol = parseStoreProtocol(answer)
+    this.highAvailability = standing.servers.length > 1
+    if (this.highAvailability) this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
+    return standing
+  }
+
+  /**
+   * Applies batches in order, and resolves once they are acknowledged: applied, and on at least one replica
+   * (on the one server there is, where HA is off). A batch that was applied before is skipped by the store.
+   * The store may leave the last of them for another time: the answered mark says how far it came.
+   * @param batches at least one
+   * @param resentUpTo batches up to this number were sent before, on another connection
+   */
+  async push(batches: readonly Batch[], resentUpTo: number): Promise<Standing> {
+    const calls =
+      this.protocol >= PROTOCOL.localAdministration
+        ? [this.callFor(batches, resentUpTo)]
+        : batches.map((batch) => this.callForOne(batch, resentUpTo))
+    const replies = await this.run(calls, this.highAvailability ? 1 : 0)
+    const replicas = this.highAvailability ? Number(replies.pop()) : 0
+    let standing: Standing | undefined
+    for (const [i, reply] of replies.entries()) {
+      const answer = answerIn(reply, batches[i])
+      if (answer[0] === 'REFUSED') throw refusalOf(answer, batches)
+      standing = standingOf(answer)
+      if (answer[0] === 'GAP') {
+        const { mark } = standing
+        throw new Error(
+          `batch ${batches.find(({ seq }) => seq > mark)?.seq} does not follow the store's mark ${mark}`,
+        )
+      }
+    }
+    if (!this.highAvailability && standing!.servers.length > 1) {
+      // The cluster was formed since the hello: from now on one replica has to confirm, beginning with this.
+      this.highAvailability = true
+      this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
+    } else this.require(replicas)
+    return standing!
+  }
+
+  /** "I live", with what the agent says of itself. */
+  async beat(now: number, info: AgentInfo): Promise<Standing> {
+    const [reply] = await this.run([['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]])
+    const standing = vouched(answerIn(reply), this.secure)
+    // The cluster may have been formed since the hello: what comes from now on has to be confirmed.
+    this.highAvailability ||= standing.servers.length > 1
+    return standing
+  }
+
+  /**
+   * Whether everything that was sent so far is known to be on two replicas. It waits for nothing, and has
+   * nobody asked: the replicas say each second how far they are, and whenever anybody waits.
+   */
+  async onTwoReplicas(): Promise<boolean> {
+    return this.highAvailability && Number(await this.redis.call('WAIT', 0, 1)) >= 2
+  }
+
+  close(): void {
+    this.redis.disconnect()
+  }
+
+  /** Resolves when the connection has ended, by whatever cause. */
+  ended(): Promise<void> {
+    if (this.redis.status === 'end') return Promise.resolve()
+    return new Promise((resolve) => this.redis.once('end', () => resolve()))
+  }
+
+  private callFor(batches: readonly Batch[], resentUpTo: number): string[] {
+    const args = batches.flatMap(({ prev, seq, time, payload }) => [
+      ...[String(prev), String(seq), String(time)],
+      ...[seq <= resentUpTo ? 'resent' : '', payload],
+    ])
+    return ['netq_push', this.host, this.id, ...args]
+  }
+
+  private callForOne({ prev, seq, time, payload }: Batch, resentUpTo: number): string[] {
+    const numbers = [prev, seq, time].map(String)
+    const resent = seq <= resentUpTo ? ['resent'] : []
+    return ['netq_apply', this.host, this.id, ...numbers, payload, ...resent]
+  }
+
+  /**
+   * The calls and, with `replicas`, a WAIT for them, in one write; replies in order (errors in their place).
+   */
+  private async run(calls: readonly string[][], replicas = 0): Promise<unknown[]> {
+    const pipeline = this.redis.pipeline()
+    for (const [name, ...args] of calls) pipeline.call('FCALL', name!, '0', ...args)
+    if (replicas > 0) pipeline.call('WAIT', replicas, WAIT_MS)
+    const results = (await pipeline.exec()) ?? []
+    return results.map(([error, value]) => error ?? value)
+  }
+
+  private require(replicas: number): void {
+    if (this.highAvailability && !(replicas >= 1))
+      throw new Error(`no replica of ${this.ip} confirmed within ${WAIT_MS} ms`)
+  }
+}
+
+/**
+ * What a function answers. Throws what its refusal means to the agent.
+ * @param one the batch that it was given, where it was one
+ */
+function answerIn(reply: unknown, one?: Batch): FunctionAnswer {
+  if (!(reply instanceof Error))
+    return checked(functionAnswer, reply, 'it answered what no telemetry server answers')
+  const { message } = reply
+  if (one && /REFUSED/.test(message)) throw new BatchRefused(one.seq, message.replace(/^.*REFUSED /, ''))
+  if (/NAMEINUSE|FOREIGN/.test(message)) throw new NameTaken(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
+  if (/^NOTADMITTED /.test(message)) throw new NotAdmitted(message.replace('NOTADMITTED ', ''))
+  if (/^RESTORING /.test(message)) throw new Restoring(message.replace('RESTORING ', ''))
+  const [, code, limit, wait] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
+  if (code !== undefined) throw new NotNow(limitedWords(code, Number(limit)), Math.min(Number(wait), AWAY_MS))
+  if (message.startsWith('OOM')) throw new NotNow('the master takes no rows now: its memory is full', FULL_MS)
+  throw new Error(refusalWords(message))
+}
+
+/** What netq_push says of a malformed batch; it is one of those that it was given. */
+function refusalOf([, , , , , number, reason = '']: FunctionAnswer, batches: readonly Batch[]): Error {
+  const refused = batches.find(({ seq }) => seq === Number(number))
+  return refused
+    ? new BatchRefused(refused.seq, reason)
+    : new Error('it refused a batch that it was not given')
+}
+
+function limitedWords(code: string, limit: number): string {
+  const limitation = limitationOf(code, limit)
+  const why = limitation ? limitations.words(limitation) : `it has reached its limit (${code}: ${limit})`
+  return `the servers take nothing more of this host now: ${why}`
+}
+
+/** Redis' own refusals in an operator's words. */
+function refusalWords(message: string): string {
+  if (message.startsWith('READONLY')) return 'that server is a replica now'
+  const why = whyNoWrite(message)
+  if (why !== undefined) return `the master takes no writes: ${why}`
+  if (/Function not found/.test(message)) return 'the master is not ready yet (its functions are not loaded)'
+  return message
+}

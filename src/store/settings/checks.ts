@@ -1,0 +1,35 @@
+import type { OwnCheck } from '../../model/settings/custom-check.ts'
+import type { Cable } from '../../text/net/cable.ts'
+import type { Opened } from '../client/local-connection.ts'
+
+/** Under which names there is what checks judge by: the blueprint, and the checks of each server's folder. */
+export const BLUEPRINT = 'blueprint'
+export const checksOf = (server: string) => `own ${server}`
+
+/** How the cables should be; undefined: nobody has said it. Rejects if Redis does not answer. */
+export async function blueprintIn({ redis, keys }: Opened): Promise<Cable[] | undefined> {
+  const text = await redis.hget(keys.checks, BLUEPRINT)
+  return text === null ? undefined : (JSON.parse(text) as Cable[])
+}
+
+/**
+ * The checks that operators have written, on whichever server. One that is the same on several is there once;
+ * of others with its name each says whose it is. Those of a server that has left the cluster do not count.
+ * Rejects like `blueprintIn`.
+ */
+export async function operatorsChecksIn({ redis, keys }: Opened): Promise<OwnCheck[]> {
+  const [all, list] = await Promise.all([redis.hgetall(keys.checks), redis.hget(keys.cluster, 'servers')])
+  const servers = list?.split(' ') ?? []
+  const found = new Map<string, OwnCheck>()
+  for (const [name, text] of Object.entries(all).sort()) {
+    const server = name.slice(checksOf('').length)
+    if (name === BLUEPRINT || (servers.length > 1 && !servers.includes(server))) continue
+    for (const check of JSON.parse(text) as OwnCheck[]) {
+      const other = found.get(check.name)
+      if (JSON.stringify(other) === JSON.stringify(check)) continue
+      const own = other ? `${check.name} of ${server}` : check.name
+      found.set(own, { ...check, name: own })
+    }
+  }
+  return [...found.values()]
+}

@@ -1,0 +1,62 @@
+import { createHash, randomBytes } from 'node:crypto'
+import type { Redis } from 'ioredis'
+import type { ApiToken } from '../../model/settings/api-token.ts'
+import {
+  CHOICES,
+  type Choice,
+  type EnrolmentEdit,
+  type EnrolmentOutcome,
+} from '../../model/settings/enrollment.ts'
+import type { Opened } from '../client/local-connection.ts'
+import { isConfirmed } from '../client/wait-replica.ts'
+
+/** A token that lets new hosts in; nobody can guess it: 32 bytes by chance. */
+export const newEnrolmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`
+
+/** What the store keeps of one: its functions can make no other digest. */
+export const enrolmentDigestOf = (token: string) => createHash('sha1').update(token).digest('hex')
+
+/** How new hosts are let in, as this copy has it, and with which tokens. Rejects if Redis does not answer. */
+export async function enrolmentIn({ redis, keys }: Opened): Promise<{ choice: Choice; tokens: ApiToken[] }> {
+  const [said, tokens] = await Promise.all([
+    redis.hget(keys.enrolment, 'choice'),
+    redis.hvals(keys.enrolmentTokens),
+  ])
+  const choice = CHOICES.find((one) => one === said) ?? 'open'
+  return { choice, tokens: tokens.map((text) => JSON.parse(text) as ApiToken) }
+}
+
+/**
+ * Carries an edit out on the master, and returns once a replica has it, where there are any. Rejects if that
+ * cannot be proven.
+ */
+export async function editEnrolment(
+  redis: Redis,
+  servers: number,
+  edit: EnrolmentEdit,
+): Promise<EnrolmentOutcome> {
+  const outcome = await carriedOut(redis, edit)
+  if (!(await isConfirmed(redis, servers)))
+    throw new Error(
+      'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show enrolment',
+    )
+  return outcome
+}
+
+async function carriedOut(redis: Redis, edit: EnrolmentEdit): Promise<EnrolmentOutcome> {
+  const call = async (name: string, ...args: string[]) => String(await redis.call('FCALL', name, 0, ...args))
+  const token = async (...args: string[]) => {
+    const outcome = await call('netq_token', 'enrolment-tokens', ...args)
+    return { outcome: outcome as EnrolmentOutcome['outcome'], changed: [] }
+  }
+  if (edit.do === 'add') return token('add', edit.token.name, edit.digest, JSON.stringify(edit.token))
+  if (edit.do === 'del') return token('del', edit.name)
+  if (edit.do === 'choose') {
+    await call('netq_enrolment', edit.choice)
+    return { outcome: 'OK', changed: [] }
+  }
+  const changed: string[] = []
+  for (const { host, digest } of edit.agents)
+    if ((await call('netq_accept', host, digest)) !== 'OK') changed.push(host)
+  return { outcome: 'OK', changed }
+}

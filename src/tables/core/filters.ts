@@ -1,0 +1,119 @@
+import { canonicalIp, covers, hasHostBits, type Prefix, parsePrefix } from '../../text/net/ip.ts'
+import { globMatcher } from '../../text/parse/glob.ts'
+import type { Arguments, Table } from './table.ts'
+
+/** What each show of a table takes in its usage line: how it was at a moment, or what changed in a while. */
+export const THEN = '[around <text-time>|changes [between <text-time> and <text-endtime>]]'
+
+/** The text of an argument, or undefined if it was not given. */
+export function word(args: Arguments, name: string): string | undefined {
+  const value = args[name]
+  return typeof value === 'string' ? value : undefined
+}
+
+/** No name has more letters, though any host may push one of a million; to try a pattern takes its length. */
+const LONGEST_NAME = 1000
+
+/** Whether a name is the one that was asked for, fits the pattern that was (text/parse/glob.ts), or none was. */
+export function nameAsked(args: Arguments, argument: string): (name: unknown) => boolean {
+  const pattern = word(args, argument)
+  if (pattern === undefined) return () => true
+  const fits = globMatcher(pattern)
+  return (name) => name === pattern || (typeof name === 'string' && name.length <= LONGEST_NAME && fits(name))
+}
+
+interface Named {
+  /** What it is called in a sentence. */
+  readonly what: string
+  /** The field that has it, by its name in one table or another. */
+  readonly fields: readonly string[]
+}
+const anInterface: Named = { what: 'interface', fields: ['interface'] }
+
+/** The arguments that name something that rows have, of whatever table. */
+const NAMED: Readonly<Record<string, Named>> = {
+  'remote-interface': anInterface,
+  'remote-physical-interface': anInterface,
+  'physical-port': anInterface,
+  interface: anInterface,
+  state: { what: 'state', fields: ['state'] },
+  'text-vni': { what: 'VNI', fields: ['vni'] },
+  'egress-port': { what: 'egress port', fields: ['egressPort'] },
+  kind: { what: 'kind of interfaces', fields: ['kind'] },
+  vrf: { what: 'VRF', fields: ['vrf'] },
+  name: { what: 'name', fields: ['service', 'name'] },
+  mac: { what: 'MAC address', fields: ['macAddress'] },
+  'bgp-session': { what: 'neighbor', fields: ['peerName'] },
+  'area-id': { what: 'area', fields: ['area'] },
+  'bfd-peer': { what: 'peer', fields: ['peer'] },
+  'number-asn': { what: 'AS number', fields: ['peerAsn'] },
+  vendor: { what: 'vendor', fields: ['vendor'] },
+  model: { what: 'model', fields: ['model'] },
+  'model-id': { what: 'model ID', fields: ['modelId'] },
+  version: { what: 'version', fields: ['version'] },
+  arch: { what: 'architecture', fields: ['arch'] },
+  transport: { what: 'transport', fields: ['transport'] },
+  image: { what: 'image', fields: ['image'] },
+  'memory-type': { what: 'type', fields: ['type'] },
+}
+
+/** What an argument names, and the field of a table that has it; undefined: none has. */
+export function namedBy(table: Table, argument: string): { what: string; field: string } | undefined {
+  const named = Object.hasOwn(NAMED, argument) ? NAMED[argument] : undefined
+  const field = named?.fields.find((one) => table.fields.includes(one))
+  return named && field !== undefined ? { what: named.what, field } : undefined
+}
+
+/** Whether a value is the one that was asked for, or none was. */
+export function isAsked(asked: string | number | undefined, value: unknown): boolean {
+  return asked === undefined || asked === value
+}
+
+/**
+ * The argument `<ip>` or `<ip/prefixlen>`, or undefined if neither was given.
+ * Throws an Error with one sentence if it is not an address or prefix of this version.
+ */
+export function prefixArgument(args: Arguments, version: 4 | 6): Prefix | undefined {
+  const text = word(args, 'ip') ?? word(args, 'ip/prefixlen')
+  if (text === undefined) return undefined
+  const prefix = parsePrefix(canonicalIp(text))
+  if (!prefix)
+    throw new Error(`"${text}" is not an IPv${version} address or prefix, so nothing was looked up`)
+  if (prefix.version !== version) {
+    const other = prefix.version === 4 ? 'ip' : 'ipv6'
+    throw new Error(
+      `${text} is an IPv${prefix.version} address, so nothing was looked up: use "show ${other} ..."`,
+    )
+  }
+  return prefix
+}
+
+/**
+ * Whether an interface's address is asked for: an address (however long its prefix on the interface), an
+ * address with its prefix length, or a prefix, which asks for every address in it.
+ */
+export function addressIsAsked(asked: Prefix | undefined, address: Prefix): boolean {
+  if (!asked) return true
+  if (hasHostBits(asked)) return asked.bits === address.bits && asked.length === address.length
+  return covers(asked, { ...address, length: address.version === 4 ? 32 : 128 })
+}
+
+/**
+ * The argument `<mac>` in the kernel's spelling. Throws an Error with one sentence if it is no MAC address.
+ */
+export function macArgument(args: Arguments): string | undefined {
+  const text = word(args, 'mac')?.toLowerCase()
+  if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
+    throw new Error(`"${text}" is not a MAC address such as 44:38:39:00:00:5d, so nothing was looked up`)
+  return text
+}
+
+/** The argument `<1-4096>` of `vlan`. Throws an Error with one sentence if it is no such number. */
+export function vlanArgument(args: Arguments): number | undefined {
+  const text = word(args, '1-4096')
+  if (text === undefined) return undefined
+  const vlan = /^\d{1,4}$/.test(text) ? Number(text) : 0
+  if (vlan < 1 || vlan > 4096)
+    throw new Error(`"${text}" is not a VLAN number from 1 to 4096, so nothing was looked up`)
+  return vlan
+}

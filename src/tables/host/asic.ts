@@ -1,0 +1,78 @@
+import { byNature } from '../../text/format/natural-sort.ts'
+
+/** What switches packets. What is not known of it is left out. */
+export interface Asic {
+  readonly vendor: string
+  readonly model?: string
+  readonly modelId?: string
+}
+
+const BROADCOM = '0x14e4'
+
+/** Families of Broadcom's BCM56xxx, by the digits that are common to them. */
+const broadcom: Readonly<Record<string, string>> = {
+  '5684': 'Trident',
+  '5685': 'Trident2',
+  '5686': 'Trident2+',
+  '5687': 'Trident3',
+  '5688': 'Trident4',
+  '5696': 'Tomahawk',
+  '5697': 'Tomahawk2',
+  '5698': 'Tomahawk3',
+  '5699': 'Tomahawk4',
+}
+
+/** By the ids of the kernel's driver (mlxsw). */
+const mellanox: Readonly<Record<string, string>> = {
+  '0xcb84': 'Spectrum',
+  '0xcf6c': 'Spectrum-2',
+  '0xcf70': 'Spectrum-3',
+  '0xcf80': 'Spectrum-4',
+}
+
+/**
+ * The ASIC among the PCI devices of its vendors, most of which are network cards; undefined: there is none
+ * that is known.
+ * @param devices `0x14e4 0xb960`, vendor and device
+ */
+export function asicOf(devices: readonly string[]): Asic | undefined {
+  for (const line of devices) {
+    const [vendor, device = ''] = line.split(' ')
+    // The BCM56960 is 0xb960.
+    const digits = vendor === BROADCOM ? /^0xb(\d{3})$/.exec(device)?.[1] : undefined
+    if (digits !== undefined) {
+      const model = broadcom[`56${digits.slice(0, 2)}`]
+      return { vendor: 'Broadcom', ...(model === undefined ? {} : { model }), modelId: `BCM56${digits}` }
+    }
+    const model = vendor === BROADCOM || !Object.hasOwn(mellanox, device) ? undefined : mellanox[device]
+    if (model !== undefined) return { vendor: 'Mellanox', model }
+  }
+  return undefined
+}
+
+/**
+ * What a switch's ports are, as `/etc/cumulus/ports.conf` has them: `48 x 10G & 6 x 40G`. A port that is
+ * broken out counts as one; undefined where a line is not understood, as the sum would be wrong.
+ * @param lines `1=100G`, `2=4x25G`, `3=40G/4` (one of four that are one of 40G), `4=disabled`
+ */
+export function portsOf(lines: readonly string[]): string | undefined {
+  const kinds = new Map<string, number>()
+  for (const line of lines) {
+    const kind = portIn(line)
+    if (kind === undefined) return undefined
+    kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
+  }
+  const named = [...kinds].sort(([a], [b]) => byNature(a, b))
+  return named.length === 0
+    ? undefined
+    : named
+        .map(([kind, count]) => (kind === 'disabled' ? `${count} disabled` : `${count} x ${kind}`))
+        .join(' & ')
+}
+
+function portIn(line: string): string | undefined {
+  const setting = /^\d+\s*=\s*([^\s#]+)/.exec(line)?.[1]
+  if (setting === 'disabled') return setting
+  const [, lanes = '1', speed, together = '1'] = /^(?:(\d+)x)?(\d+)G(?:\/(\d+))?$/.exec(setting ?? '') ?? []
+  return speed === undefined ? undefined : `${(Number(lanes) * Number(speed)) / Number(together)}G`
+}

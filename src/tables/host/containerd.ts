@@ -1,0 +1,89 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { nameAsked, THEN } from '../core/filters.ts'
+import { unexpected } from '../core/json.ts'
+import { EVERY_OTHER, scriptSource } from '../core/script.ts'
+import type { Row, Table } from '../core/table.ts'
+
+/**
+ * containerd speaks gRPC on its socket, and `ctr` comes with it. The namespace `moby` is Docker's, which says
+ * more of its containers. Containers outlive a containerd that is stopped: nothing is known of them then.
+ */
+const source = scriptSource(
+  'containerd',
+  `command -v ctr >/dev/null || exit 127
+if [ ! -S /run/containerd/containerd.sock ]; then
+  for task in /run/containerd/io.containerd.runtime.v2.task/*/*; do
+    [ -e "$task" ] && echo 'containerd is stopped, and its containers may run on' >&2 && exit 1
+  done
+  exit 0
+fi
+namespaces=$(ctr namespaces list --quiet) || exit
+for namespace in $namespaces; do
+  [ "$namespace" = moby ] && continue
+  echo "# $namespace"
+  ctr --namespace "$namespace" containers list && ctr --namespace "$namespace" tasks list || exit
+done`,
+  EVERY_OTHER,
+)
+const keys = ['namespace', 'name']
+
+/**
+ * The containers of containerd; those of Kubernetes are in the namespace `k8s.io`. `state` is that of its
+ * task, and `stopped` without one. containerd knows of no networks.
+ */
+export const containerd: Table = {
+  name: 'containerd',
+  sources: [source],
+  fields: [...keys, 'state', 'image', 'runtime'],
+  keys,
+  parse: ([output = '']) =>
+    distinct(
+      keys,
+      output
+        .split(/^(?=# )/m)
+        .filter(Boolean)
+        .flatMap(rowsIn),
+    ),
+  shows: [
+    {
+      name: 'containerd',
+      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${THEN} [count] [json]`,
+      summary: "containerd's containers, such as those of Kubernetes",
+      columns: [
+        hostname,
+        column('Namespace', 'namespace'),
+        column('Name', 'name'),
+        column('State', 'state', '-'),
+        column('Image', 'image', '-'),
+        lastChanged,
+      ],
+      filter(args) {
+        const asked = ['name', 'image', 'namespace'].map((field) => [field, nameAsked(args, field)] as const)
+        return ({ row }) => asked.every(([field, fits]) => fits(row[field]))
+      },
+    },
+  ],
+}
+
+/** Of one namespace: its name, the list of its containers, and that of their tasks. */
+function rowsIn(text: string): Row[] {
+  const [, namespace, containers = '', tasks = ''] =
+    /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
+  if (namespace === undefined) throw unexpected(source.argv, `no containers but "${text.slice(0, 60)}"`)
+  const states = new Map(listed(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
+  return listed(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
+    namespace,
+    name,
+    state: states.has(name) ? states.get(name)! : 'stopped',
+    image: IMAGE === '-' ? null : IMAGE,
+    runtime: RUNTIME,
+  }))
+}
+
+/** The lines of a list by the heads of its columns, so that a newer `ctr` may have more of them. */
+function listed(text: string): Record<string, string | undefined>[] {
+  const lines = text.split('\n').filter((line) => line.trim() !== '')
+  const [heads = [], ...rows] = lines.map((line) => line.trim().split(/\s+/))
+  return rows.map((cells) => Object.fromEntries(heads.map((head, i) => [head, cells[i]])))
+}

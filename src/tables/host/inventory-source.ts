@@ -1,0 +1,63 @@
+import { unexpected } from '../core/json.ts'
+import { scriptSource } from '../core/script.ts'
+
+/**
+ * What an upgrade, a disk or a setting changes, once in 5 minutes (30 ms of a processor). Each line begins
+ * with what it is about. The license itself is a secret, and is not read: `switchd -lic` judges it, and exits
+ * with 99 for one whose conditions nobody has accepted yet.
+ */
+export const inventorySource = scriptSource(
+  'inventory',
+  `echo "arch $(uname -m)"
+sed 's/^/os /' /etc/os-release 2>/dev/null
+sed -n 's/^[0-9]/debian &/p' /etc/debian_version 2>/dev/null
+sed -n 's/^build_version: */sonic /p' /etc/sonic/sonic_version.yml 2>/dev/null
+lscpu 2>/dev/null | sed -n -E 's/^(CPU\\(s\\)|Model name|Core\\(s\\) per|Socket\\(s\\)|CPU max MHz)/cpu &/p'
+lsblk -dP -o NAME,TYPE,TRAN,SIZE,VENDOR,MODEL 2>/dev/null | sed 's/^/disk /'
+for folder in /sys/bus/pci/devices/*; do
+  read -r vendor 2>/dev/null < "$folder/vendor" && read -r device < "$folder/device" || continue
+  case $vendor in 0x14e4|0x15b3) echo "pci $vendor $device" ;; esac
+done
+sed -n 's/^[0-9]/port &/p' /etc/cumulus/ports.conf 2>/dev/null
+if command -v cl-license >/dev/null; then
+  code=none
+  [ -e /etc/cumulus/.license.txt ] && { switchd -lic >/dev/null 2>&1; code=$?; }
+  echo "license $code"
+fi
+:`,
+  { oneIn: 20 },
+)
+
+/**
+ * What only a screwdriver changes, once an hour: a switch's EEPROM is behind a slow bus, and takes a second.
+ */
+export const hardwareSource = scriptSource(
+  'hardware',
+  `cd /sys/class/dmi/id 2>/dev/null && grep -s . sys_vendor product_name product_version product_sku \
+  product_serial | sed 's/^/dmi /'
+[ -r /proc/device-tree/model ] && tr '\\0' '\\n' < /proc/device-tree/model | sed 's/^/model /'
+PATH=$PATH:/usr/cumulus/bin
+command -v decode-syseeprom >/dev/null && timeout 5 decode-syseeprom 2>/dev/null | sed -n 's/^.*0x2/eeprom &/p'
+command -v dmidecode >/dev/null && dmidecode -q -t 17 2>/dev/null | sed 's/^/memory /'
+sed -n 's/^MemTotal:/total &/p' /proc/meminfo
+:`,
+  { oneIn: 240 },
+)
+
+/**
+ * The lines of a source, without their first word, by that. Throws an Error with one sentence if a line is
+ * about something else; a source that printed nothing at all has no lines.
+ */
+export function sections(output: string, known: readonly string[]): (name: string) => string[] {
+  const byName = new Map(known.map((name) => [name, [] as string[]]))
+  for (const line of output.split('\n').filter((text) => text !== '')) {
+    const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
+    const lines = byName.get(name)
+    if (!lines) throw unexpected(['the inventory'], `nothing known but "${line.slice(0, 60)}"`)
+    lines.push(rest)
+  }
+  return (name) => byName.get(name)!
+}
+
+export const INVENTORY_LINES = ['arch', 'os', 'debian', 'sonic', 'cpu', 'disk', 'pci', 'port', 'license']
+export const HARDWARE_LINES = ['dmi', 'model', 'eeprom', 'memory', 'total']

@@ -1,0 +1,368 @@
+import { globMatcher } from '../../text/parse/glob.ts'
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { isAsked, THEN, word } from '../core/filters.ts'
+import type { Arguments, Column, Row, Source, StoredRow, Table } from '../core/table.ts'
+import { asicOf, portsOf } from './asic.ts'
+import {
+  HARDWARE_LINES,
+  hardwareSource,
+  INVENTORY_LINES,
+  inventorySource,
+  sections,
+} from './inventory-source.ts'
+
+/** The lines about one thing. */
+type Lines = (name: string) => readonly string[]
+
+/** A part of the inventory: a table of its own, so that each part has its own time of the last change. */
+interface Part {
+  /** The table, and the word behind `show inventory`. */
+  readonly name: string
+  readonly keys: readonly string[]
+  readonly fields: readonly string[]
+  readonly sources?: readonly Source[]
+  /** Rows that may lack fields: those are not known. */
+  rows(lines: Lines): Record<string, string | null | undefined>[]
+  /** What may narrow it, in the usage line. */
+  readonly narrowed?: string
+  readonly summary: string
+  readonly columns: readonly Column[]
+}
+
+const software = [inventorySource]
+const hardware = [hardwareSource]
+
+function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part): Table {
+  const known = [...new Set(sources)].flatMap((one) =>
+    one === inventorySource ? INVENTORY_LINES : HARDWARE_LINES,
+  )
+  return {
+    name,
+    title: 'inventory',
+    sources,
+    fields,
+    keys,
+    parse(outputs) {
+      const found = rows(sections(outputs.map((output) => output ?? '').join('\n'), known))
+      const whole = found.map((row): Row => Object.fromEntries(fields.map((one) => [one, row[one] ?? null])))
+      return distinct(keys, whole)
+    },
+    shows: [
+      {
+        name: `inventory-${name === 'inventory' ? 'brief' : name}`,
+        usage: `show inventory ${name === 'inventory' ? 'brief' : name}${show.narrowed ? ` [${show.narrowed}]` : ''} ${THEN} [count] [json]`,
+        summary: show.summary,
+        columns: [hostname, ...show.columns],
+        filter: asked,
+      },
+    ],
+  }
+}
+
+const orDash = (head: string, field: string) => column(head, field, '-')
+
+/** What may be asked for, as the screen has it, in capitals or not; and the field that it is. */
+const ARGUMENTS: Readonly<Record<string, string>> = {
+  vendor: 'vendor',
+  model: 'model',
+  'model-id': 'modelId',
+  name: 'name',
+  version: 'version',
+  transport: 'transport',
+  'memory-type': 'type',
+  arch: 'arch',
+}
+
+function asked(args: Arguments): (stored: StoredRow) => boolean {
+  const wanted = Object.entries(ARGUMENTS).flatMap(([argument, field]) => {
+    const text = word(args, argument)?.toLowerCase()
+    if (text === undefined) return []
+    // 3.6.1 is all of 3.6.1.x and their builds, and not 3.6.10.
+    const fits = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(globMatcher)
+    return [{ field, text, fits }]
+  })
+  const state = LICENSE_STATES.find((one) => args[one])
+  return ({ row }) =>
+    isAsked(state, row.state) &&
+    wanted.every(({ field, text, fits }) => {
+      const value = String(row[field] ?? '').toLowerCase()
+      return value === text || fits.some((one) => one(value))
+    })
+}
+
+/** `NAME="Cumulus Linux"` and the like, as values by their names. */
+function settings(lines: readonly string[], separator = '='): (name: string) => string | undefined {
+  const values = new Map(
+    lines.flatMap((line) => {
+      const at = line.indexOf(separator)
+      const value = line.slice(at + separator.length).trim()
+      return at < 0 ? [] : [[line.slice(0, at).trim(), value.replace(/^(["'])(.*)\1$/, '$2')] as const]
+    }),
+  )
+  return (name) => told(values.get(name))
+}
+
+/** What makers of boards and memory write where they have nothing to say. */
+const NOTHING =
+  /^(to be filled .*|default string|not (specified|provided|available|applicable)|unknown|none|n\/a|system (manufacturer|product name|version|serial number|sku)|[0x.\s-]*)$/i
+
+/** A text that says something. */
+function told(text: string | undefined): string | undefined {
+  const trimmed = text?.trim()
+  return trimmed === undefined || NOTHING.test(trimmed) ? undefined : trimmed
+}
+
+export const os = tableOf({
+  name: 'os',
+  keys: ['name'],
+  fields: ['name', 'version'],
+  rows: (lines) => [systemOf(lines)].filter(({ name }) => name !== undefined),
+  narrowed: 'version <version>|name <name>',
+  summary: 'operating systems, and their versions',
+  columns: [orDash('Name', 'name'), orDash('Version', 'version'), lastChanged],
+})
+
+/** SONiC calls itself the Debian that it is made of; Debian leaves the point release to a file of its own. */
+function systemOf(lines: Lines): { name?: string | undefined; version?: string | undefined } {
+  const [sonic] = lines('sonic')
+  if (sonic !== undefined) return { name: 'SONiC', version: told(sonic.replace(/^['"]|['"]$/g, '')) }
+  const setting = settings(lines('os'))
+  const version = setting('VERSION_ID')
+  const [debian = ''] = lines('debian')
+  const exact = setting('ID') === 'debian' && debian.startsWith(`${version}.`)
+  return { name: setting('NAME'), version: exact ? debian : (version ?? setting('VERSION')) }
+}
+
+const cpu = tableOf({
+  name: 'cpu',
+  keys: ['arch'],
+  fields: ['arch', 'model', 'freq', 'cores'],
+  rows: (lines) => lines('arch').map((arch) => ({ arch, ...processorOf(lines('cpu')) })),
+  narrowed: 'arch <arch>',
+  summary: 'processors',
+  columns: [
+    orDash('Arch', 'arch'),
+    orDash('Model', 'model'),
+    orDash('Freq', 'freq'),
+    orDash('Cores', 'cores'),
+  ],
+})
+
+/** The highest frequency, not that of the moment, as lscpu has it or as it is part of the model's name. */
+function processorOf(lines: readonly string[]) {
+  const value = settings(lines, ':')
+  const model = value('Model name')
+  const megahertz = Number(value('CPU max MHz'))
+  const cores = Number(value('Core(s) per socket')) * Number(value('Socket(s)'))
+  return {
+    model: model?.replace(/\s*(CPU)?\s*@.*/, ''),
+    freq: megahertz > 0 ? `${(megahertz / 1000).toFixed(2)}GHz` : /@\s*([\d.]+GHz)/.exec(model ?? '')?.[1],
+    cores: cores > 0 ? String(cores) : value('CPU(s)'),
+  }
+}
+
+const disk = tableOf({
+  name: 'disk',
+  keys: ['name'],
+  fields: ['name', 'type', 'transport', 'size', 'vendor', 'model'],
+  rows: (lines) =>
+    lines('disk')
+      .map(diskIn)
+      .filter(({ name, type, size }) => isDisk(name, type, size)),
+  narrowed: 'name <name>|transport <transport>|vendor <vendor>',
+  summary: 'disks',
+  columns: [
+    orDash('Name', 'name'),
+    orDash('Type', 'type'),
+    orDash('Transport', 'transport'),
+    orDash('Size', 'size'),
+    orDash('Vendor', 'vendor'),
+    orDash('Model', 'model'),
+  ],
+})
+
+function diskIn(line: string) {
+  const value = (name: string) => {
+    const text = new RegExp(`\\b${name}="([^"]*)"`).exec(line)?.[1]
+    // What could not stand between quotes is written as \x20.
+    return told(
+      text?.replace(/\\x([\da-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16))),
+    )
+  }
+  return {
+    name: value('NAME'),
+    type: value('TYPE'),
+    transport: value('TRAN'),
+    size: value('SIZE'),
+    vendor: value('VENDOR'),
+    model: value('MODEL'),
+  }
+}
+
+/** Neither a file, nor memory, nor a drive without a medium. */
+function isDisk(name?: string, type?: string, size?: string): boolean {
+  return (
+    name !== undefined && type === 'disk' && !/^(zram|ram|nbd|fd)\d/.test(name) && !/^0B?$/.test(size ?? '0')
+  )
+}
+
+const memory = tableOf({
+  name: 'memory',
+  sources: hardware,
+  keys: ['name'],
+  fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
+  rows: (lines) => {
+    const modules = modulesIn(lines('memory'))
+    return modules.length > 0
+      ? modules
+      : lines('total').map((line) => ({ name: 'all', size: inMegabytes(line) }))
+  },
+  narrowed: 'type <memory-type>|vendor <vendor>',
+  summary: 'memory modules; where a machine does not tell them, all memory that the kernel has',
+  columns: [
+    orDash('Name', 'name'),
+    orDash('Type', 'type'),
+    orDash('Size', 'size'),
+    orDash('Speed', 'speed'),
+    orDash('Vendor', 'vendor'),
+    orDash('Serial No', 'serialNo'),
+  ],
+})
+
+/** @param line `MemTotal:        8192000 kB` */
+function inMegabytes(line: string): string | undefined {
+  const kilobytes = Number(/(\d+) kB/.exec(line)?.[1])
+  return kilobytes > 0 ? `${Math.round(kilobytes / 1024)} MB` : undefined
+}
+
+/** Modules of `dmidecode -t 17`; a slot without one has no size. */
+function modulesIn(lines: readonly string[]) {
+  const used = new Map<string, number>()
+  return lines
+    .join('\n')
+    .split(/^Memory Device$/m)
+    .slice(1)
+    .flatMap((text) => {
+      const value = settings(text.split('\n'), ':')
+      const size = value('Size')
+      if (!/^\d/.test(size ?? '')) return []
+      const place = [value('Locator'), value('Bank Locator')].filter((one) => one !== undefined).join(' ')
+      const count = (used.get(place) ?? 0) + 1
+      used.set(place, count)
+      return {
+        // Some boards call every slot alike.
+        name: `${place || 'DIMM'}${count > 1 ? ` #${count}` : ''}`,
+        type: value('Type'),
+        size,
+        speed: value('Speed'),
+        vendor: value('Manufacturer'),
+        serialNo: value('Serial Number'),
+      }
+    })
+}
+
+const board = tableOf({
+  name: 'board',
+  sources: hardware,
+  keys: ['vendor', 'model'],
+  fields: ['vendor', 'model', 'baseMac', 'serialNo', 'partNo', 'rev', 'mfgDate'],
+  rows: (lines) =>
+    [boardOf(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
+  narrowed: 'vendor <vendor>|model <model>',
+  summary: 'boards: vendor, model and serial number',
+  columns: [
+    orDash('Vendor', 'vendor'),
+    orDash('Model', 'model'),
+    orDash('Base MAC', 'baseMac'),
+    orDash('Serial No', 'serialNo'),
+    orDash('Part No', 'partNo'),
+    orDash('Rev', 'rev'),
+    orDash('Mfg Date', 'mfgDate'),
+  ],
+})
+
+/** A switch's EEPROM, which has it in ONIE's form, is right where the BIOS has what its maker left in it. */
+function boardOf(lines: Lines) {
+  const eeprom = new Map(
+    lines('eeprom').flatMap((line) => {
+      const [, code = '', text = ''] = /\s(0x2[\da-f])\s+\d+\s+(.*)$/i.exec(line) ?? []
+      return [[code.toLowerCase(), told(text)] as const]
+    }),
+  )
+  const dmi = settings(lines('dmi'), ':')
+  return {
+    vendor: eeprom.get('0x2d') ?? eeprom.get('0x2b') ?? dmi('sys_vendor'),
+    model: eeprom.get('0x21') ?? dmi('product_name') ?? told(lines('model')[0]),
+    baseMac: eeprom.get('0x24'),
+    serialNo: eeprom.get('0x23') ?? dmi('product_serial'),
+    partNo: eeprom.get('0x22') ?? dmi('product_sku'),
+    rev: eeprom.get('0x27') ?? dmi('product_version'),
+    mfgDate: eeprom.get('0x25')?.split(' ')[0],
+  }
+}
+
+const asic = tableOf({
+  name: 'asic',
+  keys: ['vendor', 'modelId'],
+  fields: ['vendor', 'model', 'modelId', 'ports'],
+  rows(lines) {
+    const found = asicOf(lines('pci'))
+    return found ? [{ ...found, ports: portsOf(lines('port')) }] : []
+  },
+  narrowed: 'vendor <vendor>|model <model>|model-id <model-id>',
+  summary: "the chips that switch packets, of Broadcom's and Mellanox's families",
+  columns: [
+    orDash('Vendor', 'vendor'),
+    orDash('Model', 'model'),
+    orDash('Model ID', 'modelId'),
+    orDash('Ports', 'ports'),
+  ],
+})
+
+const LICENSE_STATES = ['ok', 'missing', 'invalid']
+
+export const license = tableOf({
+  name: 'license',
+  keys: ['name'],
+  fields: ['name', 'state'],
+  rows: (lines) =>
+    lines('license').map((code) => {
+      // A virtual switch has no chip, and needs none.
+      const missing = asicOf(lines('pci')) ? 'missing' : undefined
+      const state = code === 'none' ? missing : ['0', '99'].includes(code) ? 'ok' : 'invalid'
+      return { name: 'Cumulus Linux', state }
+    }),
+  narrowed: `status (${LICENSE_STATES.join('|')})`,
+  summary: 'licenses of switches that need one',
+  columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChanged],
+})
+
+export const brief = tableOf({
+  name: 'inventory',
+  sources: [...software, ...hardware],
+  keys: ['cpu'],
+  fields: ['switch', 'os', 'cpu', 'asic', 'ports'],
+  rows: (lines) => {
+    const found = asicOf(lines('pci'))
+    const isSwitch = found !== undefined || lines('eeprom').length > 0
+    return lines('arch').map((cpu) => ({
+      switch: isSwitch ? boardOf(lines).model : undefined,
+      os: systemOf(lines).name,
+      cpu,
+      asic: found?.model ?? found?.modelId,
+      ports: portsOf(lines('port')),
+    }))
+  },
+  summary: 'what each host is: its switch model, system, processor and ASIC',
+  columns: [
+    orDash('Switch', 'switch'),
+    orDash('OS', 'os'),
+    orDash('CPU', 'cpu'),
+    orDash('ASIC', 'asic'),
+    orDash('Ports', 'ports'),
+  ],
+})
+
+/** What the hosts are made of, in the order of the help. */
+export const inventory: readonly Table[] = [brief, asic, board, cpu, disk, license, memory, os]

@@ -1,0 +1,239 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { isAsked, macArgument, nameAsked, THEN, vlanArgument } from '../core/filters.ts'
+import { parseWhole } from '../core/incremental.ts'
+import { type Item, numberOf, textOf, textsOf } from '../core/json.ts'
+import { isMac } from '../core/mac-address.ts'
+import type { Column, Followed, Row, Source, Table } from '../core/table.ts'
+import { membersOf, type NexthopObjects, nexthopObjects, nexthopSource } from '../l3/nexthops.ts'
+import { type Interface, interfaceSource, interfacesOf, vlanAware } from '../link/ip-link.ts'
+import { tunnelSource, type VlanOf, vlansOfVnis } from './vni-map.ts'
+
+const source: Source = {
+  argv: ['bridge', '-d', '-j', 'fdb', 'show'],
+  triggers: [],
+  lists: { kind: 'fdb', needed: ['mac', 'ifname'] },
+}
+const sources: readonly Source[] = [source, interfaceSource, tunnelSource, nexthopSource]
+// A bridge knows an address once a VLAN. Without the port in the key, a move to another port is a change, not
+// two.
+const keys = ['macAddress', 'vlan', 'bridge']
+
+const followed: Followed = {
+  hangsOn: 'link',
+  nameOf: (item) => {
+    const address = textOf(item, 'mac')!
+    return isMac(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined
+  },
+  after: (items, { op, item }) => {
+    const others = items.filter((one) => placeOf(one) !== placeOf(item))
+    return op === 'gone' ? others : [...others, item]
+  },
+  rowsWith: (outputs) => {
+    const interfaces = interfacesOf(outputs[1] ?? '[]')
+    const aware = vlanAware(interfaces)
+    const vlanOf = vlansOfVnis(outputs[2], aware)
+    const vxlans = new Map(interfaces.filter(({ kind }) => kind === 'vxlan').map((one) => [one.name, one]))
+    const nexthops = nexthopObjects([], outputs[3])
+    return (_, items) => macRows(items, { aware, vlanOf, vxlans, nexthops })
+  },
+}
+
+/**
+ * An entry of a bridge leads to a port, one of a VXLAN device to a VTEP. What else is in an interface's own
+ * table is a filter of a network card. And kernels such as 6.1 tell of an entry of a VXLAN device twice, the
+ * second time without its VTEP: that is no news.
+ */
+function leadsSomewhere(item: Item): boolean {
+  return ['master', 'dst', 'nhid'].some((way) => item[way] !== undefined)
+}
+
+/**
+ * Where the kernel has an address once: in each VLAN of a bridge, whatever the port, as it may move there
+ * without a word of the old one; and in an interface's own table once a VNI.
+ */
+function placeOf(item: Item): string {
+  const master = textOf(item, 'master')
+  if (master !== undefined) return `${master} ${numberOf(item, 'vlan')}`
+  return `${textOf(item, 'ifname')} self ${numberOf(item, 'src_vni')}`
+}
+
+const egressPort: Column = {
+  head: 'Egress Port',
+  cell: ({ row }) => (row.vtep === null ? String(row.egressPort) : `${row.egressPort}:${row.vtep}`),
+}
+
+/**
+ * MAC addresses that the bridges know. `origin`: the address is the host's own. `remote`: it is behind
+ * another VTEP, whose address is `vtep`. Left out: multicast groups, flooding lists, and the filters of
+ * network cards.
+ */
+export const mac: Table = {
+  name: 'mac',
+  sources,
+  fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
+  types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
+  keys,
+  parse: parseWhole(followed, { sources, keys, needs: 1 }),
+  followed,
+  shows: [
+    {
+      name: 'macs',
+      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${THEN} [count] [json]`,
+      summary: 'MAC addresses that bridges know; origin: those of the host itself',
+      columns: [
+        column('Origin', 'origin'),
+        column('MAC Address', 'macAddress'),
+        column('VLAN', 'vlan', '-'),
+        hostname,
+        egressPort,
+        column('Remote', 'remote'),
+        lastChanged,
+      ],
+      filter: (args) => {
+        const address = macArgument(args)
+        const vlan = vlanArgument(args)
+        const port = nameAsked(args, 'egress-port')
+        return ({ row }) =>
+          isAsked(address, row.macAddress) &&
+          isAsked(vlan, row.vlan) &&
+          port(row.egressPort) &&
+          (args.origin !== true || row.origin === true)
+      },
+    },
+  ],
+}
+
+interface Entry {
+  readonly macAddress: string
+  readonly port: string
+  readonly vlan: number | null
+  readonly item: Item
+}
+
+interface Bridges {
+  readonly aware: (port: string) => boolean
+  readonly vlanOf: VlanOf
+  readonly vxlans: ReadonlyMap<string, Interface>
+  readonly nexthops: NexthopObjects
+}
+
+/** The rows of an address from all entries of it. */
+function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Bridges): Row[] {
+  const entries = items.map((item): Entry => {
+    const port = textOf(item, 'ifname')!
+    const vlan = aware(port) ? (numberOf(item, 'vlan') ?? null) : null
+    return { macAddress: textOf(item, 'mac')!, port, vlan, item }
+  })
+  const bridged = entries.filter(({ item }) => textOf(item, 'master') !== undefined)
+  const vlans = Map.groupBy(bridged, identity)
+  const own = entries.filter(({ port, item }) => vxlans.has(port) && textsOf(item, 'flags').includes('self'))
+  const tunnelled = [...Map.groupBy(own, identity)].flatMap(([key, same]) =>
+    inTheirVlans(same, vlans.get(key) ?? [], vlanOf),
+  )
+  const vteps = vtepsOf(tunnelled, nexthops)
+  const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(identity))
+  const inBridge = new Set(bridged.map(identityInVlan))
+  // An address that has moved may still be in the table of a VXLAN device: the bridge decides.
+  return distinct(keys, [
+    ...bridged
+      // In a bridge with VLANs, a port's own address is listed once more without a VLAN.
+      .filter((entry) => entry.vlan !== null || !inVlans.has(identity(entry)))
+      .map((entry) => bridgedRow(entry, vxlans, vteps)),
+    ...tunnelled
+      .filter((entry) => !inBridge.has(identityInVlan(entry)))
+      .map((entry) => ({
+        macAddress: entry.macAddress,
+        vlan: entry.vlan,
+        // One that is in no bridge has a table of its own: another may have the same address.
+        bridge: vxlans.get(entry.port)?.master ?? entry.port,
+        origin: false,
+        egressPort: entry.port,
+        vtep: vteps.get(identityInVlan(entry)) ?? null,
+        remote: true,
+      })),
+  ])
+}
+
+function bridgedRow(
+  entry: Entry,
+  vxlans: ReadonlyMap<string, Interface>,
+  vteps: ReadonlyMap<string, string>,
+): Row {
+  const { macAddress, port, vlan, item } = entry
+  const own = textOf(item, 'state') === 'permanent' && !textsOf(item, 'flags').includes('extern_learn')
+  const vtep = vteps.get(identityInVlan(entry)) ?? null
+  return {
+    macAddress,
+    vlan,
+    bridge: textOf(item, 'master') ?? null,
+    origin: own && vtep === null,
+    egressPort: port,
+    vtep,
+    // The one address of a VXLAN interface that is not behind another VTEP is its own.
+    remote: vtep !== null || (vxlans.has(port) && !own),
+  }
+}
+
+/**
+ * The entries of an address in a VXLAN interface's own table, in the VLANs of the bridge that they are about.
+ * One with a VNI of its own is about the VLAN of that VNI; one without, about each in which the bridge has
+ * learned the address.
+ *
+ * Where the kernel does not say which VLAN is which VNI, the VLAN is inferred from how nearly all networks
+ * number them: the VNI ends in the VLAN's number. That is said only if it leaves one possible VLAN for every
+ * VNI of the address, and another one for each: otherwise the VLAN is not known.
+ */
+function inTheirVlans(same: readonly Entry[], bridged: readonly Entry[], vlanOf: VlanOf): Entry[] {
+  const vnis = new Set(same.map(({ item }) => numberOf(item, 'src_vni')).filter((vni) => vni !== undefined))
+  const inferred = inferredVlans([...vnis], bridged)
+  return same.flatMap((entry) => {
+    const vni = numberOf(entry.item, 'src_vni')
+    if (vni === undefined)
+      return bridged.length === 0 ? [entry] : bridged.map(({ vlan }) => ({ ...entry, vlan }))
+    const said = vlanOf(entry.port, vni)
+    return [{ ...entry, vlan: said === undefined ? (inferred.get(vni) ?? null) : said }]
+  })
+}
+
+/** The one VLAN of each of these VNIs, if there is no doubt about any; else nothing. */
+function inferredVlans(vnis: readonly number[], bridged: readonly Entry[]): Map<number, number> {
+  const all = new Map<number, number>()
+  for (const vni of vnis) {
+    const named = bridged.filter(({ vlan }) => vlan !== null && String(vni).endsWith(String(vlan)))
+    if (named.length === 1) all.set(vni, named[0]!.vlan!)
+  }
+  return all.size === vnis.length && new Set(all.values()).size === all.size ? all : new Map()
+}
+
+/**
+ * The bridge says through which VXLAN interface an address is reached; the interface's own table, behind
+ * which VTEP.
+ */
+function vtepsOf(tunnelled: readonly Entry[], nexthops: NexthopObjects): Map<string, string> {
+  const byEntry = Map.groupBy(tunnelled, identityInVlan)
+  const vteps = [...byEntry].map(([key, same]): [string, string] => {
+    const addresses = same.flatMap(({ item }) => {
+      const id = numberOf(item, 'nhid')
+      const several = id === undefined ? [] : membersOf(id, nexthops).map((hop) => textOf(hop, 'gateway'))
+      return [textOf(item, 'dst'), ...several].filter((address) => address !== undefined)
+    })
+    return [key, [...new Set(addresses)].sort().join(' ')]
+  })
+  return new Map(vteps.filter(([, addresses]) => addresses !== ''))
+}
+
+function identity({ macAddress, port }: Entry): string {
+  return `${macAddress} ${port}`
+}
+
+function identityInVlan(entry: Entry): string {
+  return `${identity(entry)} ${entry.vlan}`
+}
+
+/**
+ * The lowest bit of the first byte marks a group; all zeros is the list to which a VXLAN interface floods.
+ */
+function isUnicast(address: string): boolean {
+  return (Number.parseInt(address.slice(0, 2), 16) & 1) === 0 && address !== '00:00:00:00:00:00'
+}

@@ -1,0 +1,291 @@
+import { byNature } from '../../text/format/natural-sort.ts'
+import { canonicalIp, covers, type Prefix, parsePrefix } from '../../text/net/ip.ts'
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { inVrf } from '../core/event-builder.ts'
+import { nameAsked, prefixArgument, THEN, word } from '../core/filters.ts'
+import { parseWhole } from '../core/incremental.ts'
+import { type Item, numberOf, objectOf, objectsOf, textOf, textsOf } from '../core/json.ts'
+import type {
+  Arguments,
+  Column,
+  Followed,
+  News,
+  ObjectKind,
+  Row,
+  Show,
+  Source,
+  StoredRow,
+  Table,
+} from '../core/table.ts'
+import { interfaceSource, interfacesOf, vrfOfTable } from '../link/ip-link.ts'
+import { membersOf, type NexthopObjects, nexthopObjects, nexthopSource } from './nexthops.ts'
+
+// Each family by itself: without one, `table all` also lists what is no unicast IP route, such as MPLS
+// labels. The kernel says nothing of the IPv4 routes that go with an interface or an address, so that those
+// events make them be read again.
+const listing = (version: 4 | 6): Source => ({
+  argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
+  triggers: ['link', 'address'],
+  lists: { kind: `ipv${version}-route`, needed: ['dst'] },
+})
+const sources: readonly Source[] = [listing(4), listing(6), interfaceSource, nexthopSource]
+const keys = ['vrf', 'prefix', 'type', 'metric']
+
+/** Types of entries that are no routes of the operator's: the kernel makes them for every address. */
+const noise = new Set(['broadcast', 'multicast', 'anycast'])
+
+/** What the nexthops column says of a route that leads nowhere. */
+const dead: Readonly<Record<string, string>> = {
+  blackhole: 'Blackhole',
+  unreachable: 'Unreachable',
+  prohibit: 'Prohibited',
+  throw: 'Throw',
+}
+
+/** What a route has that was given no metric, in IPv4 and IPv6. */
+const usualMetrics: readonly unknown[] = [0, 1024]
+/** What the kernel gives to connected IPv6 networks, and FRR to every route. */
+const givenMetrics: readonly unknown[] = [256, 20]
+
+const nexthops: Column = {
+  head: 'Nexthops',
+  cell: ({ row }) => {
+    const nowhere = dead[String(row.type)]
+    const to = nowhere ?? (row.nexthops as readonly string[]).join(', ')
+    const isUsual = usualMetrics.includes(row.metric) || (!nowhere && givenMetrics.includes(row.metric))
+    // A route of last resort stands beside the one that is used: the metric tells them apart.
+    return isUsual ? to : `${to} (metric ${row.metric})`
+  },
+}
+
+const followed: Followed = {
+  hangsOn: 'link',
+  nameOf: (item, kind) => {
+    const dst = textOf(item, 'dst')!
+    if (noise.has(typeOf(item)) || isEverywhere(dst)) return undefined
+    const from = textOf(item, 'from')
+    return from === undefined ? prefixOf(dst, kind) : `${prefixOf(dst, kind)} from ${from}`
+  },
+  isOwn: (item) => textOf(item, 'protocol') === 'kernel' || textOf(item, 'dst') === 'default',
+  after,
+  rowsWith: ([, , interfaces, nexthops], listed) => {
+    const vrf = vrfOfTable(interfacesOf(interfaces ?? '[]'))
+    const objects = nexthopObjects(listed, nexthops)
+    return (prefix, items) => merged(items.map((item) => routeRow(item, { prefix, vrf, objects })))
+  },
+}
+
+/**
+ * Routes of every VRF. `origin`: the host owns the prefix, as an address of its own or as a connected
+ * network. A route for packets of certain sources alone has the prefix that `ip` gives it, `::/0 from
+ * 2001:db8::/48`: whoever looks for a route to everywhere does not take it for one. Left out is what the
+ * kernel has everywhere: multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10.
+ */
+export const route: Table = {
+  name: 'route',
+  sources,
+  fields: ['vrf', 'prefix', 'type', 'metric', 'origin', 'protocol', 'nexthops'],
+  types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
+  keys,
+  parse: parseWhole(followed, { sources, keys, needs: 2 }),
+  followed,
+  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+  called: (row) => `${row.prefix}${inVrf(String(row.vrf))}`,
+}
+
+/** The prefix of a route, out of its key (`keyOf`). */
+export function prefixInKey(key: string): string {
+  const begin = key.indexOf(' ') + 1
+  const end = key.indexOf(' ', begin)
+  return key.slice(begin, end < 0 ? undefined : end)
+}
+
+interface Around {
+  readonly prefix: string
+  readonly vrf: (table: string) => string
+  readonly objects: NexthopObjects
+}
+
+function routeRow(item: Item, { prefix, vrf, objects }: Around): Row {
+  const hops = hopsOf(item, objects)
+  const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : typeOf(item)
+  const protocol = textOf(item, 'protocol') ?? ''
+  const tos = textOf(item, 'tos')
+  return {
+    vrf: vrf(textOf(item, 'table') ?? 'main'),
+    prefix,
+    type,
+    metric: numberOf(item, 'metric') ?? 0,
+    origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(isVia)),
+    protocol,
+    nexthops: dead[type] ? [] : hops.map((hop) => hopText(hop, tos)).sort(byNature),
+  }
+}
+
+/** Before iproute2 5.0 the type stood without its key. */
+function typeOf(item: Item): string {
+  return textOf(item, 'type') ?? textOf(item, '') ?? 'unicast'
+}
+
+function isEverywhere(dst: string): boolean {
+  return dst.startsWith('127.') || dst === '::1' || /^fe[89ab][\da-f]:/i.test(dst)
+}
+
+function prefixOf(dst: string, kind: ObjectKind): string {
+  if (dst === 'default') return kind === 'ipv4-route' ? '0.0.0.0/0' : '::/0'
+  return dst.includes('/') ? dst : `${dst}/${kind === 'ipv4-route' ? 32 : 128}`
+}
+
+/**
+ * The routes to a prefix after the news of one. The kernel takes those of one table, TOS and metric for the
+ * same route, unless it was told to have them side by side. Of IPv6 it then says only what was added or taken
+ * away, or all that is left: that is read again. What is not there any more was listed after it went.
+ */
+function after(items: readonly Item[], { kind, op, item }: News): readonly Item[] | undefined {
+  const same = items.filter((one) => identity(one) === identity(item))
+  const equal = same.find((one) => pathOf(one).join() === pathOf(item).join())
+  const others = items.filter((one) => one !== equal)
+  if (op === 'gone') {
+    const ways = new Set(pathOf(item))
+    const isPart = kind === 'ipv6-route' && same.some((one) => pathOf(one).some((way) => ways.has(way)))
+    return equal || !isPart ? others : undefined
+  }
+  // Which of several was replaced is not said.
+  if (op === 'replaced')
+    return same.length > 1 ? undefined : [...items.filter((one) => !same.includes(one)), item]
+  if (equal || same.length === 0) return [...others, item]
+  return kind === 'ipv4-route' ? [...items, item] : undefined
+}
+
+function identity(item: Item): string {
+  return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
+}
+
+/** The ways that a route leads, without what is so only at the moment. */
+function pathOf(item: Item): string[] {
+  const what = `${typeOf(item)} ${textOf(item, 'protocol')}`
+  return hopsOf(item, new Map())
+    .map((hop) => `${what} ${hopText({ ...hop, flags: [] }, undefined)}`)
+    .sort()
+}
+
+function isVia(hop: Item): boolean {
+  return 'gateway' in hop || 'via' in hop
+}
+
+/** The next hops of a route: its own, or those that the object whose number it has stands for. */
+function hopsOf(item: Item, objects: NexthopObjects): Item[] {
+  const several = objectsOf(item, 'nexthops')
+  if (several.length > 0) return several
+  const id = numberOf(item, 'nhid')
+  if (id === undefined || 'dev' in item || isVia(item)) return [item]
+  return membersOf(id, objects.has(id) ? objects : nexthopObjects([item], undefined))
+}
+
+/** `10.9.2.2: swp2` or `swp2`, with what is unusual about it: `10.9.2.2: swp2 (linkdown)`. */
+function hopText(hop: Item, tos: string | undefined): string {
+  const gateway = textOf(hop, 'gateway') ?? textOf(objectOf(hop, 'via'), 'host')
+  const weight = numberOf(hop, 'weight') ?? 1
+  const notes: string[] = textsOf(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
+  if (weight !== 1) notes.push(`weight ${weight}`)
+  notes.push(...encapOf(hop))
+  if (tos) notes.push(`tos ${tos}`)
+  const known = [gateway, textOf(hop, 'dev')].filter((part) => part !== undefined).join(': ')
+  const id = numberOf(hop, 'id')
+  const to = known || (id === undefined ? '' : `nexthop ${id}`)
+  return notes.length > 0 ? `${to} (${notes.join(', ')})` : to
+}
+
+/** One way that a route leads, out of the text that `hopText` made of it. */
+export interface Nexthop {
+  /** undefined: the destination itself is asked for on the interface. */
+  readonly gateway?: string
+  readonly interface: string
+  /** Whether the kernel passes over it. */
+  readonly isDead: boolean
+  /** Whether it is for packets with a certain type of service alone. */
+  readonly isForTos: boolean
+  /** What the packets are wrapped in on this way. */
+  readonly encap?: string
+}
+
+/** Undefined where the interface is not said. */
+export function nexthopIn(text: string): Nexthop | undefined {
+  const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
+  if (name === undefined) return undefined
+  const all = notes?.split(', ') ?? []
+  const encap = all.find((note) => note.startsWith('encap '))
+  return {
+    ...(gateway ? { gateway } : {}),
+    interface: name,
+    isDead: all.includes('dead'),
+    isForTos: all.some((note) => note.startsWith('tos ')),
+    ...(encap === undefined ? {} : { encap }),
+  }
+}
+
+/**
+ * What packets are wrapped in on this way: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. An object of
+ * its own since iproute2 6.3; before that its keys stand among those of the route or of the next hop.
+ */
+function encapOf(hop: Item): string[] {
+  const own = objectOf(hop, 'encap')
+  const kind = textOf(own, 'encap_type')
+  const former = textOf(hop, 'encap')
+  const id = numberOf(own, 'id')
+  const to = kind ? textOf(own, 'dst') : textOf(hop, 'type' in hop ? 'dst#2' : 'dst')
+  if (kind === undefined && former === undefined) return []
+  return [['encap', kind ?? former, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
+}
+
+/**
+ * The kernel may hold several routes to one prefix with one metric, such as the same IPv6 network connected
+ * on two interfaces: one row with the nexthops of all of them.
+ */
+function merged(rows: readonly Row[]): Row[] {
+  const byKey = Map.groupBy(rows, (row) => keys.map((field) => row[field]).join(' '))
+  return [...byKey.values()].map((same) => ({
+    ...same[0]!,
+    origin: same.some((row) => row.origin === true),
+    protocol: [...new Set(same.map((row) => String(row.protocol)))].sort().join(' '),
+    nexthops: [...new Set(same.flatMap((row) => row.nexthops as readonly string[]))].sort(byNature),
+  }))
+}
+
+function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
+  return {
+    name: `${family}-routes`,
+    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${THEN} [count] [json]`,
+    summary: `IPv${version} routes; of an address, all that cover it; of a prefix, those to just that; origin: the host's own`,
+    columns: [
+      column('Origin', 'origin'),
+      column('VRF', 'vrf'),
+      column('Prefix', 'prefix'),
+      hostname,
+      nexthops,
+      lastChanged,
+    ],
+    filter: (args) => asked(args, version),
+  }
+}
+
+function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean {
+  const prefix = prefixArgument(args, version)
+  const address = word(args, 'ip')
+  const exact = address === undefined
+  // The default route would cover it, and is never taken.
+  if (!exact && isEverywhere(canonicalIp(address)))
+    throw new Error(`no route leads to ${address}, which stays on a host or a link, so nothing was looked up`)
+  const vrf = nameAsked(args, 'vrf')
+  const separator = version === 4 ? '.' : ':'
+  return ({ row }) =>
+    String(row.prefix).includes(separator) &&
+    vrf(row.vrf) &&
+    (args.origin !== true || row.origin === true) &&
+    (!prefix || routeFits(prefix, exact, String(row.prefix)))
+}
+
+function routeFits(asked: Prefix, exact: boolean, text: string): boolean {
+  const prefix = parsePrefix(text.split(' ')[0]!)
+  return prefix !== undefined && covers(prefix, asked) && (!exact || prefix.length === asked.length)
+}

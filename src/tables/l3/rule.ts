@@ -1,0 +1,117 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { THEN } from '../core/filters.ts'
+import { type Item, itemsOf, numberOf, textOf } from '../core/json.ts'
+import type { Row, Show, Source, Table } from '../core/table.ts'
+
+/** The kernel tells of each change: reading them again is for what was missed. */
+const sources: readonly Source[] = ([4, 6] as const).map((version) => ({
+  argv: ['ip', `-${version}`, '-d', '-j', 'rule', 'show'],
+  triggers: ['rule'],
+  isAnnounced: true,
+}))
+const keys = ['version', 'priority', 'packets', 'action']
+
+/** Which packets look for their route in which table: policy routing, in the order of the priorities. */
+export const rule: Table = {
+  name: 'rule',
+  sources,
+  fields: ['version', 'priority', 'packets', 'action', 'protocol'],
+  types: { integer: ['version', 'priority'] },
+  keys,
+  parse: (outputs) =>
+    distinct(
+      keys,
+      outputs.flatMap((output, i) =>
+        output === undefined
+          ? []
+          : itemsOf(output, sources[i]!.argv, ['src']).map((item) => ruleRow(item, i === 0 ? 4 : 6)),
+      ),
+    ),
+  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+}
+
+/** Whether a rule is one of those that the kernel makes: all packets look into these tables. */
+export function isKernels({ packets, action }: Row): boolean {
+  return packets === 'from all' && /^lookup (local|main|default|\[l3mdev-table\])$/.test(String(action))
+}
+
+function ruleRow(item: Item, version: 4 | 6): Row {
+  return {
+    version,
+    priority: numberOf(item, 'priority') ?? 0,
+    packets: packetsOf(item),
+    action: actionOf(item),
+    protocol: textOf(item, 'protocol') ?? null,
+  }
+}
+
+/** What else a rule may ask for: its keys, by the words that `ip rule` has for them. */
+const CONDITIONS: Readonly<Record<string, string>> = {
+  ...{ tos: 'tos', dscp: 'dscp', fwmark: 'fwmark', iif: 'iif', oif: 'oif', ipproto: 'ipproto' },
+  ...{ uid_start: 'uidrange', sport: 'sport', sport_start: 'sport', dport: 'dport', dport_start: 'dport' },
+  ...{ tun_id: 'tun_id', flowlabel: 'flowlabel' },
+}
+/** What stands behind a value: the end of a range, or a mask. */
+const ENDS: Readonly<Record<string, readonly [sign: string, field: string]>> = {
+  uid_start: ['-', 'uid_end'],
+  sport_start: ['-', 'sport_end'],
+  dport_start: ['-', 'dport_end'],
+  fwmark: ['/', 'fwmask'],
+  sport: ['/', 'sport_mask'],
+  dport: ['/', 'dport_mask'],
+  dscp: ['/', 'dscp_mask'],
+  flowlabel: ['/', 'flowlabel_mask'],
+}
+/** Masks that leave nothing out: `ip` has them in JSON alone. */
+const WHOLE: Readonly<Record<string, number>> = {
+  sport: 0xffff,
+  dport: 0xffff,
+  dscp: 0x3f,
+  flowlabel: 0xfffff,
+}
+
+/** `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`, as `ip rule` prints it. */
+function packetsOf(item: Item): string {
+  const prefix = (field: 'src' | 'dst') => {
+    const length = numberOf(item, `${field}len`)
+    return `${textOf(item, field)}${length === undefined ? '' : `/${length}`}`
+  }
+  const others = Object.entries(CONDITIONS).flatMap(([field, word]) => {
+    const value = scalar(item[field])
+    const [sign = '', end = ''] = ENDS[field] ?? []
+    const last = Number(scalar(item[end])) === WHOLE[field] ? undefined : scalar(item[end])
+    return value === undefined ? [] : [`${word} ${value}${last === undefined ? '' : `${sign}${last}`}`]
+  })
+  const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
+  return [from, ...(textOf(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...others].join(' ')
+}
+
+function actionOf(item: Item): string {
+  const table = textOf(item, 'table')
+  const unless = (word: string, field = word) => (field in item ? ` ${word} ${scalar(item[field])}` : '')
+  if (table !== undefined)
+    return `lookup ${table}${unless('suppress_prefixlength', 'suppress_prefixlen')}${unless('suppress_ifgroup')}`
+  if ('l3mdev' in item) return 'lookup [l3mdev-table]'
+  const to = scalar(item.goto)
+  return to === undefined ? (textOf(item, 'action') ?? 'nop') : `goto ${to}`
+}
+
+const scalar = (value: unknown) =>
+  typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
+
+function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
+  return {
+    name: `${family}-rules`,
+    usage: `show ${family} rules ${THEN} [count] [json]`,
+    summary: `which IPv${version} packets look for their route in which table`,
+    columns: [
+      column('Priority', 'priority', '0'),
+      hostname,
+      column('Packets', 'packets'),
+      column('Action', 'action'),
+      lastChanged,
+    ],
+    filter: () => (stored) => stored.row.version === version,
+  }
+}

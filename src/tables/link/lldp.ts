@@ -1,0 +1,117 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { nameAsked, THEN } from '../core/filters.ts'
+import { type Item, jsonOf, objectsOf, textOf, unexpected } from '../core/json.ts'
+import { EVERY_OTHER, scriptSource } from '../core/script.ts'
+import type { Row, Table } from '../core/table.ts'
+
+/**
+ * json0 is the form that lldpd's manual promises to keep: every value a list of objects. An lldpcli before
+ * 0.9.8 does not know it, and prints for people; it is asked for `json` then.
+ */
+const source = scriptSource(
+  'lldpcli',
+  `command -v lldpcli >/dev/null || exit 127
+out=$(lldpcli -f json0 show neighbors) || exit
+case $out in
+  *'{'*) printf '%s\\n' "$out" ;;
+  *) exec lldpcli -f json show neighbors ;;
+esac`,
+  {
+    ...EVERY_OTHER,
+    // lldpd waits for a second before it acts on what the kernel says of links.
+    hangsOn: { table: 'link', ms: 1100 },
+    // A neighbour is heard when it speaks, and that may be long after the link came up.
+    watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
+  },
+)
+const named = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
+const keys = ['interface', 'peerHostname', 'peerInterface']
+
+/** Who is at the other end of the cable, as lldpd heard it. */
+export const lldp: Table = {
+  name: 'lldp',
+  sources: [source],
+  fields: keys,
+  keys,
+  parse: ([output]) => (output === undefined ? [] : distinct(keys, lldpRows(output))),
+  shows: [
+    {
+      name: 'lldp',
+      usage: `show lldp [<remote-physical-interface>] ${THEN} [count] [json]`,
+      summary: 'neighbours at the other end of the cable, by LLDP',
+      columns: [
+        hostname,
+        column('Interface', 'interface'),
+        column('Peer Hostname', 'peerHostname'),
+        column('Peer Interface', 'peerInterface'),
+        lastChanged,
+      ],
+      filter: (args) => {
+        const name = nameAsked(args, 'remote-physical-interface')
+        return ({ row }) => name(row.interface)
+      },
+    },
+  ],
+}
+
+function lldpRows(output: string): Row[] {
+  const answer = jsonOf(output, named)
+  if (typeof answer !== 'object' || answer === null || !('lldp' in answer))
+    throw unexpected(named, 'JSON without the list "lldp"')
+  const interfaces = itemsIn(answer.lldp).flatMap((part) => namedIn(part.interface, 'port'))
+  const rows = interfaces.flatMap((heard) => {
+    const name = textIn(heard.name)
+    const chassis = namedIn(heard.chassis, 'id')[0] ?? {}
+    const peerName = peerHostname(chassis)
+    if (name === '' || peerName === '') return []
+    return [{ interface: name, peerHostname: peerName, peerInterface: peerInterface(objectIn(heard.port)) }]
+  })
+  if (rows.length === 0 && interfaces.length > 0)
+    throw unexpected(
+      named,
+      `neighbours without a name or a chassis (${JSON.stringify(interfaces[0]).slice(0, 60)})`,
+    )
+  return rows
+}
+
+/** A neighbour need not tell its name; its chassis is always identified. */
+function peerHostname(chassis: Item): string {
+  return textIn(chassis.name) || textIn(chassis.id)
+}
+
+/**
+ * Most switches give the interface's name as the port's identity, some (SONiC) as an identity of their own
+ * making. Hosts give a MAC address, and others a number, with the name as description; elsewhere that is what
+ * an operator wrote there.
+ */
+function peerInterface(port: Item): string {
+  const id = textIn(port.id)
+  const type = textOf(objectIn(port.id), 'type')
+  const isName = type === 'ifname' || (type === 'local' && /[g-z]/i.test(id) && !/^0x/i.test(id))
+  return isName ? id : textIn(port.descr) || id
+}
+
+/** What json0 has as a list of objects, and json as an object if there is one of it. */
+function itemsIn(value: unknown): Item[] {
+  const list: unknown[] = Array.isArray(value) ? value : [value]
+  return objectsOf({ list }, 'list')
+}
+
+function objectIn(value: unknown): Item {
+  return itemsIn(value)[0] ?? {}
+}
+
+/** Where json0 has an object with a `name`, json has one under its name; `known`: a field that each has. */
+function namedIn(value: unknown, known: string): Item[] {
+  return itemsIn(value).flatMap((item) => {
+    if (known in item || 'name' in item) return [item]
+    return Object.entries(item).flatMap(([name, one]) => itemsIn(one).map((inner) => ({ name, ...inner })))
+  })
+}
+
+/** `"text"`, `{"value": "text"}`, or a list of them, of which the first counts. */
+function textIn(field: unknown): string {
+  const first: unknown = Array.isArray(field) ? field[0] : field
+  return typeof first === 'string' ? first : (textOf(objectIn(first), 'value') ?? '')
+}

@@ -1,0 +1,228 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
+import { unexpected } from '../core/json.ts'
+import { scriptSource } from '../core/script.ts'
+import type { Arguments, Change, Happening, Row, StoredRow, Table } from '../core/table.ts'
+import { lldp } from './lldp.ts'
+
+/**
+ * Interfaces with hardware behind them. Carrier and speed cannot be read while one is shut down, hence `-s`,
+ * and the state that the kernel gives it, which always can.
+ */
+const linkSource = scriptSource(
+  'ports',
+  `cd /sys/class/net || exit 0
+for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
+[ $# = 0 ] || grep -sH . "$@"
+[ $? -le 2 ]`,
+  { triggers: ['link'], isAnnounced: true },
+)
+
+/**
+ * Two runs of ethtool a port (1 ms each of a processor, and of a module's slow bus some more), so once a
+ * minute: that a cable was plugged is told by the link at once. On the words of the refusal hangs what is
+ * known: a cage that is empty does not answer, a port without a cage does not support the question.
+ */
+const moduleSource = scriptSource(
+  'modules',
+  `command -v ethtool >/dev/null || exit 0
+cd /sys/class/net || exit 0
+for port in *; do
+  [ -e "$port/device" ] || continue
+  echo "port $port"
+  ethtool "$port" 2>/dev/null | grep -E '^\\s*(Auto-negotiation|Port):'
+  ethtool -m "$port" 2>&1 | grep -E '^\\s*(Identifier|Connector|Transceiver type|Length .*|Vendor name|Vendor PN|Vendor SN)\\s*:|rror:|annot|not supported'
+done
+:`,
+  { oneIn: 4 },
+)
+
+const keys = ['interface']
+
+/**
+ * Physical ports. `module` is what is in the cage: its type, `empty`, `RJ45`, or null where a port cannot
+ * tell.
+ */
+export const port: Table = {
+  name: 'port',
+  sources: [linkSource, moduleSource],
+  fields: [
+    ...['interface', 'state', 'speed', 'autoneg', 'module', 'vendor', 'model', 'serial'],
+    ...['transceiver', 'connector', 'length'],
+  ],
+  keys,
+  parse: ([links, modules]) => distinct(keys, portRows(links ?? '', modules ?? '')),
+  shows: [
+    {
+      name: 'interfaces-physical',
+      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${THEN} [count] [json]`,
+      summary: 'physical ports: their speed, and the modules plugged into them; who is at the other end',
+      columns: [
+        hostname,
+        column('Interface', 'interface'),
+        column('State', 'state'),
+        column('Speed', 'speed', '-'),
+        column('AutoNeg', 'autoneg', '-'),
+        column('Module', 'module', '-'),
+        column('Vendor', 'vendor', '-'),
+        column('Model', 'model', '-'),
+        lastChanged,
+      ],
+      views: {
+        peer: {
+          completedBy: [lldp],
+          columns: [
+            hostname,
+            column('Interface', 'interface'),
+            column('Peer Hostname', 'peerHostname', '-'),
+            column('Peer Interface', 'peerInterface', '-'),
+            column('State', 'state'),
+            { head: 'Message', cell: ({ row }) => aboutPeer(row) },
+          ],
+        },
+        module: {
+          columns: [
+            hostname,
+            column('Interface', 'interface'),
+            column('Module', 'module', '-'),
+            column('Vendor', 'vendor', '-'),
+            column('Model', 'model', '-'),
+            column('Serial', 'serial', '-'),
+            column('Transceiver', 'transceiver', '-'),
+            column('Connector', 'connector', '-'),
+            column('Length', 'length', '-'),
+            lastChanged,
+          ],
+        },
+      },
+      filter: asked,
+    },
+  ],
+  happening,
+}
+
+function asked(args: Arguments): (stored: StoredRow) => boolean {
+  const name = nameAsked(args, 'physical-port')
+  const lower = (text: unknown) => (typeof text === 'string' ? text.toLowerCase() : undefined)
+  const vendor = lower(word(args, 'vendor'))
+  const model = lower(word(args, 'model'))
+  return ({ row }) =>
+    name(row.interface) &&
+    isAsked(vendor, lower(row.vendor)) &&
+    isAsked(model, lower(row.model)) &&
+    (!args.empty || row.module === 'empty') &&
+    (!args.plugged || (row.module !== 'empty' && row.module !== null))
+}
+
+/** Why nobody is known at the other end. */
+function aboutPeer(row: Row): string {
+  if (row.peerHostname) return ''
+  return row.module === 'empty' ? 'Port cage empty' : 'Peer port unknown'
+}
+
+function portRows(links: string, modules: string): Row[] {
+  const facts = modulesOf(modules)
+  const ports = new Map<string, Map<string, string>>()
+  for (const line of linesOf(links)) {
+    const parts = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
+    if (!parts) throw unexpected(['the ports'], `no state of a port but "${line.slice(0, 60)}"`)
+    const values = ports.get(parts[1]!) ?? new Map<string, string>()
+    ports.set(parts[1]!, values.set(parts[2]!, parts[3]!))
+  }
+  return [...ports].map(([name, values]) => {
+    const up = values.get('carrier') === '1'
+    const { silent, ...told } = facts.get(name) ?? {}
+    return {
+      interface: name,
+      state: up ? 'up' : 'down',
+      speed: speedOf(Number(values.get('speed'))),
+      autoneg: null,
+      // Some cables and drivers give no answer either: a link that is up proves that there is something.
+      module: silent !== undefined && !up ? 'empty' : null,
+      vendor: null,
+      model: null,
+      serial: null,
+      transceiver: null,
+      connector: null,
+      length: null,
+      ...told,
+    }
+  })
+}
+
+/** @param megabits per second, as the kernel has them; -1 or nothing where there is no link */
+function speedOf(megabits: number): string | null {
+  if (!(megabits > 0)) return null
+  return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
+}
+
+/**
+ * What ethtool says of each port, where it says anything; `silent`: its words where the cage does not answer.
+ */
+function modulesOf(output: string): Map<string, Record<string, string>> {
+  const ports = new Map<string, Record<string, string>>()
+  let facts: Record<string, string> = {}
+  for (const line of linesOf(output)) {
+    const start = /^port (\S+)$/.exec(line)
+    const value = /^\s*([^:]+?)\s*:\s*(.*?)\s*$/.exec(line)
+    if (start) {
+      facts = {}
+      ports.set(start[1]!, facts)
+    } else if (ports.size === 0) throw unexpected(['ethtool'], `no port but "${line.slice(0, 60)}"`)
+    else if (value) note(facts, value[1]!, value[2]!)
+  }
+  return ports
+}
+
+function note(facts: Record<string, string>, name: string, value: string): void {
+  const fields: Readonly<Record<string, string>> = {
+    'Vendor name': 'vendor',
+    'Vendor PN': 'model',
+    'Vendor SN': 'serial',
+  }
+  const field = fields[name]
+  if (field !== undefined) {
+    if (value !== '') facts[field] = value
+  } else if (name === 'Auto-negotiation') facts.autoneg = value
+  else if (name === 'Port') {
+    if (/twisted pair/i.test(value)) facts.module ??= 'RJ45'
+  } else if (name === 'Identifier') facts.module = kindOf(value)
+  else if (name === 'Connector') facts.connector = kindOf(value)
+  // What it is capable of has several lines; the first is what it is bought for.
+  else if (name === 'Transceiver type') facts.transceiver ??= value
+  // One line for each kind of fibre; most are 0.
+  else if (name.startsWith('Length ')) {
+    if (/^[1-9]/.test(value)) facts.length ??= value
+  } else if (EMPTY.test(value)) facts.silent = value
+}
+
+/**
+ * What an empty cage's driver says (ENXIO, ENODEV, EIO ...). A port without a cage does not know the
+ * question.
+ */
+const EMPTY =
+  /no such device|input\/output error|remote i\/o|no data available|not present|unplugged|no module/i
+
+/** `QSFP28` of `0x11 (QSFP28)`, without what stands in parentheses inside those. */
+function kindOf(identifier: string): string {
+  const inside = /\((.*)\)/.exec(identifier)?.[1] ?? identifier
+  return inside.replace(/\s*\(.*\)/, '')
+}
+
+function linesOf(output: string): string[] {
+  return output.split('\n').filter((line) => line !== '')
+}
+
+function happening(change: Change): Happening | undefined {
+  const name = told(change.after, 'interface')
+  const module = changed(change, 'module')
+  if (name === undefined || !module) return undefined
+  const tell = teller('Port', `PORT: ${clipped(change.hostname)} ${name}`, name)
+  const details = ['vendor', 'model', 'serial'].flatMap((field) => told(change.after, field) ?? []).join(' ')
+  if (module.to === 'empty') return tell('WARNING', `unplugged: the ${module.from} module is gone`)
+  const what = `${module.to} module${details ? ` (${details})` : ''}`
+  if (module.from === 'empty') return tell('INFO', `plugged: ${what}`, true)
+  return tell('INFO', `another module is plugged: ${what} for ${module.from}`)
+}

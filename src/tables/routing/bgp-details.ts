@@ -1,0 +1,116 @@
+import { distinct } from '../core/dedupe.ts'
+import { answersOf, daemonSource, vrfIn } from '../core/frr.ts'
+import { type Item, isItem, numberOf, objectOf, textOf, unexpected } from '../core/json.ts'
+import type { Row, Table } from '../core/table.ts'
+import { reasonIn } from './bgp-sessions.ts'
+
+/**
+ * Asked each minute only: of 300 sessions bgpd needs 32 ms for it, and 8 ms for the summary (measured: FRR
+ * 8.4.4, three address families each).
+ */
+const source = daemonSource('bgpd', 'show bgp vrf all neighbors json', { oneIn: 4 })
+const keys = ['vrf', 'peerName']
+
+/**
+ * What both ends of a BGP session have to agree on, and what became of it so far. A table of its own, which
+ * completes the rows of `bgp`: it is read more rarely. Times that two ends agreed on (`holdTime`,
+ * `keepalive`), those that are configured here and `stalePathTimes` are seconds; `lastReset` is seconds since
+ * the epoch. Families are null where no OPEN message has told of them.
+ */
+export const bgpDetails: Table = {
+  name: 'bgp-details',
+  sources: [source],
+  fields: [
+    ...keys,
+    ...['routerId', 'peerRouterId', 'localAddress', 'peerAddress', 'holdTime', 'keepalive'],
+    ...['configuredHoldTime', 'configuredKeepalive', 'sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+    ...['timesEstablished', 'timesDropped', 'lastReset', 'lastResetReason', 'bfd'],
+  ],
+  types: {
+    integer: [
+      'holdTime',
+      'keepalive',
+      'configuredHoldTime',
+      'configuredKeepalive',
+      'timesEstablished',
+      'timesDropped',
+      'lastReset',
+    ],
+    list: ['sentFamilies', 'receivedFamilies', 'stalePathTimes'],
+  },
+  keys,
+  // FRR tells how long ago that was, in whole seconds.
+  approximate: { lastReset: 5 },
+  parse: ([output], at = Date.now()) =>
+    distinct(
+      keys,
+      answersOf(output, source).flatMap((answer) => {
+        const vrfs = answer.value
+        if (!isItem(vrfs)) throw unexpected(source.argv, 'JSON that is not an object of VRFs')
+        return Object.keys(vrfs).flatMap((name) => {
+          const neighbors = objectOf(vrfs, name)
+          const vrf = vrfIn(answer, name)
+          return Object.keys(neighbors)
+            .filter((peerName) => isItem(neighbors[peerName]))
+            .map((peerName) => ({ vrf, peerName, ...detailsOf(objectOf(neighbors, peerName), at) }))
+        })
+      }),
+    ),
+  shows: [],
+}
+
+function detailsOf(peer: Item, at: number): Row {
+  const seconds = (field: string) => secondsOf(numberOf(peer, field))
+  const capabilities = objectOf(peer, 'neighborCapabilities').multiprotocolExtensions
+  const restart = objectOf(peer, 'gracefulRestartInfo')
+  const up = textOf(peer, 'bgpState') === 'Established'
+  const sinceReset = withDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
+  return {
+    routerId: known(peer, 'localRouterId'),
+    peerRouterId: known(peer, 'remoteRouterId'),
+    localAddress: known(peer, 'hostLocal'),
+    peerAddress: known(peer, 'hostForeign'),
+    holdTime: up ? seconds('bgpTimerHoldTimeMsecs') : null,
+    keepalive: up ? seconds('bgpTimerKeepAliveIntervalMsecs') : null,
+    configuredHoldTime: seconds('bgpTimerConfiguredHoldTimeMsecs'),
+    configuredKeepalive: seconds('bgpTimerConfiguredKeepAliveIntervalMsecs'),
+    sentFamilies: familiesIn(capabilities, /^advertised/),
+    receivedFamilies: familiesIn(capabilities, /received$/i),
+    stalePathTimes: Object.keys(restart).flatMap((family) => {
+      const time = numberOf(objectOf(objectOf(restart, family), 'timers'), 'stalePathTimer')
+      return time === undefined ? [] : [`${family}: ${time}`]
+    }),
+    timesEstablished: numberOf(peer, 'connectionsEstablished') ?? null,
+    timesDropped: numberOf(peer, 'connectionsDropped') ?? null,
+    lastReset: sinceReset === null ? null : Math.round(at / 1000 - sinceReset),
+    lastResetReason: reasonIn(peer) ?? null,
+    bfd: textOf(objectOf(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
+  }
+}
+
+/**
+ * FRR up to 10.5 leaves the days out of how long ago a session was reset: they are those for which it is up.
+ * Days for which it was down are not known. All in seconds.
+ */
+function withDays(sinceReset: number | null, up: number): number | null {
+  // A connection that collided with it may have been reset just after it came up.
+  const [day, after] = [86_400, 60]
+  if (sinceReset === null) return null
+  return sinceReset + day * Math.max(0, Math.ceil((up - after - sinceReset) / day))
+}
+
+const secondsOf = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
+
+/** An address, or null where FRR writes that it knows none. */
+function known(peer: Item, field: string): string | null {
+  const text = textOf(peer, field)
+  return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
+}
+
+/** The families that one side has told the other of: `advertisedAndReceived`, or one of the two. */
+function familiesIn(capabilities: unknown, told: RegExp): string[] | null {
+  if (!isItem(capabilities)) return null
+  return Object.keys(capabilities).filter((family) =>
+    Object.keys(objectOf(capabilities, family)).some((how) => told.test(how)),
+  )
+}

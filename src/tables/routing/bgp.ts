@@ -1,0 +1,109 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { inVrf, told } from '../core/event-builder.ts'
+import { nameAsked, THEN, word } from '../core/filters.ts'
+import type { Arguments, Column, Row, StoredRow, Table } from '../core/table.ts'
+import { bgpDetails } from './bgp-details.ts'
+import { bgpHappening } from './bgp-events.ts'
+import { failedSource, otherPrefixes, reasonsOf, sessionsOf, summarySource } from './bgp-sessions.ts'
+
+const keys = ['vrf', 'peerName']
+
+const session: readonly Column[] = [
+  hostname,
+  { head: 'Neighbor', cell: ({ row }) => peerText(row) },
+  column('VRF', 'vrf'),
+  column('ASN', 'asn'),
+  column('Peer ASN', 'peerAsn'),
+]
+
+/**
+ * How many prefixes each session has received. A table of its own, which completes the rows of `bgp`: the
+ * numbers change with every route in the network, and as part of the session they would make its
+ * `Last Changed` meaningless and hide the changes of its state among them.
+ */
+export const bgpPrefixes: Table = {
+  name: 'bgp-prefixes',
+  sources: [summarySource],
+  fields: [...keys, 'pfxRx', 'prefixes'],
+  types: { list: ['prefixes'] },
+  keys,
+  parse: ([output]) =>
+    distinct(
+      keys,
+      sessionsOf(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
+    ),
+  shows: [],
+}
+
+/**
+ * BGP sessions. `state` is `established`, `shut down` (by configuration) or `failed`: a session that is not
+ * established goes through Idle, Connect and Active every few seconds, which is no news. `reason` is why it
+ * failed, in the words of FRR.
+ */
+export const bgp: Table = {
+  name: 'bgp',
+  sources: [summarySource, failedSource],
+  fields: [...keys, 'peerHostname', 'asn', 'peerAsn', 'state', 'reason'],
+  types: { integer: ['asn', 'peerAsn'] },
+  keys,
+  parse: ([output, failed]) => {
+    const reasonOf = reasonsOf(failed)
+    return distinct(
+      keys,
+      sessionsOf(output).map(({ pfxRx, prefixes, ...session }) => ({
+        ...session,
+        reason: session.state === 'failed' ? (reasonOf(session.vrf, session.peerName) ?? null) : null,
+      })),
+    )
+  },
+  shows: [
+    {
+      name: 'bgp',
+      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${THEN} [count] [json]`,
+      summary: 'BGP sessions: peers, AS numbers and received prefixes (IPv4/IPv6/EVPN)',
+      columns: [
+        ...session,
+        {
+          head: 'PfxRx',
+          cell: ({ row }) => (row.state === 'established' ? prefixText(row) : stateText(row)),
+        },
+        lastChanged,
+      ],
+      changes: [...session, { head: 'State', cell: ({ row }) => stateText(row) }],
+      completedBy: [bgpPrefixes, bgpDetails],
+      filter: asked,
+    },
+  ],
+  called: (row) => `${peerText(row)}${inVrf(String(row.vrf))}`,
+  happening: bgpHappening,
+}
+
+/** A neighbour is asked for by its interface or address, its host name, or as the screen has it. */
+function asked(args: Arguments): (stored: StoredRow) => boolean {
+  const session = nameAsked(args, 'bgp-session')
+  const vrf = nameAsked(args, 'vrf')
+  const asn = word(args, 'number-asn')
+  if (asn !== undefined && !/^\d{1,10}$/.test(asn))
+    throw new Error(`"${asn}" is not an AS number such as 65020, so nothing was looked up`)
+  return ({ row }) =>
+    [row.peerName, row.peerHostname, peerText(row)].some(session) &&
+    vrf(row.vrf) &&
+    (asn === undefined || [row.asn, row.peerAsn].includes(Number(asn)))
+}
+
+function peerText(row: Row): string {
+  return row.peerHostname ? `${row.peerName}(${row.peerHostname})` : String(row.peerName)
+}
+
+/** `7/-/24` is IPv4, IPv6 and EVPN; a session may have others, such as VPNs, alone or beside them. */
+function prefixText(row: Row): string {
+  const others = otherPrefixes(row.prefixes)
+  const first = told(row, 'pfxRx') ?? '-'
+  return others.length > 0 && /^[-/]+$/.test(first) ? others.join(', ') : [first, ...others].join(', ')
+}
+
+function stateText(row: Row): string {
+  const state = told(row, 'state') ?? '-'
+  return row.reason ? `${state} (${told(row, 'reason')})` : state
+}

@@ -1,0 +1,112 @@
+import { column, hostname, lastChanged } from '../core/columns.ts'
+import { distinct } from '../core/dedupe.ts'
+import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
+import type { Arguments, Change, Column, Happening, Row, StoredRow, Table } from '../core/table.ts'
+import { interfacesOf2, interfacesOf3, ospfSources } from './ospf-interfaces.ts'
+import { ospfPeers } from './ospf-peers.ts'
+
+const keys = ['interface', 'daemon']
+const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
+
+const ownColumns: readonly Column[] = [
+  hostname,
+  column('Interface', 'interface'),
+  column('Area', 'area', '-'),
+  { head: 'Type', cell: ({ row }) => `${row.type}${isVersion3(row) ? ' (v3)' : ''}` },
+  column('State', 'state'),
+]
+
+/**
+ * Interfaces that speak OSPF, with their neighbours. `daemon` is who speaks it: ospfd, an instance of it
+ * (`ospfd-1`), or ospf6d for version 3. `state` is that of the neighbours, or says why there is none.
+ * Intervals are seconds. The three lists of neighbours have the same order.
+ */
+export const ospf: Table = {
+  name: 'ospf',
+  sources: [interfaces, neighbors, interfaces6, neighbors6],
+  fields: [
+    ...[...keys, 'vrf', 'area', 'type', 'state', 'neighbors', 'neighborStates', 'neighborAddresses'],
+    ...['routerId', 'address', 'cost', 'mtu', 'helloInterval', 'deadInterval', 'passive'],
+  ],
+  types: {
+    integer: ['cost', 'mtu', 'helloInterval', 'deadInterval'],
+    boolean: ['passive'],
+    list: ['neighbors', 'neighborStates', 'neighborAddresses'],
+  },
+  keys,
+  parse: ([own, heard, own6, heard6]) =>
+    distinct(keys, [...interfacesOf2(own, heard), ...interfacesOf3(own6, heard6)]),
+  shows: [
+    {
+      name: 'ospf',
+      usage: `show ospf [<remote-interface>] [area <area-id>] ${THEN} [count] [json]`,
+      summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
+      columns: [
+        ...ownColumns,
+        column('Peer Hostname', 'peerHostname', '-'),
+        column('Peer Interface', 'peerInterface', '-'),
+        lastChanged,
+      ],
+      changes: ownColumns,
+      relates: { fields: ['peerHostname', 'peerInterface'], to: ospfPeers },
+      filter: asked,
+    },
+  ],
+  happening,
+}
+
+const isVersion3 = ({ daemon }: Row) => String(daemon).endsWith('ospf6d')
+
+function asked(args: Arguments): (stored: StoredRow) => boolean {
+  const name = nameAsked(args, 'remote-interface')
+  const text = word(args, 'area-id')
+  const area = text === undefined ? undefined : areaOf(text)
+  return ({ row }) => name(row.interface) && isAsked(area, row.area)
+}
+
+/** An area may be typed as a number: 1 is 0.0.0.1. */
+function areaOf(text: string): string {
+  if (/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return text
+  if (!/^\d{1,10}$/.test(text) || Number(text) > 0xffff_ffff)
+    throw new Error(`"${text}" is not an area such as 0.0.0.1 or 1, so nothing was looked up`)
+  return [24, 16, 8, 0].map((shift) => (Number(text) >>> shift) & 255).join('.')
+}
+
+const FULL = 'Full'
+
+/** Neighbours that are lost, or no more fully adjacent, and those that come back. */
+function happening(change: Change): Happening | undefined {
+  const name = told(change.after ?? change.before, 'interface')
+  const daemon = told(change.after ?? change.before, 'daemon')
+  if (name === undefined || daemon === undefined || !change.before) return undefined
+  const before = adjacencies(change.before)
+  const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
+  const version = daemon.endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
+  const tell = teller('OSPF', `${version}: ${clipped(change.hostname)} ${name}`, `${daemon} ${name}`)
+  if (!change.after) {
+    const why = `${daemon} does not run any more, or the interface was taken out of its configuration`
+    return full.length > 0
+      ? tell('WARNING', `is gone; it had the neighbor ${clipped(full.join(', '))}: ${why}`)
+      : tell('INFO', 'is gone; it had no neighbor', true)
+  }
+  const now = adjacencies(change.after)
+  const lost = full.filter((id) => now.get(id) !== FULL)
+  if (lost.length > 0) {
+    const states = lost.map(
+      (id) => `${id} (${now.has(id) ? `from ${FULL} to ${now.get(id)}` : 'not heard any more'})`,
+    )
+    const down = changed(change, 'state')?.to === 'Down' ? ', as the interface is down' : ''
+    return tell('ERROR', `neighbor lost: ${clipped(states.join(', '))}${down}`)
+  }
+  const found = [...now].filter(([id, state]) => state === FULL && before.get(id) !== FULL).map(([id]) => id)
+  return found.length > 0
+    ? tell('INFO', `neighbor is ${FULL}: ${clipped(found.join(', '))}`, true)
+    : undefined
+}
+
+/** The states of a row's neighbours by their router ids. */
+function adjacencies(row: Row): Map<string, string> {
+  const [ids, states] = [row.neighbors, row.neighborStates].map((list) => (Array.isArray(list) ? list : []))
+  return new Map(ids!.map((id, i) => [String(id), String(states![i])]))
+}

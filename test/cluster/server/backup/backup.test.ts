@@ -1,0 +1,344 @@
+import { execFileSync } from 'node:child_process'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gunzipSync, gzipSync } from 'node:zlib'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import type { LabServer } from '../../../../lab/cluster/server.ts'
+import { readSecrets } from '../../../../src/config/secrets.ts'
+import { backupName, backupsOf } from '../../../../src/server/backup/files.ts'
+import { makeRoom, outdated } from '../../../../src/server/backup/retention.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { adminOf } from '../../../support/admin.ts'
+import { Remembering, runOn, spawnOn } from '../../../support/backups.ts'
+import { TestCluster } from '../../../support/cluster.ts'
+import { smallDisk } from '../../../support/small-disk.ts'
+import { until } from '../../../support/until.ts'
+
+const DAY_MS = 86_400_000
+
+describe('what is kept', () => {
+  const file = (ageMs: number) => {
+    const time = Date.now() - ageMs
+    return {
+      path: `/b/${ageMs}`,
+      name: backupName('master', time),
+      role: 'master' as const,
+      time,
+      bytes: 100,
+    }
+  }
+
+  test('is so many, and none that is too old but the newest', () => {
+    const files = [3, 4, 5, 9].map((days) => file(days * DAY_MS))
+    const gone = (keep: number, days: number) =>
+      outdated(files, { keep, maxAgeMs: days * DAY_MS }, Date.now() + 1).map(({ path }) => path)
+    expect(gone(9, 30)).toEqual([])
+    expect(gone(3, 30)).toEqual([files[3]!.path])
+    expect(gone(9, 4)).toEqual(files.slice(1).map(({ path }) => path))
+    expect(gone(9, 1)).toEqual(files.slice(1).map(({ path }) => path))
+  })
+
+  test('makes room, the oldest first, and is not touched where that would not help', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'k-'))
+    const files = [1, 2, 3].map((days) => ({ ...file(days * DAY_MS), path: join(folder, String(days)) }))
+    for (const { path } of files) writeFileSync(path, 'x')
+    const need = (bytes: number) => makeRoom([{ folder, bytes }], files, async () => 1000)
+    expect(await need(1000)).toEqual([])
+    expect(await need(1050)).toEqual([files[2]])
+    writeFileSync(files[2]!.path, 'x')
+    await expect(need(1201)).rejects.toThrow(
+      /^there is no room for a backup: it takes up to 1.2 kB on the disk of .*, which has 1.0 kB to spare\. Nothing was changed; make room there$/,
+    )
+    expect(readdirSync(folder).sort()).toEqual(['1', '2', '3'])
+    rmSync(folder, { recursive: true })
+  })
+})
+
+describe('on a single server', () => {
+  let cluster: TestCluster
+  let agents: Remembering
+  let others: Remembering | undefined
+  let server: LabServer
+  beforeAll(async () => {
+    cluster = new TestCluster()
+    cluster.servers.splice(1)
+    server = cluster.servers[0]!
+    agents = new Remembering()
+    await cluster.start()
+    agents.start(cluster.folder, cluster.addresses)
+    await until('changes are acknowledged', () => agents.acknowledged() > 200)
+  })
+  afterEach(() => others?.stop())
+  afterAll(async () => {
+    await agents.stop()
+    await cluster.end()
+  })
+
+  const restore = (...words: string[]) => cluster.netq('ts01', 'config', 'ts', 'restore', ...words)
+  const names = () => backupsOf(server.paths).map(({ name }) => name)
+  const config = (text: string) => {
+    mkdirSync(join(server.paths.netqConfig, '..'), { recursive: true })
+    writeFileSync(server.paths.netqConfig, text)
+  }
+  /** Agents of one test, which are acknowledged something. */
+  const load = async (name: string) => {
+    others = new Remembering()
+    others.start(cluster.folder, cluster.addresses, 2, name)
+    await until('changes are acknowledged', () => others!.acknowledged() > 100)
+    return others
+  }
+  test('the newest is in one folder, the earlier ones in another; nobody else can read them', async () => {
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [first] = names()
+    expect(first).toMatch(/^appendonly\.aof_master_\d{4}-\d\d-\d\d_\d{6}\.gz$/)
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [second] = names()
+    const { backup, earlierBackups, backupLog, scratch } = server.paths
+    expect(readdirSync(backup)).toEqual([second])
+    expect(readdirSync(earlierBackups)).toEqual([first])
+    expect(statSync(join(backup, second!)).mode & 0o007).toBe(0)
+    expect(readdirSync(scratch)).toEqual([])
+    const lines = readFileSync(backupLog, 'utf8').trim().split('\n')
+    expect(lines).toEqual([first, second].map((name) => expect.stringContaining(`INFO: made ${name}: `)))
+    const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'backups')
+    expect(out).toMatch(/^File +Made +On The +Size +Why\n-/)
+    expect(out.match(/appendonly\.aof_master_\S+ +\d+s ago +master +[\d.]+ k?B +backup$/gm)).toHaveLength(2)
+  })
+
+  test('the settings are held to: how often, where, how many', async () => {
+    const before = names()
+    expect(await runOn(server, 'cts-backup', '--due')).toMatchObject({ status: 0, err: '' })
+    expect(names()).toEqual(before)
+    config('netq-backup: {interval: 4m}\n')
+    const refused = await runOn(server, 'cts-backup')
+    expect(refused.err).toMatch(
+      /ERROR: no backup was made: .*line 1: `interval` must be a time of 5m or more/,
+    )
+    expect(refused.status).toBe(1)
+    expect(await runOn(server, 'cts-backup', 'now')).toMatchObject({
+      status: 3,
+      err: 'Usage: cts-backup [--due]\n',
+    })
+    config('netq-backup: {keep: 1, on: master}\n')
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    expect(names()).toHaveLength(1)
+    config('')
+  })
+
+  test('one is made when an operator asks for it, due or not, and why there is none is said', async () => {
+    const { backup, backupLog } = server.paths
+    const before = names()
+    // The services' user may put a link where root writes that one is asked for.
+    const roots = join(server.paths.root, 'of-root')
+    writeFileSync(roots, 'kept')
+    symlinkSync(roots, join(server.paths.scratch, 'asked-for'))
+    const { out, status } = await cluster.netq('ts01', 'config', 'ts', 'backup')
+    expect(status).toBe(0)
+    expect(readFileSync(roots, 'utf8')).toBe('kept')
+    expect(names()).toHaveLength(before.length + 1)
+    const made = `${join(backup, names()[0]!)} is made: `
+    expect(out).toMatch(/^ {2}the store is copied, and the copy is loaded once\n/)
+    expect(out).toContain(made)
+    config('netq-backup: {on: everywhere}\n')
+    expect(await cluster.netq('ts01', 'config', 'ts', 'backup')).toMatchObject({
+      status: 1,
+      out: expect.stringContaining(`No backup was made, and the earlier ones stay. Why: ${backupLog}`),
+    })
+    config('')
+  })
+
+  test('one of the same second as others takes the place of none of them', async () => {
+    const [first] = backupsOf(server.paths)
+    const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => backupName('master', Date.now() + s * 1000))
+    for (const name of taken) copyFileSync(first!.path, join(server.paths.backup, name))
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [newest] = names()
+    expect(names()).toEqual(expect.arrayContaining(taken))
+    expect(taken).not.toContain(newest)
+    for (const { path, name } of backupsOf(server.paths))
+      if (name === newest || taken.includes(name)) rmSync(path)
+  })
+
+  test('one that finds no room for the earlier ones is made, and leaves them where they are', async () => {
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [newest] = names()
+    const { backup, earlierBackups } = server.paths
+    smallDisk(earlierBackups, '16k')
+    expect(() => writeFileSync(join(earlierBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
+    const made = await runOn(server, 'cts-backup')
+    expect(made).toMatchObject({ status: 0 })
+    expect(made.err).toContain(`WARNING: ${join(backup, newest!)} stays there: ENOSPC`)
+    expect(readdirSync(earlierBackups)).toEqual(['full'])
+    expect(readdirSync(backup).sort()).toEqual(names().sort())
+    expect(names()).toContain(newest)
+  })
+
+  test('of two at once one waits for nothing, and a killed one leaves nothing half', async () => {
+    const both = await Promise.all([runOn(server, 'cts-backup'), runOn(server, 'cts-backup')])
+    const statuses = both.map(({ status }) => status)
+    if (statuses.includes(1)) {
+      expect(both.find(({ status }) => status === 1)!.err).toMatch(
+        /is in use by process \d+; nothing was changed: another cts-backup is running/,
+      )
+    }
+    expect(statuses).toContain(0)
+    const before = names()
+    // It is killed while its Redis runs: one that listens elsewhere, so that it is waited for until then.
+    const held = join(cluster.folder, 'held')
+    mkdirSync(held)
+    writeFileSync(
+      join(held, 'redis-server'),
+      [
+        '#!/bin/sh',
+        'for word; do shift; case $word in */s) word=$word.elsewhere ;; esac; set -- "$@" "$word"; done',
+        `PATH=${process.env.PATH} exec redis-server "$@"`,
+      ].join('\n'),
+      { mode: 0o755 },
+    )
+    const child = spawnOn(server, 'cts-backup', held)
+    const gone = new Promise((resolve) => child.once('exit', resolve))
+    const { scratch, backup } = server.paths
+    await until('its scratch Redis runs', () =>
+      readdirSync(scratch).some((name) => existsSync(join(scratch, name, 's.elsewhere'))),
+    )
+    child.kill('SIGKILL')
+    await gone
+    expect(names()).toEqual(before)
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    expect(names().slice(1)).toEqual(before)
+    expect(readdirSync(backup)).toEqual([names()[0]])
+    expect(readdirSync(scratch)).toEqual([])
+  })
+
+  test('what is no whole backup of this version is refused before anything is touched', async () => {
+    const [good] = backupsOf(server.paths)
+    const bytes = readFileSync(good!.path)
+    const folder = join(cluster.folder, 'others')
+    mkdirSync(folder)
+    const plain = gunzipSync(bytes)
+    const [set, get] = ['*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n']
+    const key = keysUnder(readSecrets(server.paths)!.prefix).cluster
+    const other = `*4\r\n$4\r\nHSET\r\n$${key.length}\r\n${key}\r\n$6\r\nformat\r\n$2\r\n99\r\n`
+    const cases: [name: string, content: Buffer | string, sentence: RegExp][] = [
+      [
+        'cut.gz',
+        bytes.subarray(0, bytes.length - 50),
+        /is cut off: it ends in the middle\. Nothing was changed\.\n/,
+      ],
+      ['text.gz', 'not a backup', /is not a backup: it is no gzip file\. Nothing was changed\.\n/],
+      [
+        'letter.gz',
+        gzipSync('Dear operator'),
+        /what is packed in it are not the data of a Redis\. Nothing was/,
+      ],
+      [
+        'short.gz',
+        gzipSync(plain.subarray(0, plain.length - 9)),
+        /cannot be loaded: it ends in the middle\. Nothing/,
+      ],
+      [
+        'app.gz',
+        gzipSync(get + set),
+        /is not a backup of netq: it holds the key "foo"\. Nothing was changed/,
+      ],
+      [
+        'new.gz',
+        gzipSync(Buffer.concat([plain, Buffer.from(other)])),
+        /format 99, and this version reads 1\)\. Nothing/,
+      ],
+      ['away.gz', '', /is not there\. Nothing was changed/],
+    ]
+    const held = await agents.marksIn(server)
+    for (const [name, content, sentence] of cases) {
+      if (content !== '') writeFileSync(join(folder, name), content)
+      const { out, status } = await restore(join(folder, name), 'yes')
+      expect(out, name).toMatch(sentence)
+      expect(status, name).toBe(1)
+    }
+    const { out } = await restore('nothing.gz')
+    expect(out).toMatch(/^nothing\.gz is no backup of this server.*Nothing was changed.*show backups\.?\n/)
+    for (const [host, mark] of await agents.marksIn(server))
+      expect(mark).toBeGreaterThanOrEqual(held.get(host)!)
+    expect(readdirSync(server.paths.scratch)).toEqual([])
+  })
+
+  test('a restore brings the state back, also into a server with other secrets', async () => {
+    const mine = await load('kept')
+    const whole = await mine.marksIn(server)
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [{ path, name }] = backupsOf(server.paths) as [ReturnType<typeof backupsOf>[0]]
+    const asOf = await mine.marksIn(server)
+    const before = mine.acknowledged()
+    await until('more changes', () => mine.acknowledged() > before + 100)
+    const { out, status } = await restore(name, 'yes')
+    expect(out).toMatch(new RegExp(`${name} is restored: ${server.address} has it\\.\n$`))
+    expect(status).toBe(0)
+    mine.quiet()
+    await mine.caughtUp()
+    expect(await mine.faultsIn(server, whole)).toEqual([])
+
+    // The append only file says so too: what several writes at once left in it, the marks among it, is loaded
+    // as it was.
+    const marker = async () => {
+      const { prefix } = readSecrets(server.paths)!
+      return Number(await adminOf(server, 'redis', 'HGET', keysUnder(prefix).cluster, 'marker-n'))
+    }
+    const marked = await marker()
+    await server.services.kill('redis')
+    await until('Redis is back', async () => (await marker()) >= marked)
+    // What it had not written yet, the agents send again.
+    await expect.poll(() => mine.faultsIn(server, whole)).toEqual([])
+
+    const other = new TestCluster()
+    other.servers.splice(1)
+    const [empty] = other.servers as [LabServer]
+    try {
+      await other.start()
+      await until('it is a server', async () => (await other.allOk(empty)) === true)
+      const answer = await other.netq('ts01', 'config', 'ts', 'restore', path, 'yes')
+      expect(answer.out).toMatch(/is restored: \S+ has it\.\n$/)
+      for (const [host, mark] of await mine.marksIn(empty)) {
+        expect(mark).toBeGreaterThanOrEqual(whole.get(host)!)
+        expect(mark).toBeLessThanOrEqual(asOf.get(host)!)
+      }
+      const keys = (await adminOf(empty, 'redis', 'KEYS', '*')) as string[]
+      const { prefix } = readSecrets(empty.paths)!
+      expect(keys.filter((key) => !key.startsWith(prefix))).toEqual([])
+    } finally {
+      await other.end()
+    }
+  })
+
+  test("the page's way: stop, put the file into the data directory, start", async () => {
+    const mine = await load('page')
+    const whole = await mine.marksIn(server)
+    expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
+    const [made] = backupsOf(server.paths)
+    const before = mine.acknowledged()
+    await until('more changes', () => mine.acknowledged() > before + 100)
+    await server.stop()
+    const { redisData } = server.paths
+    rmSync(join(redisData, 'appendonlydir'), { recursive: true })
+    writeFileSync(
+      join(redisData, 'appendonly.aof'),
+      execFileSync('gunzip', ['-c', made!.path], { maxBuffer: 1 << 28 }),
+    )
+    await server.start()
+    await until('changes are taken again', () => mine.acknowledged() > before + 400)
+    mine.quiet()
+    await mine.caughtUp()
+    expect(await mine.faultsIn(server, whole)).toEqual([])
+  })
+})

@@ -1,0 +1,90 @@
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
+import { backupsOf } from '../../../../src/server/backup/files.ts'
+import { TestCluster } from '../../../support/cluster.ts'
+import { until } from '../../../support/until.ts'
+
+const NAMES = ['ts01', 'ts02', 'ts03']
+
+async function startCluster() {
+  const cluster = new TestCluster()
+  onTestFinished(() => cluster.end())
+  await cluster.form()
+  await cluster.keepPast()
+  return cluster
+}
+
+/** The interfaces of all hosts, now or at a time. */
+async function showInterfaces(cluster, name, at = undefined) {
+  const around = at === undefined ? [] : ['around', new Date(at).toISOString()]
+  const { out } = await cluster.netq(name, 'show', 'interfaces', ...around, 'json')
+  return JSON.parse(out).link?.map(({ hostname, interface: port, mtu, state, details }) => ({
+    hostname,
+    port,
+    mtu,
+    state,
+    details,
+  }))
+}
+
+function readHistoryEnd({ paths }) {
+  const file = new HistoryFile(paths.history, true)
+  try {
+    return file.marks().until
+  } finally {
+    file.close()
+  }
+}
+
+test('after the loss of all three disks, a restore brings back the state and `around` on every server', async () => {
+  const offsite = mkdtempSync(join(tmpdir(), 'off-'))
+  onTestFinished(() => rmSync(offsite, { recursive: true }))
+  const lost = await startCluster()
+  const expected = new Map()
+  // The first backup of the history is full, the second one incremental.
+  for (let run = 0; run < 2; run++) {
+    await lost.load()
+    await lost.quiet()
+    const at = Date.now()
+    await until('the history has all changes', async () => {
+      const [then, now] = [await showInterfaces(lost, 'ts02', at), await showInterfaces(lost, 'ts02')]
+      expect(then).toEqual(now)
+      expected.set(at, then)
+      return readHistoryEnd(lost.named('ts02')) > at
+    })
+    const { out, status } = await lost.netq('ts02', 'config', 'ts', 'backup')
+    expect(out).toContain('The history is backed up in ')
+    expect(status).toBe(0)
+  }
+  const [first, second] = expected.values()
+  expect(first.length).toBeGreaterThan(0)
+  expect(first).not.toEqual(second)
+  const shown = JSON.parse((await lost.netq('ts02', 'config', 'ts', 'show', 'backups', 'json')).out)
+  expect(shown.history.until * 1000).toBeGreaterThan(Math.max(...expected.keys()))
+  const { paths } = lost.named('ts02')
+  const [{ name }] = backupsOf(paths)
+  cpSync(paths.backup, join(offsite, 'var/log/backup'), { recursive: true })
+  cpSync(paths.earlierBackups, join(offsite, 'var/backup'), { recursive: true })
+  await lost.end()
+
+  const cluster = await startCluster()
+  const { out, status } = await cluster.netq(
+    'ts03',
+    'config',
+    'ts',
+    'restore',
+    join(offsite, 'var/log/backup', name),
+    'yes',
+  )
+  process.stdout.write(out)
+  expect(out).toMatch(/^History from \S+ to \S+ is in /m)
+  expect(status).toBe(0)
+  for (const server of NAMES) {
+    await expect.poll(() => showInterfaces(cluster, server)).toEqual(second)
+    for (const [at, rows] of expected)
+      await expect.poll(() => showInterfaces(cluster, server, at)).toEqual(rows)
+  }
+})

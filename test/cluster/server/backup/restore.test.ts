@@ -1,0 +1,268 @@
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { asAdmin } from '../../../../lab/cluster/admin-connection.ts'
+import type { LabServer } from '../../../../lab/cluster/server.ts'
+import { readSecrets } from '../../../../src/config/secrets.ts'
+import { replaceFile } from '../../../../src/platform/files.ts'
+import { backupsOf, storesPutAside } from '../../../../src/server/backup/files.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { adminOf } from '../../../support/admin.ts'
+import { Remembering, runOn } from '../../../support/backups.ts'
+import { TestCluster } from '../../../support/cluster.ts'
+import { killer, whenAnswers, whenLogged } from '../../../support/moments.ts'
+import { until } from '../../../support/until.ts'
+
+let cluster: TestCluster
+let agents: Remembering
+beforeEach(async () => {
+  cluster = new TestCluster()
+  agents = new Remembering()
+  await cluster.form()
+  agents.start(cluster.folder, cluster.addresses)
+  await more(60)
+})
+afterEach(async () => {
+  await agents.stop()
+  await cluster.end()
+})
+
+const three = ['ts01', 'ts02', 'ts03'] as const
+const at = (address: string) => cluster.servers.find((server) => server.address === address)!
+
+/** Waits until so many more changes are acknowledged. */
+function more(changes: number): Promise<void> {
+  const before = agents.acknowledged()
+  return until('changes are acknowledged', () => agents.acknowledged() >= before + changes)
+}
+
+/** Makes a backup on a server, and lets the agents go on for a while. @returns its name */
+async function backupOn(server: LabServer): Promise<string> {
+  await until('its copy has the agents', async () => {
+    return [...(await agents.marksIn(server)).values()].every((mark) => mark > 0)
+  })
+  const { err, status } = await runOn(server, 'cts-backup')
+  expect(err).toMatch(/INFO: made appendonly\.aof_(master|replica)_.*, 3 agents, .*; loaded and compared\n$/)
+  expect(status).toBe(0)
+  const [made] = backupsOf(server.paths)
+  await more(80)
+  return made!.name
+}
+
+/** What was restored last, as a server shows it; undefined if nothing ever was. */
+async function restoredOn(name: string): Promise<string | undefined> {
+  const { out } = await cluster.netq(name, 'config', 'ts', 'show', 'backups', 'json')
+  return (JSON.parse(out) as { restored: { name: string } | null }).restored?.name
+}
+
+const restore = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', 'restore', ...words)
+
+describe('a restore under load', () => {
+  test('brings back what the backup holds, agents send what they still have, and nothing is doubled', async () => {
+    const [ts01, ts02, ts03] = cluster.servers as [LabServer, LabServer, LabServer]
+    const whole = await agents.marksIn(ts02)
+    const name = await backupOn(ts02)
+    const asked = await restore('ts02', name)
+    expect(asked.out).toMatch(/It is whole: the state of \d+s ago, with 3 agents and \d+ batches\.\n/)
+    expect(asked.err).toBe('Nothing was changed. To do it, add the word: yes\n')
+    expect(await restoredOn('ts01')).toBeUndefined()
+    const { out, status } = await restore('ts02', name, 'yes')
+    expect(out).toMatch(new RegExp(`${name} is restored: ${cluster.addresses.join(', ')} have it\\.\n$`))
+    expect(status).toBe(0)
+    await more(100)
+    agents.quiet()
+    await agents.caughtUp()
+    for (const server of [ts01, ts02, ts03]) {
+      await until('all of it has arrived', async () => (await agents.faultsIn(server, whole)).length === 0)
+      expect(await restoredOn(server.name)).toBe(name)
+      expect(storesPutAside(server.paths).map(({ role }) => role)).toEqual([
+        server === ts01 ? 'master' : 'replica',
+      ])
+    }
+    // What was put aside is a backup: the way back.
+    const [before] = storesPutAside(ts02.paths)
+    expect(await restore('ts02', before!.path, 'yes')).toMatchObject({ status: 0 })
+    // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
+    // gone.
+    await until('all of it has arrived again', async () => {
+      expect(await agents.faultsIn(ts01, await agents.marksIn(ts01))).toEqual([])
+      return true
+    })
+    expect(await restoredOn('ts03')).toBe(basename(before!.path))
+
+    replaceFile(ts03.paths.netqConfig, 'netq-backup: {on: master}\n')
+    expect(await runOn(ts03, 'cts-backup')).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('no backup was made: this server is a replica'),
+    })
+  })
+})
+
+describe('a restore whose safety copy fails verification', () => {
+  test('is refused, and the current data stay', async () => {
+    const [, ts02, ts03] = cluster.servers
+    const name = await backupOn(ts02)
+    // Redis has the right data in memory and a wrong record of them on its disk.
+    const directory = join(ts03.paths.redisData, 'appendonlydir')
+    const base = join(
+      directory,
+      readdirSync(directory).findLast((file) => file.endsWith('.base.rdb')),
+    )
+    writeFileSync(base, readFileSync(base).fill('?', 40))
+    const held = await agents.marksIn(ts02)
+    const { out, status } = await restore('ts02', name, 'yes')
+    expect(out).toMatch(
+      new RegExp(`${ts03.address} could not put aside .* cannot be loaded.*Nothing was changed`),
+    )
+    expect(status).toBe(1)
+    expect(await restoredOn('ts01')).toBeUndefined()
+    expect(storesPutAside(ts03.paths)).toEqual([])
+    await more(30)
+    agents.quiet()
+    await agents.caughtUp()
+    expect(await agents.faultsIn(cluster.named('ts01'), held)).toEqual([])
+  })
+})
+
+describe('a restore that is interrupted', () => {
+  /** Who is struck when who logs what: t where it was typed, m the master, r the other replica. */
+  const steps = [
+    ['m', 'cts-auth', 'm', /fence: /],
+    ['r', 'cts-auth', 'r', /put-aside: /],
+    ['t', 'cts-auth', 'm', /restore: /],
+    ['m', 'cts-auth', 'm', /restore: /],
+    ['m', 'redis', 'm', /fence: /],
+    ['m', 'redis', 'm', /restore: /],
+  ] as const
+
+  // Six failovers in a row, each with a restore: four and a half minutes on a busy machine.
+  test('ends in the new state, or in the old one with a sentence, and the agents go on', {
+    timeout: 600_000,
+  }, async () => {
+    let { master } = await cluster.agreed(three)
+    for (const [who, service, on, pattern] of steps) {
+      const [typed, other] = cluster.servers.filter(({ address }) => address !== master)
+      const by = { m: at(master), t: typed!, r: other! }
+      const before = await restoredOn(typed!.name)
+      const name = await backupOn(typed!)
+      const kill = await killer(by[who], service)
+      let struck = false
+      const forget = whenLogged(by[on], pattern, () => {
+        kill()
+        struck = true
+      })
+      const answer = restore(typed!.name, name, 'yes')
+      await until(`${pattern} is logged on ${by[on].name}`, () => {
+        if (!struck) throw new Error(readFileSync(by[on].paths.logs['cts-auth'], 'utf8').slice(-1000))
+        return struck
+      }).finally(forget)
+      if (service === 'cts-auth') await startAgain(by[who])
+      const { out } = await answer
+      ;({ master } = await cluster.agreed(three))
+      await more(30)
+      const after = await restoredOn(typed!.name)
+      if (after !== name) {
+        expect(after, `${who} ${pattern}`).toBe(before)
+        expect(out).toMatch(/Nothing was changed: run the command again\.\n$/)
+      }
+      for (const one of three) expect(await restoredOn(one)).toBe(after)
+      await expectNothingStaged(at(master))
+    }
+    agents.quiet()
+    await agents.caughtUp()
+    for (const server of cluster.servers)
+      await until(
+        'all of it has arrived',
+        async () => (await agents.faultsIn(server, new Map())).length === 0,
+      )
+  })
+
+  test('while the backup is read leaves the old state, and what was staged is dropped', async () => {
+    const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
+    const { prefix } = readSecrets(ts01.paths)!
+    // So much of it that the moment lasts: a small one was read before a busy machine let this test strike.
+    await fill(ts01, keysUnder(prefix).log, 40_000)
+    const name = await backupOn(ts02)
+    const kill = await killer(ts02, 'cts-auth')
+    let struck = false
+    const forget = await whenAnswers(
+      ts01,
+      `HGET ${keysUnder(prefix).cluster} staged`,
+      /\d-[0-9a-f]{8}/,
+      () => {
+        kill()
+        struck = true
+      },
+    )
+    const { out, err, status } = await restore('ts02', name, 'yes')
+    forget()
+    expect([struck, status]).toEqual([true, 2])
+    expect(out).not.toMatch(/is restored/)
+    expect(err).toMatch(/broke off|not known/)
+    await startAgain(ts02)
+    await expectNothingStaged(ts01)
+    await cluster.agreed(three)
+    expect(await restoredOn('ts02')).toBeUndefined()
+    agents.quiet()
+    // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
+    // gone.
+    await until('all of it has arrived again', async () => {
+      expect(await agents.faultsIn(ts01, await agents.marksIn(ts01))).toEqual([])
+      return true
+    })
+  })
+
+  test('by its operator, who gives up while the backup is read, does not happen later', async () => {
+    const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
+    const { prefix } = readSecrets(ts01.paths)!
+    await fill(ts01, keysUnder(prefix).log, 40_000)
+    const name = await backupOn(ts02)
+    const typed = cluster.typed('ts02', 'config', 'ts', 'restore', name, 'yes')
+    const forget = await whenAnswers(ts01, `HGET ${keysUnder(prefix).cluster} staged`, /\d-[0-9a-f]{8}/, () =>
+      typed.end(),
+    )
+    const { out } = await typed.done
+    forget()
+    expect(out).not.toMatch(/is brought to|is restored/)
+    await expectNothingStaged(ts01)
+    expect(await restoredOn('ts01')).toBeUndefined()
+  })
+})
+
+/** Writes so many entries of a host that no agent is of into the log of a master. */
+async function fill(server: LabServer, log: string, entries: number): Promise<void> {
+  const redis = await asAdmin(server)
+  try {
+    for (let done = 0; done < entries; done += 1000) {
+      const pipeline = redis.pipeline()
+      for (let i = 0; i < 1000; i++)
+        pipeline.xadd(log, '*', 'h', 'filler', 'p', i, 'q', i + 1, 't', 1, 'd', `P\tlink\tswp${i}\t{}`)
+      await pipeline.exec()
+    }
+  } finally {
+    redis.disconnect()
+  }
+}
+
+/** As systemd does, once the killed one is gone. */
+async function startAgain(server: LabServer): Promise<void> {
+  await until('cts-auth is gone', async () => (await server.services.running('cts-auth')) === undefined)
+  await server.services.start('cts-auth')
+}
+
+async function expectNothingStaged(master: LabServer): Promise<void> {
+  const { prefix } = readSecrets(master.paths)!
+  await until('nothing is staged any more', async () => {
+    const staged = await adminOf(master, 'redis', 'KEYS', `${keysUnder(prefix).staged}*`)
+    const fields = await adminOf(
+      master,
+      'redis',
+      'HMGET',
+      keysUnder(prefix).cluster,
+      'staged',
+      'ready',
+      'fence',
+    )
+    return `${staged}${fields}` === ',,'
+  })
+}

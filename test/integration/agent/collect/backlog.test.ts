@@ -1,0 +1,112 @@
+import fc from 'fast-check'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { agentOver } from '../../../../lab/cluster/synthetic-agent.ts'
+import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { Backlog } from '../../../../src/agent/collect/backlog.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import type { Table } from '../../../../src/tables/core/table.ts'
+import { tableNamed } from '../../../../src/tables/index.ts'
+import { freshFolder } from '../../../support/agent/helpers.ts'
+import { startStore } from '../../../support/redis.ts'
+import { until } from '../../../support/until.ts'
+
+afterEach(() => void vi.useRealTimers())
+
+const rowOf = ({ fields, keys }: Table, key: string) =>
+  Object.fromEntries(fields.map((field) => [field, keys.includes(field) ? key : null]))
+
+test('a link that changes after 20,000 routes is in the log before most of them, which are unknown until they are there', async () => {
+  const store = await startStore()
+  const [route, link] = [tableNamed('route')!, tableNamed('link')!]
+  const keys = keysUnder(store.secrets.prefix)
+  let said: Promise<Record<string, string>> | undefined
+  const agent = agentOver({
+    ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },
+    watch: {
+      acknowledged(seq) {
+        if (seq > 0) said ??= store.admin.hgetall(keys.agent('exit01'))
+      },
+    },
+    readings: (onRows) => ({
+      unreadable: { route: { since: 1, why: 'not read yet' }, link: { since: 1, why: 'ip hung' } },
+      start() {
+        onRows(
+          route,
+          Array.from({ length: 20_000 }, (_, i) => rowOf(route, String(i))),
+        )
+        onRows(link, [rowOf(link, 'swp1')])
+        Object.assign(this, { unreadable: {} })
+      },
+      readAll() {},
+      async stop() {},
+    }),
+  })
+  onTestFinished(() => agent.stop().finally(() => store.stop()))
+  agent.start()
+  await until(
+    'all routes are there',
+    async () => (await store.admin.hlen(keys.state('route', 'exit01'))) === 20_000,
+  )
+  const entries = await allEntriesOf(store.admin, keys.log)
+  const place = entries.findIndex(({ text }) => text.includes('swp1'))
+  expect(place).toBeGreaterThanOrEqual(0)
+  expect(place).toBeLessThan(entries.length / 4)
+  expect(JSON.stringify(await said)).toMatch(/not read yet.*ip hung/)
+  await expect.poll(() => store.admin.hget(keys.agent('exit01'), 'info')).not.toContain('not read yet')
+})
+
+test('whatever comes and is taken: all of a table is spooled once, in its order', () => {
+  const sizes = fc.array(fc.constantFrom(10, 100_000, 250_000), { maxLength: 5 })
+  const step = fc.oneof(fc.tuple(fc.constantFrom('route', 'mac'), sizes), fc.nat(4))
+  fc.assert(
+    fc.property(fc.array(step), (steps) => {
+      const [added, spooled]: [string[], string[]] = [[], []]
+      const backlog = new Backlog((payload) => spooled.push(payload.slice(0, 10).trim()))
+      for (const one of steps) {
+        if (typeof one === 'number') backlog.taken(one)
+        else {
+          const names = one[1].map((_, i) => `${one[0]}${added.length + i}`)
+          added.push(...names)
+          backlog.add(
+            one[0],
+            names.map((name, i) => name.padEnd(one[1][i]!)),
+          )
+        }
+      }
+      backlog.flush()
+      for (const table of ['route', 'mac']) {
+        const of = (all: string[]) => all.filter((name) => name.startsWith(table))
+        expect(of(spooled)).toEqual(of(added))
+      }
+      expect(backlog).toMatchObject({ size: 0, count: 0, tables: [] })
+    }),
+  )
+})
+
+test('where the store takes nothing, all is in the spool after 10 s, with the time at which it was seen', () => {
+  vi.useFakeTimers()
+  const ages: number[] = []
+  new Backlog((_, ageMs) => ages.push(ageMs)).add('route', Array(3).fill('x'.repeat(200_000)))
+  expect(ages).toEqual([0])
+  vi.advanceTimersByTime(10_000)
+  expect(ages).toEqual([0, 10_000, 10_000])
+})
+
+test('nothing waits for more than a minute, however steadily a slow store takes it', () => {
+  vi.useFakeTimers()
+  const backlog = new Backlog(() => {})
+  backlog.add('route', Array(100).fill('x'.repeat(200_000)))
+  for (let seconds = 5; seconds <= 60; seconds += 5) {
+    expect(backlog.count).toBeGreaterThan(0)
+    vi.advanceTimersByTime(5000)
+    backlog.taken(0)
+  }
+  expect(backlog.count).toBe(0)
+})
+
+test('no more than 48 MiB wait in memory', () => {
+  const backlog = new Backlog(() => {})
+  onTestFinished(() => backlog.flush())
+  backlog.add('route', Array(400).fill('x'.repeat(2 ** 18)))
+  expect(backlog.size).toBe(48 * 2 ** 20)
+})

@@ -1,0 +1,93 @@
+import { randomUUID } from 'node:crypto'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { BatchTimes } from '../../../../src/agent/identity/clock.ts'
+import { Pusher } from '../../../../src/agent/push/pusher.ts'
+import { Spool } from '../../../../src/agent/spool/spool.ts'
+import { KnownServers } from '../../../../src/http/known-servers.ts'
+import { lineOf, logEntryOf, type RawEntry } from '../../../../src/model/protocol/batch.ts'
+import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { freshFolder, recordingLog, roomy } from '../../../support/agent/helpers.ts'
+import { startStore } from '../../../support/redis.ts'
+import { until } from '../../../support/until.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+beforeAll(async () => {
+  store = await startStore()
+})
+afterAll(() => store.stop())
+
+/** What carries the spool of this host to the store. */
+function pusherOf(host: string) {
+  const folder = freshFolder()
+  const log = recordingLog()
+  const spool = Spool.open(join(folder, 'spool'), roomy, log)
+  const seen = { acknowledged: 0, readings: 0, states: [] as string[] }
+  const servers = [store.address!]
+  const pusher = new Pusher({
+    ...{ host, id: randomUUID(), port: REDIS_PORT, heartbeatMs: 1000, spool, log, configured: servers },
+    times: new BatchTimes(() => {}),
+    certificates: new KnownServers(join(folder, 'known'), log),
+    servers: () => servers,
+    credentials: () => ({}),
+    inCluster: () => false,
+    info: () => ({
+      ...{ version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000 },
+      ...{ spooledBatches: spool.count, spooledBytes: spool.bytes },
+    }),
+    requireOwn: () => {},
+    onStanding: () => {},
+    onStatus: ({ state }) => void (seen.states.at(-1) === state || seen.states.push(state)),
+    onFullReadingDue: () => void seen.readings++,
+    onCaughtUp: () => {},
+    onAcknowledged: (seq) => {
+      seen.acknowledged = seq
+    },
+  })
+  onTestFinished(async () => {
+    await pusher.stop()
+    spool.close()
+  })
+  const change = (key: string, payload = lineOf.put('port', key, '{"size":1}')) => {
+    spool.append(Date.now(), payload)
+    pusher.notify()
+  }
+  const arrived = () => until('all is acknowledged', () => seen.acknowledged === spool.last && spool.last > 0)
+  return { pusher, seen, log, change, arrived }
+}
+
+/** What the log of the store has of a host: each batch by its lines. */
+async function logged(host: string): Promise<string[]> {
+  const entries = (await store.admin.xrange(keysUnder(store.secrets.prefix).log, '-', '+')) as RawEntry[]
+  return entries.map(logEntryOf).flatMap((entry) => (entry.host === host ? [entry.text] : []))
+}
+
+test('what is spooled is with the store once, in its order, also where the connection is cut', async () => {
+  const { pusher, seen, change, arrived } = pusherOf('leaf01')
+  for (const key of ['a', 'b', 'c']) change(key)
+  pusher.start()
+  await arrived()
+  seen.states.length = 0
+  await store.admin.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes')
+  await until('it has seen that', () => seen.states.includes('searching'))
+  for (const key of ['d', 'e']) change(key)
+  await arrived()
+  expect(await logged('leaf01')).toEqual(
+    ['a', 'b', 'c', 'd', 'e'].map((key) => lineOf.put('port', key, '{"size":1}')),
+  )
+})
+
+test('a batch that the store refuses is written down as a gap, and holds up nothing behind it', async () => {
+  const { pusher, seen, log, change, arrived } = pusherOf('leaf02')
+  change('a')
+  change('', 'this is no change')
+  change('b')
+  pusher.start()
+  await arrived()
+  expect(seen.readings).toBeGreaterThan(0)
+  expect(log.lines.join('\n')).toMatch(/ERROR: .*it is recorded as a gap/)
+  const lines = await logged('leaf02')
+  expect(lines[0]).toBe(lineOf.put('port', 'a', '{"size":1}'))
+  expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trefused: .*\nP\tport\tb\t/)
+})

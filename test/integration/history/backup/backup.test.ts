@@ -1,0 +1,374 @@
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import fc from 'fast-check'
+import { afterEach, describe, expect, test } from 'vitest'
+import { backUpHistory } from '../../../../src/history/backup/create.ts'
+import { HistoryImporter } from '../../../../src/history/backup/import.ts'
+import { seal } from '../../../../src/history/ingest/compactor.ts'
+import { forget } from '../../../../src/history/maintenance/time-retention.ts'
+import { stateAt } from '../../../../src/history/read/snapshot-reader.ts'
+import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
+import { lineOf } from '../../../../src/model/protocol/batch.ts'
+import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { isContainedIn } from '../../../../src/server/api/cluster/restore-history.ts'
+import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
+import { digestStore, keysUnder } from '../../../../src/store/client/keys.ts'
+import { listChains, sumBytes } from '../../../../src/store/history-backup.ts'
+import { rowsAt, spoil } from '../../../support/history/copies.ts'
+
+const PREFIX = `nq:${'ab'.repeat(12)}:`
+const RESTORE_ID = '10.0.0.5-1f'
+const START = Date.now() - 3_600_000
+const servers: Server[] = []
+
+afterEach(() => {
+  for (const server of servers.splice(0)) server.remove()
+})
+
+/** The history database and the backups of one server, without its daemons. */
+class Server {
+  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'hb-')))
+  logged = []
+  log = Object.fromEntries(
+    ['debug', 'info', 'warning', 'error'].map((level) => [
+      level,
+      (line) => this.logged.push(`${level}: ${line}`),
+    ]),
+  )
+
+  constructor(now = START) {
+    this.now = now
+    mkdirSync(dirname(this.paths.history), { recursive: true })
+    this.create()
+    servers.push(this)
+  }
+
+  create() {
+    this.file = new HistoryFile(this.paths.history)
+    this.file.setBegin(this.now)
+    this.mark()
+  }
+
+  mark(restored = '') {
+    const store = digestStore(keysUnder(PREFIX))
+    this.file.setMarks({ cursor: '0-0', replid: '', restored, tables: '', until: this.now, store })
+  }
+
+  /** Records one change, a second after the previous one. */
+  change(host, key, value) {
+    this.now += 1000
+    const text =
+      value === undefined ? lineOf.gone('link', key) : lineOf.put('link', key, JSON.stringify({ value }))
+    this.file.append({ id: `${this.now}-0`, host, seq: 1, changed: this.now, text })
+    this.file.addAgent(host, this.now, JSON.stringify({ value }))
+    this.mark()
+  }
+
+  compact() {
+    for (const host of ['leaf01', 'leaf02']) seal(this.file, host, this.now)
+  }
+
+  backUp({ spareBytes = Number.MAX_SAFE_INTEGER, expireBeforeMs = 0 } = {}) {
+    const { history: source, historyBackups: root } = this.paths
+    return backUpHistory({
+      source,
+      root,
+      log: this.log,
+      expireBeforeMs,
+      readSpareBytes: async () => spareBytes,
+    })
+  }
+
+  stage(from) {
+    const { backups } = findHistoryBackups(this.paths, join(from.paths.backup, 'a.gz'), PREFIX)
+    return stageHistory(this.paths, backups, RESTORE_ID)
+  }
+
+  /** Runs the importer until it is idle, or for a number of steps, as if netq-history then crashed. */
+  async import(steps = Number.POSITIVE_INFINITY) {
+    const importer = new HistoryImporter(dirname(this.paths.history), this.log, async () => {})
+    try {
+      for (let i = 0; i < steps; i++) if ((await importer.step(this.file)) === undefined) return
+    } finally {
+      importer.close()
+    }
+  }
+
+  listStaged() {
+    return readdirSync(dirname(this.paths.history)).filter((name) => !name.startsWith('history.db'))
+  }
+
+  remove() {
+    this.file.close()
+    rmSync(this.paths.root, { recursive: true })
+  }
+}
+
+/** A new server that has restored the backups of `lost`. */
+async function restore(lost, crashAfterSteps = 0) {
+  const server = new Server(lost.now + 60_000)
+  await server.stage(lost)
+  server.mark(`${RESTORE_ID} 1 a.gz`)
+  await server.import(crashAfterSteps)
+  await server.import()
+  return server
+}
+
+function expectSameHistory(restored, lost, from = START, until = lost.now) {
+  for (let at = from; at <= until; at += 1000) {
+    expect(rowsAt(restored.file, at), `rows at +${at - START}`).toEqual(rowsAt(lost.file, at))
+    expect(restored.file.agentsAt(at), `agents at +${at - START}`).toEqual(lost.file.agentsAt(at))
+  }
+}
+
+/** A server with a base and two increments. */
+async function createChain() {
+  const server = new Server()
+  let backup = await server.backUp()
+  for (const value of [1, 2]) {
+    server.change('leaf01', 'swp1', value)
+    server.compact()
+    backup = await server.backUp()
+  }
+  return { server, directory: backup.directory }
+}
+
+test('a restore has every moment, whenever backups, compaction, pruning and a crash happened', async () => {
+  const change = fc.tuple(
+    fc.constantFrom('leaf01', 'leaf02'),
+    fc.constantFrom('a', 'b'),
+    fc.option(fc.nat(9), { nil: undefined }),
+  )
+  const step = fc.oneof(
+    { weight: 2, arbitrary: change },
+    fc.constantFrom('compact', 'backup', 'backup', 'prune'),
+  )
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(step, { minLength: 10, maxLength: 30 }),
+      fc.nat(6),
+      async (steps, crashAfterSteps) => {
+        const lost = new Server()
+        for (const one of [...steps, ['leaf01', 'a', 1], 'backup']) {
+          if (one === 'compact') lost.compact()
+          else if (one === 'backup') await lost.backUp()
+          else if (one === 'prune') {
+            forget(lost.file, lost.now)
+            lost.file.setBegin(lost.now)
+          } else lost.change(...one)
+        }
+        const restored = await restore(lost, crashAfterSteps)
+        expect(restored.file.begin()).toBe(lost.file.begin())
+        expectSameHistory(restored, lost, lost.file.begin())
+        expect(restored.file.gaps()).toMatchObject([{ from: lost.now, until: restored.now }])
+        expect(restored.listStaged()).toEqual([])
+      },
+    ),
+    { numRuns: 15 },
+  )
+})
+
+describe('a history backup', () => {
+  test('after the first one writes only what changed, and leaves earlier files alone', async () => {
+    const server = new Server()
+    for (let i = 0; i < 500; i++)
+      server.file.addPiece({ host: 'old', table: 'link', ms: i, bytes: Buffer.alloc(4000) })
+    const { manifest, directory } = await server.backUp()
+    const { mtimeMs } = statSync(join(directory, manifest.files[0].name))
+    server.change('leaf01', 'swp1', 1)
+    server.compact()
+    const [base, ...added] = (await server.backUp()).manifest.files
+    expect(base).toEqual(manifest.files[0])
+    expect(statSync(join(directory, base.name))).toMatchObject({ mtimeMs, mode: 0o100640 })
+    expect(sumBytes(added)).toBeLessThan(base.bytes / 20)
+  })
+
+  test('does not grow while nothing changes', async () => {
+    const { server, directory } = await createChain()
+    await server.backUp()
+    const { length } = readdirSync(directory)
+    for (let i = 0; i < 4; i++) await server.backUp()
+    expect(readdirSync(directory)).toHaveLength(length)
+  })
+
+  test.each([
+    [
+      'a power loss rolled back rows that it had seen',
+      ({ server }) => server.file.run('update journal set nonce = nonce + 1'),
+    ],
+    ['one of its files is missing', ({ directory }) => rmSync(join(directory, '000001.delta'))],
+    [
+      'its deltas have grown large',
+      async ({ server }) => {
+        for (const ms of [0, 1]) {
+          server.file.addPiece({ host: 'old', table: 'link', ms, bytes: Buffer.alloc(9 << 20) })
+          await server.backUp()
+        }
+        server.file.run("delete from piece where host = 'old'")
+      },
+    ],
+  ])('is replaced by a full one if %s', async (_, cause) => {
+    const chain = await createChain()
+    await cause(chain)
+    const { manifest, directory } = await chain.server.backUp()
+    expect(manifest.files.map(({ name }) => name)).toEqual(['000000.base'])
+    expect(listChains(chain.server.paths.historyBackups)).toMatchObject([{ directory }])
+    expectSameHistory(await restore(chain.server), chain.server)
+  })
+
+  test('fails without space, and the previous one stays', async () => {
+    const { server, directory } = await createChain()
+    const before = readdirSync(directory)
+    server.change('leaf01', 'swp1', 3)
+    await expect(server.backUp({ spareBytes: 0 })).rejects.toThrow(/previous history backup is unchanged/)
+    expect(readdirSync(directory)).toEqual(before)
+  })
+
+  test('is not deleted for lack of space if the database has a corrupt page', async () => {
+    const { server, directory } = await createChain()
+    server.file.run('update journal set nonce = nonce + 1')
+    const [{ rootpage }] = server.file.all("select rootpage from sqlite_schema where name = 'piece_of'")
+    server.file.all('pragma wal_checkpoint(truncate)')
+    const pageBytes = server.file.pragma('page_size')
+    const bytes = readFileSync(server.paths.history)
+    writeFileSync(server.paths.history, bytes.fill(7, (rootpage - 1) * pageBytes, rootpage * pageBytes))
+    await expect(server.backUp({ spareBytes: 5000 })).rejects.toThrow(/failed verification|malformed/)
+    expect(listChains(server.paths.historyBackups)).toMatchObject([{ directory }])
+  })
+
+  test('is not made while a restore imports history', async () => {
+    const server = new Server()
+    await server.stage((await createChain()).server)
+    expect(await server.backUp()).toBeUndefined()
+    expect(server.logged).toEqual([expect.stringContaining('a restore is importing it')])
+  })
+
+  test('continues after a run that was killed before it wrote its manifest', async () => {
+    const { server, directory } = await createChain()
+    for (const name of ['000003.delta', '000003.delta.new', '000003.tail.new'])
+      writeFileSync(join(directory, name), 'torn')
+    server.change('leaf01', 'swp1', 3)
+    expect((await server.backUp()).directory).toBe(directory)
+    expectSameHistory(await restore(server), server)
+  })
+
+  test('of a database that was lost survives the backups of its successor until it expires', async () => {
+    const { server, directory } = await createChain()
+    const oldRows = rowsAt(server.file, server.now)
+    const oldUntil = server.now
+    server.file.close()
+    rmSync(server.paths.history)
+    server.now += 600_000
+    server.create()
+    server.change('leaf02', 'swp9', 9)
+    await server.backUp({ expireBeforeMs: START })
+    const restored = await restore(server)
+    expect(rowsAt(restored.file, oldUntil)).toEqual(oldRows)
+    expectSameHistory(restored, server, server.file.begin())
+    utimesSync(directory, 0, 0)
+    await server.backUp({ expireBeforeMs: START })
+    expect(listChains(server.paths.historyBackups)).toHaveLength(1)
+  })
+})
+
+describe('a restore of the history', () => {
+  test('finds the backup beside the store backup, and none of another cluster', async () => {
+    const { server } = await createChain()
+    const copy = join(server.paths.root, 'usb')
+    cpSync(server.paths.earlierBackups, copy, { recursive: true })
+    const { paths } = new Server()
+    expect(findHistoryBackups(paths, join(copy, 'a.gz'), PREFIX).backups).toHaveLength(1)
+    expect(findHistoryBackups(paths, join(copy, 'a.gz'), `nq:${'cd'.repeat(12)}:`).backups).toEqual([])
+  })
+
+  test('names a chain that it leaves out, and is not blocked by one that is still being written', async () => {
+    const { server, directory } = await createChain()
+    const find = () => findHistoryBackups(server.paths, join(server.paths.backup, 'a.gz'), PREFIX)
+    const other = `${directory}0`
+    cpSync(directory, other, { recursive: true })
+    rmSync(join(other, '000000.base'))
+    expect(find()).toMatchObject({ backups: [{ directory }], problems: [expect.stringContaining(other)] })
+    rmSync(directory, { recursive: true })
+    for (const name of readdirSync(other)) rmSync(join(other, name))
+    expect(find()).toEqual({ backups: [], problems: [`${other} has no manifest`] })
+  })
+
+  test.each([
+    ['is unchanged', {}, true],
+    ['was pruned by its retention', { begin: 500, retainedFrom: 500 }, true],
+    ['was pruned further than that', { begin: 500 }, false],
+    ['has a corrupt chunk', { hasCorruption: true }, false],
+    ['was replaced', { id: 'b' }, false],
+  ])('needs the backup only if it adds something: the local database %s', (_, change, isContained) => {
+    const local = { id: 'a', begin: 100, retainedFrom: 0, ...change }
+    expect(isContainedIn(local, { databaseId: 'a', manifest: { beginMs: 100 } })).toBe(isContained)
+  })
+
+  test('falls back to the previous run if a copy lacks the newest files', async () => {
+    const { server, directory } = await createChain()
+    rmSync(join(directory, '000002.tail'))
+    const restored = await restore(server)
+    expectSameHistory(restored, server, START, START + 1000)
+    expect(restored.file.gaps()).toMatchObject([{ from: START + 1000 }])
+  })
+
+  test.each([
+    [
+      'a flipped bit',
+      '000001.delta',
+      (bytes) => bytes.with(-1, bytes.at(-1) ^ 1),
+      /does not match its checksum/,
+    ],
+    ['a truncated base', '000000.base', (bytes) => bytes.subarray(0, 100), /has 100 bytes instead of/],
+    ['a newer format', '000002.json', () => '{"formatVersion":2}', /has format version 2/],
+  ])('refuses %s', async (_, name, change, message) => {
+    const { server, directory } = await createChain()
+    writeFileSync(join(directory, name), change(readFileSync(join(directory, name))))
+    await expect(restore(server)).rejects.toThrow(message)
+  })
+
+  test('reports a chunk that was already corrupt as unknown, and imports the rest', async () => {
+    const { server } = await createChain()
+    server.change('leaf02', 'swp2', 5)
+    spoil(server.file, 1)
+    await server.backUp()
+    const { file } = await restore(server)
+    expect(file.damages()).toMatchObject([{ host: 'leaf01', table: 'link' }])
+    expect(stateAt(file, 'leaf02', 'link', server.now).size).toBe(1)
+  })
+
+  test('imports nothing unless the store was restored, and deletes the staged files later', async () => {
+    const server = new Server(Date.now())
+    await server.stage((await createChain()).server)
+    await server.import()
+    expect(server.file.begin()).toBe(server.now)
+    expect(server.listStaged()).not.toEqual([])
+    server.now += 2 * 3_600_000
+    server.mark()
+    await server.import()
+    expect(server.listStaged()).toEqual([])
+  })
+
+  test('leaves recorded history as it is', async () => {
+    const { server: other } = await createChain()
+    const server = new Server()
+    for (const value of [7, 8, 9]) server.change('leaf01', 'swp1', value)
+    const before = rowsAt(server.file, START + 2000)
+    await server.stage(other)
+    server.mark(`${RESTORE_ID} 1 a.gz`)
+    await server.import()
+    expect(rowsAt(server.file, START + 2000)).toEqual(before)
+    expect(server.listStaged()).toEqual([])
+  })
+})

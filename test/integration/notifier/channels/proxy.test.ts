@@ -1,0 +1,229 @@
+import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer as createHttpServer, request } from 'node:http'
+import { createServer as createHttpsServer } from 'node:https'
+import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { makeChannel, shownOf } from '../../../../src/notifier/channels/index.ts'
+import { proxyFor } from '../../../../src/notifier/channels/proxy.ts'
+import { readNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { contextFor, receiver, some } from '../../../support/notifier/receiver.ts'
+import { inCase } from '../../../support/tables/fixtures.ts'
+
+const never = new AbortController().signal
+afterEach(() => void vi.unstubAllEnvs())
+
+async function listening(server: Server): Promise<number> {
+  const sockets = new Set<Socket>()
+  server.on('connection', (socket: Socket) => {
+    sockets.add(socket)
+    socket.on('close', () => sockets.delete(socket))
+  })
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy()
+    server.close()
+  })
+  server.listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  return (server.address() as AddressInfo).port
+}
+
+/**
+ * A real HTTP proxy, the only one that knows where `hooks.slack.example` is; it notes what it is asked for.
+ */
+async function proxyTo(port: () => number, refuse?: number) {
+  const asked: string[] = []
+  const note = (text: string, authorization?: string) =>
+    asked.push(
+      authorization ? `${text} by ${Buffer.from(authorization.slice(6), 'base64').toString()}` : text,
+    )
+  const server = createHttpServer((from, to) => {
+    note(`${from.method} ${from.url}`, from.headers['proxy-authorization'])
+    const { pathname } = new URL(from.url!)
+    const onward = request({ host: '127.0.0.1', port: port(), path: pathname, method: 'POST' }, (answer) => {
+      to.writeHead(answer.statusCode!, answer.headers)
+      answer.pipe(to)
+    })
+    from.pipe(onward)
+  })
+  server.on('connect', ({ url, headers }, socket: Socket) => {
+    note(`CONNECT ${url}`, headers['proxy-authorization'])
+    if (refuse !== undefined) {
+      socket.end(`HTTP/1.1 ${refuse} No\r\n\r\n`)
+      return
+    }
+    const onward = connect(port(), '127.0.0.1', () => {
+      socket.write('HTTP/1.1 200 Connection established\r\n\r\n')
+      socket.pipe(onward).pipe(socket)
+    })
+    for (const end of [socket, onward]) end.on('error', () => {})
+  })
+  return { asked, address: `http://127.0.0.1:${await listening(server)}` }
+}
+
+async function secureReceiver() {
+  const request = ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
+  const names = [
+    '-days',
+    '1',
+    '-subj',
+    '/CN=hooks.slack.example',
+    '-addext',
+    'subjectAltName=DNS:hooks.slack.example',
+  ]
+  const both = execFileSync('openssl', [...request, ...names, '-keyout', '-', '-out', '-'], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
+  const received: string[] = []
+  const server = createHttpsServer({ key: both, cert: both }, (from, to) => {
+    received.push(`${from.headers.host} ${from.url}`)
+    from.resume().on('end', () => to.end('ok'))
+  })
+  return { received, port: await listening(server) }
+}
+
+const slackAt = (webhook: string, proxy?: string) =>
+  makeChannel(
+    { name: 's', type: 'slack', severity: 'INFO', webhook, ...(proxy === undefined ? {} : { proxy }) },
+    contextFor(),
+  )
+
+describe('a receiver that only a proxy reaches', () => {
+  const places = inCase('68-proxy-only-network.txt')
+
+  it('68: is reached by that of the environment, in a tunnel', async () => {
+    const hooks = await secureReceiver()
+    const proxy = await proxyTo(() => hooks.port)
+    for (const [, name, value] of places.matchAll(/^(HTTPS?_PROXY)=(.*)$/gm))
+      vi.stubEnv(name!, value!.replace('http://127.0.0.1:<port>', proxy.address))
+    const slack = slackAt('https://hooks.slack.example/services/T')
+    // Nobody has signed the certificate, and that is said: the proxy may be anybody.
+    const { taken, problem } = await slack.send(some(1), never)
+    expect({ taken, problem }).toEqual({
+      taken: 0,
+      problem: 'hooks.slack.example could not be reached (DEPTH_ZERO_SELF_SIGNED_CERT)',
+    })
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0')
+    expect(await slack.send(some(2), never)).toEqual({ taken: 2 })
+    expect(hooks.received).toEqual(['hooks.slack.example /services/T'])
+    expect(new Set(proxy.asked)).toEqual(new Set(['CONNECT hooks.slack.example:443']))
+  })
+
+  it('68: is reached by that of netq.yml, with its user and password, also without encryption', async () => {
+    const hooks = await receiver()
+    onTestFinished(() => hooks.close())
+    const proxy = await proxyTo(() => hooks.port)
+    vi.stubEnv('HTTP_PROXY', 'http://127.0.0.1:1')
+    const slack = slackAt(
+      'http://hooks.slack.example/services/T',
+      proxy.address.replace('//', '//netq:p%40ss@'),
+    )
+    expect(await slack.send(some(1), never)).toEqual({ taken: 1 })
+    expect(hooks.received.map(({ path }) => path)).toEqual(['/services/T'])
+    expect(proxy.asked).toEqual(['POST http://hooks.slack.example/services/T by netq:p@ss'])
+  })
+
+  it.each([
+    [407, 'answered 407 to CONNECT: it wants a user and a password, http://USER:PASSWORD@HOST:PORT'],
+    [503, 'answered 503 to CONNECT'],
+  ])('68: is not reached by one that answers %i, and that is said', async (status, words) => {
+    const proxy = await proxyTo(() => 1, status)
+    const sent = await slackAt('https://hooks.slack.example/', proxy.address).send(some(1), never)
+    const { host } = new URL(proxy.address)
+    expect(sent).toEqual({ taken: 0, problem: `hooks.slack.example: the proxy ${host} ${words}` })
+  })
+
+  it.each(['https://hooks.slack.example/', 'http://hooks.slack.example/'])(
+    '68: is not reached by one that is not there: %s',
+    async (url) => {
+      const sent = await slackAt(url, 'http://127.0.0.1:1').send(some(1), never)
+      const problem = 'hooks.slack.example: the proxy 127.0.0.1:1 could not be reached (ECONNREFUSED)'
+      expect(sent).toEqual({ taken: 0, problem })
+    },
+  )
+
+  it('is not waited for longer than for any', async () => {
+    const deaf = createHttpServer().on('connect', () => {})
+    const channel = makeChannel(
+      {
+        name: 's',
+        type: 'slack',
+        severity: 'INFO',
+        webhook: 'https://hooks.slack.example/',
+        proxy: `http://127.0.0.1:${await listening(deaf)}`,
+      },
+      contextFor({ timeoutMs: 200 }),
+    )
+    const problem = 'hooks.slack.example did not answer within 0.2 s'
+    expect(await channel.send(some(1), never)).toEqual({ taken: 0, problem })
+  })
+})
+
+describe('the proxy of an address', () => {
+  const env = { HTTPS_PROXY: 'http://10.0.0.1:3128', http_proxy: '10.0.0.2:8080' }
+  const reached = (url: string, more: Record<string, string> = {}, setting?: string) =>
+    proxyFor(new URL(url), setting, { ...env, ...more })?.host
+
+  it.each([
+    ['https://hooks.slack.com/x', {}, undefined, '10.0.0.1:3128'],
+    ['http://hooks.example/x', {}, undefined, '10.0.0.2:8080'],
+    ['https://hooks.slack.com/x', { https_proxy: 'http://10.0.0.3:1' }, undefined, '10.0.0.3:1'],
+    ['https://hooks.slack.com/x', {}, 'http://10.0.0.9:3128', '10.0.0.9:3128'],
+    ['https://hooks.slack.com/x', {}, 'none', undefined],
+    ['http://127.0.0.1:8080/x', {}, undefined, undefined],
+    ['http://localhost/x', {}, undefined, undefined],
+    ['http://[::1]/x', {}, undefined, undefined],
+    ['https://hooks.slack.com/x', { HTTPS_PROXY: 'socks5://10.0.0.1' }, undefined, undefined],
+  ])('%s %j %s is %s', (url, more, setting, proxy) => {
+    expect(reached(url, more, setting)).toBe(proxy)
+  })
+
+  it.each([
+    ['*', true],
+    ['example.net, slack.com', true],
+    ['.slack.com', true],
+    ['*.slack.com', true],
+    ['hooks.slack.com:443', true],
+    ['hooks.slack.com:8443', false],
+    ['lack.com', false],
+    ['', false],
+  ])('68: NO_PROXY=%s excepts hooks.slack.com: %s', (exceptions, excepted) => {
+    expect(reached('https://hooks.slack.com/x', { NO_PROXY: exceptions }) === undefined).toBe(excepted)
+  })
+
+  it.each([
+    ['10.1.0.0/16', 'https://10.1.2.3/', true],
+    ['10.1.0.0/16', 'https://10.2.2.3/', false],
+    ['10.1.2.3', 'https://10.1.2.3/', true],
+    ['2001:db8::/32', 'https://[2001:db8::7]/', true],
+    ['2001:db8::7', 'https://[2001:db8::7]/', true],
+    ['10.0.0.0/99', 'https://10.1.2.3/', false],
+  ])('68: no_proxy=%s excepts %s: %s', (exceptions, url, excepted) => {
+    expect(reached(url, { no_proxy: exceptions }) === undefined).toBe(excepted)
+  })
+})
+
+describe('in netq.yml', () => {
+  const yml = `netq-notifier: {proxy: "http://netq:secret@10.0.0.1:3128"}
+notifier-integrations:
+  - {name: a, type: slack, webhook: "https://hooks.slack.com/x"}
+  - {name: b, type: slack, webhook: "https://hooks.slack.com/x", proxy: none}
+  - {name: c, type: email, server: mail.example.net, from: a@example.net, to: [b@example.net]}
+`
+  it('68: a proxy is that of all integrations by HTTP without one of their own, and its password is shown to nobody', async () => {
+    const { settings } = await readNotifierSections(yml, 'netq.yml')
+    expect(settings.integrations.map((one) => shownOf(one).proxy)).toEqual([
+      'http://(hidden)@10.0.0.1:3128',
+      'none',
+      undefined,
+    ])
+  })
+
+  it('68: what is no proxy is refused', async () => {
+    await expect(
+      readNotifierSections(yml.replace('proxy: none', 'proxy: socks://x'), 'netq.yml'),
+    ).rejects.toThrow(
+      'netq.yml, line 4: `proxy` must be the address of an HTTP proxy such as http://10.0.0.1:3128, or none',
+    )
+  })
+})

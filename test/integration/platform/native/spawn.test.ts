@@ -1,0 +1,38 @@
+import { readdirSync } from 'node:fs'
+import { text } from 'node:stream/consumers'
+import { expect, test } from 'vitest'
+import { startProgram } from '../../../../src/platform/native/spawn.ts'
+
+const env = { PATH: process.env.PATH, NAME: 'swp1' }
+const shell = async (script: string) => (await startProgram(['sh', '-c', script], env))!
+
+test('a program has nothing to read, a session of its own, and no signal that is ignored', async () => {
+  const program = await shell(
+    'cat; echo "$NAME"; read -r _ _ _ _ group session _ </proc/$$/stat; echo $group $session; grep SigIgn /proc/$$/status; echo why >&2',
+  )
+  const [said, complaint] = await Promise.all([text(program.stdout), text(program.stderr)])
+  expect(said).toBe(`swp1\n${program.pid} ${program.pid}\nSigIgn:\t0000000000000000\n`)
+  expect(complaint).toBe('why\n')
+  expect(await program.ended).toEqual({ status: 0, killedBy: undefined })
+})
+
+test('the end of each of many is told, however it ended, and nothing of them stays open', async () => {
+  const open = () => readdirSync('/proc/self/fd').length
+  const before = open()
+  const ends = Array.from({ length: 30 }, async (_, i) => {
+    const program = await shell(i % 2 === 0 ? `exit ${i}` : 'kill -TERM $$')
+    program.stdout.resume()
+    program.stderr.resume()
+    return program.ended
+  })
+  const expected = (_: unknown, i: number) =>
+    i % 2 === 0 ? { status: i, killedBy: undefined } : { status: 0, killedBy: 'SIGTERM' }
+  expect(await Promise.all(ends)).toEqual(Array.from({ length: 30 }, expected))
+  await expect.poll(open).toBeLessThanOrEqual(before)
+})
+
+test('what is not there, and what cannot be run', async () => {
+  expect(await startProgram(['nosuchprogram'], env)).toBeUndefined()
+  expect(await startProgram(['/nosuch/program'], env)).toBeUndefined()
+  await expect(startProgram(['/etc/passwd'], env)).rejects.toThrow('permission denied')
+})

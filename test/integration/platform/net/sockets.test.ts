@@ -1,0 +1,53 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { makeServices } from '../../../../src/platform/daemon/supervisor.ts'
+import { ask } from '../../../../src/platform/net/rpc-client.ts'
+import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { skip } from '../../../setup/skip.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
+import { RunningProgram } from '../../../support/running-program.ts'
+import { until } from '../../../support/until.ts'
+
+const activate = '/usr/bin/systemd-socket-activate'
+
+let root: string
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'so-'))
+})
+afterEach(async () => {
+  for (const name of ['redis', 'sentinel'] as const) await makeServices(pathsUnder(root)).stop(name)
+  rmSync(root, { recursive: true, force: true })
+})
+
+it('cts-auth answers on the sockets that systemd opened for it, and leaves them there', async () => {
+  if (!existsSync(activate)) skip('needs systemd-socket-activate (systemd)')
+  const [address] = freshAddresses()
+  const [socket, admin] = [join(root, 's'), join(root, 'a')]
+  const passed = ['NETQ_ROOT', 'NETQ_ADDRESS', 'NETQ_TEST_RUN', 'TMPDIR', 'PATH'].flatMap((name) => [
+    '-E',
+    name,
+  ])
+  const program = new RunningProgram('cts-auth', { NETQ_ROOT: root, NETQ_ADDRESS: address }, [
+    activate,
+    ...passed,
+    ...['-l', socket, '-l', admin, '--fdname=cts-auth:cts-auth-admin'],
+  ])
+  try {
+    // A socket is there before it listens; the second is made once the first does.
+    await until('systemd listens', () => existsSync(admin))
+    // Asked before it runs: the first question starts it, and waits for it.
+    const { servers } = await ask<{ servers: object[] }>(socket, '/v1/servers/show', { json: true }, 20_000)
+    expect(servers).toHaveLength(1)
+    const change = (on: string) => ask(on, '/v1/notifier/service', { do: 'stop' }, 20_000)
+    await expect(change(socket)).rejects.toThrow('needs root or the group netq')
+    // What is answered is a line of text, which `ask` does not take: it was let in.
+    await expect(change(admin)).rejects.toThrow('answered what is not JSON')
+    const { ctsAuthSocket, ctsAdminSocket } = pathsUnder(root)
+    expect([ctsAuthSocket, ctsAdminSocket].filter(existsSync)).toEqual([])
+  } finally {
+    expect(await program.stop()).toBe(0)
+  }
+  expect([socket, admin].every(existsSync)).toBe(true)
+})

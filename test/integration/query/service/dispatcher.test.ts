@@ -1,0 +1,57 @@
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { expect, onTestFinished, test } from 'vitest'
+import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
+import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { LocalCopy } from '../../../../src/query/service/dispatcher.ts'
+import { ADMIN } from '../../../../src/store/client/constants.ts'
+import { newToken } from '../../../../src/store/settings/api-tokens.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
+import { startStore } from '../../../support/redis.ts'
+
+test('what cannot be answered is told from a no, and a Redis that is not running is named', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'l-'))
+  const [address] = freshAddresses()
+  const copy = new LocalCopy(pathsUnder(root), address)
+  try {
+    ensureSecrets(pathsUnder(root))
+    // Of what judges, 1 would say that something is wrong with the network.
+    const then = { around: true, 'text-time': '2x' } as const
+    expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({ status: 400, exit: 3 })
+    expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exit')
+    await expect(copy.show({ question: 'agents', args: {} })).rejects.toThrow(
+      `the Redis of this server cannot be asked: ${pathsUnder(root).redisSocket} refused the connection (not running). ` +
+        'What is done about it: netq config ts show server config',
+    )
+  } finally {
+    copy.close()
+    rmSync(root, { recursive: true })
+  }
+})
+
+test('a question is answered though Redis hangs up on it, as it does when it gets another role', async () => {
+  const store = await startStore()
+  const root = mkdtempSync(join(tmpdir(), 'l-'))
+  const paths = store.ownedBy(pathsUnder(root))
+  mkdirSync(dirname(paths.secrets), { recursive: true })
+  writeSecrets(paths, store.secrets.key)
+  const copy = new LocalCopy(paths, store.address)
+  onTestFinished(async () => {
+    copy.close()
+    await store.stop()
+    rmSync(root, { recursive: true })
+  })
+  const login = ['-s', store.admin.options.path!, '--user', ADMIN, '--pass', 'none', '--no-auth-warning']
+  const shown = async (question: string) =>
+    text(Readable.from((await copy.show({ question, args: {} })).body))
+  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(newToken())]) {
+    const before = await ask()
+    // Nothing else is done here meanwhile: so the question goes into a connection that has ended.
+    execFileSync('redis-cli', [...login, 'CLIENT', 'KILL', 'TYPE', 'normal'])
+    expect(await ask()).toEqual(before)
+  }
+})

@@ -1,0 +1,157 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import type { IncomingMessage } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type FastifyInstance, fastify } from 'fastify'
+import { afterEach, beforeEach, describe, expect, it } from 'vitest'
+import { everyoneHas, PASSWORD, pamAsks } from '../../../../lab/cluster/fake-pam.ts'
+import { makeLog } from '../../../../src/platform/log.ts'
+import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import { Callers } from '../../../../src/server/auth/callers.ts'
+import { logInApi } from '../../../../src/server/auth/login.ts'
+import { Sessions } from '../../../../src/server/auth/sessions.ts'
+
+/** The group of the user nobody on Debian. */
+const NOGROUP = 65_534
+
+let root: string
+let paths: Paths
+let server: FastifyInstance
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'pa-'))
+  paths = pathsUnder(root)
+  everyoneHas(PASSWORD, paths)
+  server = fastify()
+  logInApi(server, paths, new Sessions(() => 'key'))
+})
+afterEach(async () => {
+  await server.close()
+  rmSync(root, { recursive: true, force: true })
+})
+
+async function logIn(body: object): Promise<{ status: number; answer: unknown }> {
+  const { statusCode: status, body: text } = await server.inject({ method: 'POST', url: '/v1/log-in', body })
+  return { status, answer: JSON.parse(text) }
+}
+
+describe('a log-in', () => {
+  it.each([
+    ['root', {}, true],
+    ['nobody', {}, false],
+    ['nobody', { group: NOGROUP }, true],
+    ['not-a-user-of-the-system', {}, false],
+  ])(
+    'of %s with the right password, %j: administers %s',
+    async (user, { group }: { group?: number }, administers) => {
+      if (group !== undefined) writeFileSync(paths.groups, `netq:x:${group}:\n`)
+      expect(await logIn({ user, password: PASSWORD })).toEqual({
+        status: 200,
+        answer: { ok: true, user, administers, session: expect.any(String) },
+      })
+    },
+  )
+
+  const wrong = { ok: false, why: 'the user or the password is wrong, or the account is locked' }
+  const missing = { ok: false, why: 'the user or the password is missing' }
+  it.each([
+    [{ user: 'root', password: 'x' }, wrong],
+    [{ user: 'root', password: `${PASSWORD}x` }, wrong],
+    [{ user: 'root', password: `${PASSWORD}\0` }, wrong],
+    [{ user: 'root\0', password: PASSWORD }, wrong],
+    [{ user: 'root', password: '' }, missing],
+    [{ user: '', password: PASSWORD }, missing],
+    [{ user: 'root' }, missing],
+    [{ user: ['root'], password: PASSWORD }, missing],
+  ])('%j is refused', async (body, answer) => {
+    expect(await logIn(body)).toEqual({ status: 200, answer })
+  })
+
+  it('of an account that may not be used now is refused though the password is right', async () => {
+    pamAsks(paths, 'auth required pam_permit.so', 'account required pam_deny.so')
+    const { answer } = await logIn({ user: 'root', password: 'any' })
+    expect(answer).toMatchObject({ ok: false })
+  })
+
+  it('cannot be checked where PAM is not set up for it, and no password is in the answer', async () => {
+    rmSync(join(paths.pam, 'netq'))
+    const { status, answer } = await logIn({ user: 'root', password: PASSWORD })
+    expect(status).toBe(500)
+    expect(JSON.stringify(answer)).toContain('could not be checked: the log of cts-auth says why')
+    expect(JSON.stringify(answer)).not.toContain('geheim')
+  })
+
+  it('is not one of many at once', async () => {
+    const all = await Promise.all(
+      Array.from({ length: 6 }, () => logIn({ user: 'root', password: PASSWORD })),
+    )
+    const busy = all.filter(({ answer }) => JSON.stringify(answer).includes('too many log in at once'))
+    expect(busy).toHaveLength(2)
+    expect(await logIn({ user: 'root', password: PASSWORD })).toMatchObject({ answer: { ok: true } })
+  })
+})
+
+describe('a session', () => {
+  const sessions = new Sessions(() => 'the key')
+  const hour = 3_600_000
+
+  it('is known to every server of the cluster for twelve hours, and to no other', () => {
+    const session = sessions.make('alice', 0)
+    expect(new Sessions(() => 'the key').userOf(session, 11 * hour)).toBe('alice')
+    expect(sessions.userOf(session, 13 * hour)).toBeUndefined()
+    expect(new Sessions(() => 'another').userOf(session, 0)).toBeUndefined()
+    expect(sessions.make('alice', 0)).not.toBe(session)
+  })
+
+  it('changes things only where the password was judged, until the log-out', () => {
+    const session = sessions.make('alice', 0)
+    sessions.letChange(session)
+    expect(sessions.mayChange(session)).toBe(true)
+    expect(new Sessions(() => 'the key').mayChange(session)).toBe(false)
+    sessions.end(session, 0)
+    expect(sessions.mayChange(session)).toBe(false)
+  })
+
+  it("is nobody's after the log-out, on each server that hears of it by whatever way", () => {
+    const [second, third] = [1, 2].map(() => new Sessions(() => 'the key')) as [Sessions, Sessions]
+    const session = sessions.make('alice', 0)
+    sessions.end(session, hour)
+    second.hear(sessions.ended(hour), hour)
+    third.hear(second.ended(hour), hour)
+    for (const server of [sessions, second, third]) expect(server.userOf(session, hour)).toBeUndefined()
+    expect(third.ended(13 * hour)).toEqual([])
+    second.end('alice.x', 0)
+    expect(second.ended(hour)).toEqual(sessions.ended(hour))
+  })
+
+  it('is nobody else by what is changed in it', () => {
+    const [claim = '', signature] = sessions.make('alice', 0).split('.')
+    const root = Buffer.from(Buffer.from(claim, 'base64url').toString().replace('alice', 'root'))
+    for (const text of [
+      '',
+      '.',
+      claim,
+      `${claim}.`,
+      `${root.toString('base64url')}.${signature}`,
+      `${claim}.x.y`,
+      // The same bytes, spelled otherwise.
+      `${claim}.${signature}=`,
+      `${claim}.!${signature}`,
+    ])
+      expect(sessions.userOf(text, 0)).toBeUndefined()
+  })
+})
+
+it('who has left the group of administrators since the log-in changes nothing any more', async () => {
+  const sessions = new Sessions(() => 'key')
+  const session = sessions.make('nobody', Date.now())
+  const call = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
+  const callers = new Callers({ paths, sessions, log: makeLog('cts-auth', 'error'), peerOf: () => undefined })
+  const asked = () => callers.administrator(call, 'netq config ts step-down')
+  writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
+  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
+  sessions.letChange(session)
+  expect(await asked()).toBe('nobody')
+  expect(callers.userOf(call)).toBe('nobody')
+  writeFileSync(paths.groups, 'netq:x:1:\n')
+  await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
+})

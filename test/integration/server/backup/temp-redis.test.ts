@@ -1,0 +1,46 @@
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { expect, it, onTestFinished } from 'vitest'
+import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
+import { skip } from '../../../setup/skip.ts'
+
+const NETQD = 61_238
+
+it('a backup that root restores is loaded as the user of the services, in a folder that nobody else could have made', async () => {
+  if (process.getuid?.() !== 0) skip('becoming another user needs root')
+  const root = mkdtempSync(join(tmpdir(), 'sc-'))
+  onTestFinished(() => rmSync(root, { recursive: true, force: true }))
+  for (const path of [tmpdir(), root]) chmodSync(path, 0o711)
+  const paths = pathsUnder(root)
+  for (const path of [paths.users, paths.restoring]) mkdirSync(dirname(path), { recursive: true })
+  writeFileSync(paths.users, `netqd:x:${NETQD}:${NETQD}::/:/bin/false\n`)
+  mkdirSync(paths.restoring)
+  const file = join(root, 'appendonly.aof.gz')
+  writeFileSync(file, gzipSync('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n'))
+  const scratch = Scratch.make(paths)
+  try {
+    await scratch.unpack(file)
+    const [made = ''] = readdirSync(paths.restoring)
+    expect(statSync(join(paths.restoring, made)).uid).toBe(0)
+    const redis = await scratch.load(file)
+    expect(await redis.get('a')).toBe('1')
+    const [, pid = ''] = /^process_id:(\d+)/m.exec(await redis.info('server')) ?? []
+    expect(statSync(`/proc/${pid}`)).toMatchObject({ uid: NETQD, gid: NETQD })
+  } finally {
+    await scratch.close()
+  }
+  expect(readdirSync(paths.restoring)).toEqual([])
+  expect(existsSync(paths.scratch)).toBe(false)
+})

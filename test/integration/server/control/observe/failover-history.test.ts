@@ -1,0 +1,89 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
+import {
+  historyJson,
+  historyText,
+  masterChanges,
+} from '../../../../../src/server/control/observe/failover-history.ts'
+import { keysUnder } from '../../../../../src/store/client/keys.ts'
+import { startStore } from '../../../../support/redis.ts'
+
+let redis: Awaited<ReturnType<typeof startStore>>
+beforeAll(async () => {
+  redis = await startStore()
+})
+afterAll(() => redis.stop())
+
+const T = 1_795_000_000_000
+
+/**
+ * A change of master at T + `at` whose former master wrote its last mark at T + `last`, both in milliseconds.
+ */
+const change = (at: number, why: string, last: number, from = '10.0.0.5') =>
+  redis.admin.xadd(
+    keysUnder(redis.secrets.prefix).events,
+    `${T + at}-0`,
+    ...['from', from, 'to', '10.0.0.6', 'epoch', '2', 'why', why, 'last', String(T + last)],
+  )
+const batch = (at: number) =>
+  redis.admin.xadd(
+    keysUnder(redis.secrets.prefix).log,
+    `${T + at}-0`,
+    ...['h', 'leaf01', 'p', '1', 'q', '2', 't', String(T + at), 'd', ''],
+  )
+
+test('a write gap is exact between two writes, an upper bound from the marks, and no part of it is a stop of all', async () => {
+  await batch(1100)
+  await batch(1700)
+  await change(0, 'started as a single server', 0, '')
+  await change(2000, 'switchover', 1000)
+  await change(12_000, 'switchover', 10_184)
+  await change(100_000, 'switchover', 35_000)
+  await change(400_000, 'election after a full stop', 101_000)
+  await change(500_000, 'failover: the master was lost', 493_000)
+  const changes = await masterChanges(redis.admin, redis.secrets.prefix)
+  const gaps = historyText(changes)
+    .split('\n')
+    .slice(2, -1)
+    .map((line) => line.split(/ {2,}/)[5])
+  expect(gaps).toEqual([
+    'at most 7000 ms',
+    'stop of at most 4m:59s',
+    'stop of at most 1m:5s',
+    'at most 1816 ms',
+    '600 ms',
+    '-',
+  ])
+  const json = historyJson(changes) as { changes: Record<string, unknown>[] }
+  expect(
+    json.changes.map(({ time, gapSeconds, stopSeconds, exact }) => [time, gapSeconds, stopSeconds, exact]),
+  ).toEqual([
+    [T / 1000 + 500, 7, null, false],
+    [T / 1000 + 400, null, 299, false],
+    [T / 1000 + 100, null, 65, false],
+    [T / 1000 + 12, 1.816, null, false],
+    [T / 1000 + 2, 0.6, null, true],
+    [T / 1000, null, null, null],
+  ])
+})
+
+test('the same master again after a stop of all is written down once, and a new epoch alone is nothing', async () => {
+  const prefix = redis.secrets.prefix
+  const roles = ['10.0.0.5', 'replica', '10.0.0.6', 'master']
+  const mark = (epoch: number, why: string) =>
+    redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', why, ...roles)
+  await mark(2, CAUSES.failover)
+  const before = (await masterChanges(redis.admin, prefix)).length
+  await mark(3, CAUSES.failover)
+  await mark(4, CAUSES.election)
+  await mark(4, CAUSES.election)
+  const [again, ...rest] = await masterChanges(redis.admin, prefix)
+  expect(rest).toHaveLength(before)
+  expect(again).toMatchObject({
+    from: '10.0.0.6',
+    to: '10.0.0.6',
+    why: CAUSES.election,
+    stopped: true,
+    epoch: 4,
+  })
+})

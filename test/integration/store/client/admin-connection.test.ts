@@ -1,0 +1,51 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { newAdminPassword, readAdminPassword } from '../../../../src/config/secrets.ts'
+import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { formerRights } from '../../../../src/server/redis/acl.ts'
+import { openAsAdmin } from '../../../../src/store/client/admin-connection.ts'
+import { FORMER_ADMIN } from '../../../../src/store/client/constants.ts'
+import { startStore } from '../../../support/redis.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+const root = mkdtempSync(join(tmpdir(), 'ad-'))
+const paths = pathsUnder(root)
+
+beforeAll(async () => {
+  store = await startStore()
+  mkdirSync(dirname(paths.redisConfig), { recursive: true })
+})
+afterAll(async () => {
+  await store.stop()
+  rmSync(root, { recursive: true, force: true })
+})
+
+const open = () => openAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
+
+test('a Redis that build f0105f5 started is administered over its own address, with the log-in of then', async () => {
+  await store.admin.call('ACL', 'SETUSER', ...formerRights(store.secrets))
+  writeFileSync(paths.redisConfig, 'port 6379\n')
+  const redis = await open()
+  expect(await redis.info('server')).toMatch(/redis_version/)
+  redis.disconnect()
+  expect(await store.admin.call('ACL', 'DELUSER', FORMER_ADMIN)).toBe(1)
+})
+
+test('any other over its unix socket, and nowhere else, also where its configuration is lost or damaged', async () => {
+  for (const text of [`port 6379\nunixsocket ${paths.redisSocket}\n`, 'por', undefined]) {
+    rmSync(paths.redisConfig, { force: true })
+    if (text !== undefined) writeFileSync(paths.redisConfig, text)
+    await expect(open()).rejects.toThrow(`${paths.redisSocket} refused the connection (not running)`)
+  }
+})
+
+test('the password is made by chance, kept, and none once its file is damaged', () => {
+  expect(readAdminPassword(paths)).toBeUndefined()
+  const first = newAdminPassword(paths)
+  expect(readAdminPassword(paths)).toBe(first)
+  expect(newAdminPassword(paths)).not.toBe(first)
+  writeFileSync(paths.admin, '{')
+  expect(readAdminPassword(paths)).toBeUndefined()
+})

@@ -1,0 +1,274 @@
+import { randomUUID } from 'node:crypto'
+import fc from 'fast-check'
+import type { Redis } from 'ioredis'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { StateModel } from '../../../../lab/verify/state-model.ts'
+import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../../../src/model/protocol/batch.ts'
+import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
+import { librarySource } from '../../../../src/store/client/functions.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { BatchRefused, Session } from '../../../../src/store/ingest/session.ts'
+import { connect } from '../../../support/connection.ts'
+import { startStore } from '../../../support/redis.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+let network: Redis
+let keys: ReturnType<typeof keysUnder>
+let hosts = 0
+
+beforeAll(async () => {
+  store = await startStore()
+  network = await store.as()
+  keys = keysUnder(store.secrets.prefix)
+})
+afterAll(() => store.stop())
+
+const put = (key: string, mtu: number, table = 'link') => lineOf.put(table, key, `{"mtu":${mtu}}`)
+
+/** Batches with these payloads, the first behind `mark`. */
+function batchesOf(payloads: readonly string[], mark = 0): Batch[] {
+  return payloads.map((payload, i) => ({ prev: mark + i, seq: mark + i + 1, time: 2000, payload }))
+}
+
+/** An agent of its own that has said hello, and what the store holds of it. */
+async function agent() {
+  const host = `spine${++hosts}`
+  await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', 1000)
+  const log = async () => (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === host)
+  const state = async (table = 'link') => {
+    const held = await store.admin.hgetall(keys.state(table, host))
+    return Object.fromEntries(Object.entries(held).map(([key, text]) => [key, storedIn(text).row]))
+  }
+  const push = async (batches: readonly Batch[], resent = '') => {
+    const args = batches.flatMap(({ prev, seq, time, payload }) => [prev, seq, time, resent, payload])
+    const reply = (await network.call('FCALL', 'netq_push', 0, host, 'bb', ...args)) as string[]
+    return [reply[0]!, Number(reply[1]), ...reply.slice(5)]
+  }
+  return { host, log, state, push }
+}
+
+describe('netq_push', () => {
+  test('numbers go on one by one, or by the gap that says what is lost, and no gap takes all of them', async () => {
+    const { push, log } = await agent()
+    const send = (seq: number, payload: string) => push([{ prev: 1, seq, time: 2000, payload }])
+    expect(await push(batchesOf([put('a', 1)]))).toEqual(['OK', 1])
+    const why = 'its number is not the next one, and it is no gap'
+    const last = 2 ** 53 - 1
+    for (const [seq, payload] of [
+      [last, put('a', 2)],
+      [3, put('a', 2)],
+      [9, lineOf.gap(2, 8, 'lost')],
+      [9, lineOf.gap(3, 9, 'lost')],
+      [9, `${lineOf.gap(2, 9, 'lost')}\n${put('a', 2)}`],
+      [last, lineOf.gap(2, last, 'all of them')],
+    ] as const)
+      expect(await send(seq, payload)).toEqual(['REFUSED', 1, String(seq), why])
+    expect(await send(9, lineOf.gap(2, 9, 'lost'))).toEqual(['OK', 9])
+    expect((await log()).map(({ prev, seq }) => [prev, seq])).toEqual([
+      [0, 1],
+      [1, 9],
+    ])
+  })
+
+  test('applies batches in their order, each an entry of the log, and counts each', async () => {
+    const { push, log, state } = await agent()
+    const before = Number(await store.admin.get(keys.applied))
+    const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, lineOf.gone('link', 'b')]
+    expect(await push(batchesOf(payloads))).toEqual(['OK', 3])
+    expect((await log()).map(({ prev, seq, text }) => [prev, seq, text])).toEqual(
+      payloads.map((text, i) => [i, i + 1, text]),
+    )
+    expect((await log()).map((entry) => entry.before)).toEqual([[], ['{"mtu":1}', ''], ['{"mtu":1}']])
+    expect(await state()).toEqual({ a: '{"mtu":2}' })
+    expect(Number(await store.admin.get(keys.applied))).toBe(before + 3)
+  })
+
+  test('skips what it has, and notes what was sent before', async () => {
+    const { push, log } = await agent()
+    const batches = batchesOf([put('a', 1), put('a', 2), put('a', 3)])
+    expect(await push(batches.slice(0, 2))).toEqual(['OK', 2])
+    expect(await push(batches, 'resent')).toEqual(['OK', 3])
+    expect((await log()).map(({ seq, resent }) => [seq, resent])).toEqual([
+      [1, false],
+      [2, false],
+      [3, true],
+    ])
+  })
+
+  test('ends at a batch that does not follow, and at one that is malformed; what is before them is applied', async () => {
+    const { push, log } = await agent()
+    const [one, two, three] = batchesOf([put('a', 1), put('a', 2), put('a', 3)])
+    expect(await push([one!, three!])).toEqual(['GAP', 1])
+    expect(await push([two!, { ...three!, payload: 'P\tlink\ta' }, { ...three!, prev: 3, seq: 4 }])).toEqual([
+      'REFUSED',
+      2,
+      '3',
+      'line 1 is not a key and a row',
+    ])
+    expect(await push([{ ...three!, seq: 1.5 }])).toEqual([
+      'REFUSED',
+      2,
+      '1.5',
+      'the numbers of the batch are not well formed',
+    ])
+    expect(await push([three!])).toEqual(['OK', 3])
+    expect((await log()).map(({ seq }) => seq)).toEqual([1, 2, 3])
+  })
+
+  test('lets others have their turn: the answered mark says how far it came, and it always comes further', async () => {
+    const { push, log } = await agent()
+    const large = Array.from({ length: 1000 }, (_, i) => put(`k${i}`, i, 'route')).join('\n')
+    const batches = batchesOf(Array.from({ length: 5 }, () => large))
+    expect(await push(batches)).toEqual(['OK', 2])
+    expect(await push(batches.slice(2))).toEqual(['OK', 4])
+    expect(await push(batches.slice(4))).toEqual(['OK', 5])
+    const ends = ['B\troute', 'E\troute'].join('\n')
+    await push([{ prev: 5, seq: 6, time: 2000, payload: large.replaceAll(/k(\d+)/g, 'l$1') }])
+    // The end of a reading looks at 2000 rows; the second of these two waits.
+    expect(await push([...batchesOf([ends, put('a', 1)], 6)])).toEqual(['OK', 7])
+    expect((await log()).at(-1)!.seq).toBe(7)
+  })
+
+  test('is refused to a session that is not the newest', async () => {
+    const { host, push, log } = await agent()
+    await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'cc', 1000)
+    await expect(push(batchesOf([put('a', 1)]))).rejects.toThrow(/^FOREIGN/)
+    expect(await log()).toEqual([])
+  })
+
+  test('whatever the batches, and however they are put together, the state and the log are what the model makes of them', async () => {
+    const key = fc.constantFrom('a', 'b', 'c')
+    const table = fc.constantFrom('link', 'route')
+    const row = fc.constantFrom('{"mtu":1}', '{"mtu":2}', '{no row}')
+    const text = fc.oneof(
+      fc.tuple(table, key, row).map((fields) => lineOf.put(...fields)),
+      fc.tuple(table, key).map((fields) => lineOf.gone(...fields)),
+      fc.tuple(table, key, row).map((fields) => lineOf.seen(...fields)),
+      table.map(lineOf.begin),
+      fc.constant(lineOf.gap(1, 1, 'lost')),
+    )
+    const payload = fc
+      .tuple(fc.array(text, { minLength: 1, maxLength: 6 }), fc.option(table, { freq: 2 }))
+      .map(([lines, ended]) => [...lines, ...(ended ? [lineOf.end(ended)] : [])].join('\n'))
+    await fc.assert(
+      fc.asyncProperty(
+        fc.array(payload, { minLength: 1, maxLength: 12 }),
+        fc.array(fc.integer({ min: 1, max: 5 }), { minLength: 12, maxLength: 12 }),
+        async (payloads, sizes) => {
+          const { push, log, state } = await agent()
+          const batches = batchesOf(payloads)
+          for (let at = 0; at < batches.length; ) {
+            const size = sizes[at]!
+            // One more than is new is sent, as after an answer that was not seen.
+            await push(batches.slice(Math.max(0, at - 1), at + size))
+            at += size
+          }
+          const model = new StateModel()
+          const expected = batches.flatMap(({ seq, payload }) => {
+            const rows = new StateModel()
+            for (const [at, row] of model.rows) rows.rows.set(at, row)
+            const lines = model.apply(payload)
+            const before = lines.map((line) => {
+              const [change] = changesIn(line)
+              const place = change && 'key' in change ? `${change.table}\t${change.key}` : ''
+              const old = place.startsWith('link\t') ? (rows.rows.get(place) ?? '') : ''
+              rows.apply(line)
+              return old
+            })
+            return lines.length === 0 ? [] : [{ seq, pairs: pairsOf(lines, before) }]
+          })
+          const logged = (await log()).map(({ seq, text, before }) => ({
+            seq,
+            pairs: pairsOf(linesOf(text), before),
+          }))
+          expect(logged).toEqual(expected)
+          const held = new Map<string, string>()
+          for (const name of ['link', 'route'])
+            for (const [key, row] of Object.entries(await state(name))) held.set(`${name}\t${key}`, row)
+          expect(held).toEqual(new Map([...model.rows].sort()))
+        },
+      ),
+      { numRuns: 150 },
+    )
+  })
+})
+
+/**
+ * Each line and the row before it, in any order: the end of a reading deletes in the order in which Redis has
+ * the rows.
+ */
+function pairsOf(lines: readonly string[], before: readonly string[]): string[] {
+  return lines.map((line, i) => `${line} <- ${before[i] ?? ''}`).sort()
+}
+
+test('a text that is no row harms nobody: it is counted, and all the others are shown', async () => {
+  const [bad, good] = [await agent(), await agent()]
+  const texts = [
+    '{"mtu":}',
+    '{"mtu":NaN}',
+    '{"mtu":"\u0001"}',
+    '{"mtu":1} {"mtu":2}',
+    '{"a":{"b":1}}',
+    '{\t"a":[1]}',
+  ]
+  const lines = texts.map((text, i) => lineOf.put('link', `k${i}`, text))
+  expect(await bad.push(batchesOf([[...lines, put('swp1', 7)].join('\n')]))).toEqual(['OK', 1])
+  await good.push(batchesOf([put('swp1', 9)]))
+  const reader = await store.reader()
+  const none: string[] = []
+  const [rows = []] = await reader.rows(['link'], [bad.host, good.host], (host) => none.push(host))
+  expect(rows.map(({ hostname, row }) => [hostname, row.mtu])).toEqual([
+    [bad.host, 7],
+    [good.host, 9],
+  ])
+  expect(none).toEqual(texts.map(() => bad.host))
+})
+
+describe('a session', () => {
+  const open = async () =>
+    new Session(
+      store.address,
+      await connect({ host: store.address, port: REDIS_PORT }),
+      `leaf${++hosts}`,
+      randomUUID(),
+    )
+  const payloads = [put('a', 1), put('a', 2), put('a', 3)]
+  const lastEntries = async (n: number) =>
+    (await allEntriesOf(store.admin, keys.log))
+      .slice(-n)
+      .map(({ seq, text, resent }) => ({ seq, text, resent }))
+
+  async function conversation() {
+    const session = await open()
+    try {
+      expect((await session.hello(Date.now())).mark).toBe(0)
+      expect((await session.push(batchesOf(payloads), 2)).mark).toBe(3)
+      expect(await lastEntries(3)).toEqual(payloads.map((text, i) => ({ seq: i + 1, text, resent: i < 2 })))
+      const odd = [put('a', 4), 'P\tlink\ta', put('a', 5)]
+      const refused = session.push(batchesOf(odd, 3), 0)
+      await expect(refused).rejects.toThrow('the store refused batch 5: line 1 is not a key and a row')
+      await expect(refused).rejects.toBeInstanceOf(BatchRefused)
+      await expect(session.push(batchesOf([put('a', 6)], 8), 0)).rejects.toThrow(
+        "batch 9 does not follow the store's mark 4",
+      )
+    } finally {
+      session.close()
+    }
+  }
+
+  test('pushes batches together', conversation)
+
+  test('pushes them one by one to a master that has no netq_push, with the same outcome', async () => {
+    const former = librarySource(store.secrets.prefix)
+      .replace("register('netq_push', push)", '')
+      .replace(", 'push' }", ' }')
+    expect(former).not.toContain("'push'")
+    await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', former)
+    try {
+      await conversation()
+    } finally {
+      await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', librarySource(store.secrets.prefix))
+    }
+  })
+})

@@ -1,0 +1,115 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { startStore } from '../../../support/redis.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+beforeEach(async () => {
+  store = await startStore()
+})
+afterEach(() => store.stop())
+
+/** So many rows of a table of a host, as the store has them. */
+async function stored(host: string, amount: number): Promise<void> {
+  const key = keysUnder(store.secrets.prefix).state('route', host)
+  for (let i = 0; i < amount; i += 10_000) {
+    const fields: string[] = []
+    for (let n = i; n < Math.min(amount, i + 10_000); n++)
+      fields.push(`${host} ${n}`, `1 2 ${JSON.stringify({ prefix: `p${n}` })}`)
+    await store.admin.hset(key, ...fields)
+  }
+}
+/** How often Redis was asked so, and at most how many rows it then gave out at once. */
+async function calls(command: string): Promise<number> {
+  const stats = await store.admin.info('commandstats')
+  return Number(new RegExp(`cmdstat_${command}:calls=(\\d+)`).exec(stats)?.[1] ?? 0)
+}
+
+test('rows are read in portions, so that Redis answers others in between; each comes once, by its host', async () => {
+  const amounts = { few: 3, huge: 60_000, half: 4000, other: 2000, none: 0, last: 1 }
+  for (const [host, amount] of Object.entries(amounts)) await stored(host, amount)
+  const reader = await store.reader()
+  const hosts = Object.keys(amounts)
+  const [rows = []] = await reader.rows(['route'], hosts)
+  for (const [host, amount] of Object.entries(amounts)) {
+    const its = rows.filter(({ hostname }) => hostname === host)
+    expect(new Set(its.map(({ row }) => row.prefix)).size, host).toBe(amount)
+    expect(its, host).toHaveLength(amount)
+  }
+  // The large one in portions, and the others together.
+  expect(await calls('hscan')).toBeGreaterThanOrEqual(12)
+  expect(await calls('hvals')).toBe(4)
+})
+
+test('rows are read by their keys where only some are wanted: the others are not given out, and take no room', async () => {
+  for (const [host, amount] of Object.entries({ few: 3000, huge: 60_000, none: 3 }))
+    await stored(host, amount)
+  const reader = await store.reader()
+  const isWanted = (key: string) => key.endsWith(' 7') || key.endsWith(' 2999')
+  const [rows = []] = await reader.rows(['route'], ['few', 'huge', 'none'], undefined, isWanted)
+  expect(rows.map(({ hostname, row }) => `${hostname} ${row.prefix}`).sort()).toEqual([
+    'few p2999',
+    'few p7',
+    'huge p2999',
+    'huge p7',
+  ])
+  expect([await calls('hvals'), await calls('hkeys'), await calls('hmget')]).toEqual([0, 2, 1])
+})
+
+test('rows of a megabyte are read few at a time: Redis does not give out all of them at once', async () => {
+  const { admin, secrets } = store
+  const { state } = keysUnder(secrets.prefix)
+  const long = `1 2 ${JSON.stringify({ prefix: 'p'.repeat(1_000_000) })}`
+  const hosts = Array.from({ length: 10 }, (_, i) => `leaf${i}`)
+  for (const host of hosts) for (let i = 0; i < 3; i++) await admin.hset(state('route', host), `${i}`, long)
+  await admin.config('SET', 'client-output-buffer-limit', 'normal 10mb 10mb 1')
+  const [rows = []] = await (await store.reader()).rows(['route'], hosts)
+  expect(rows).toHaveLength(30)
+})
+
+test('one answer has 64 MiB of rows: the host with most of them gives way, and is named', async () => {
+  const { admin, secrets } = store
+  const { state } = keysUnder(secrets.prefix)
+  const long = `1 2 ${JSON.stringify({ interface: 'x'.repeat(1_000_000) })}`
+  for (let i = 0; i < 70; i++) await admin.hset(state(i % 2 ? 'link' : 'route', 'rogue'), `${i}`, long)
+  for (const host of ['leaf01', 'leaf02'])
+    await admin.hset(state('link', host), 'swp1', '1 2 {"interface":"swp1"}')
+  const missing: string[] = []
+  const read = async (...hosts: string[]) =>
+    (await store.reader()).rows(['route', 'link'], hosts, (host, why) => missing.push(`${host} ${why}`))
+  const [routes = [], links = []] = await read('rogue', 'leaf02', 'leaf01')
+  expect([...routes, ...links].map(({ hostname }) => hostname)).toEqual(['leaf02', 'leaf01'])
+  expect(missing).toEqual(['rogue no-room'])
+  // Asked for alone it has what there is room for.
+  expect((await read('rogue')).flat()).toHaveLength(68)
+  expect(missing).toEqual(['rogue no-room', 'rogue no-room'])
+})
+
+test('one that grows and shrinks while it is read shows what was there all the time, once', async () => {
+  await stored('huge', 20_000)
+  const key = keysUnder(store.secrets.prefix).state('route', 'huge')
+  const reader = await store.reader()
+  const reading = reader.rows(['route'], ['huge'])
+  let over = false
+  void reading.finally(() => {
+    over = true
+  })
+  for (let n = 0; !over; n++) {
+    await store.admin.hset(key, ...Array.from({ length: 200 }, (_, i) => [`new ${n} ${i}`, '1 2 {}']).flat())
+    await store.admin.hdel(key, `huge ${n % 10_000}`)
+  }
+  const prefixes = (await reading).flat().flatMap(({ row }) => (row.prefix === undefined ? [] : [row.prefix]))
+  expect(new Set(prefixes).size).toBe(prefixes.length)
+  for (let n = 10_000; n < 20_000; n++) expect(prefixes.includes(`p${n}`), `p${n}`).toBe(true)
+})
+
+test.each([
+  ['build f0105f5', { version: '0.1.0', stats: false }, 1],
+  ['build 4e69027', { version: '0.1.0', stats: false, heartbeatMs: 30_000 }, 2],
+  ['release 0.2.0', { version: '0.2.0', protocol: 3, heartbeatMs: 30_000 }, 3],
+])('the protocol version of an agent of %s is known from its first heartbeat', async (_, info, protocol) => {
+  const reader = await store.reader()
+  await store.admin.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', Date.now())
+  expect((await reader.agents())[0]!.info).not.toHaveProperty('protocol')
+  await store.admin.call('FCALL', 'netq_beat', 0, 'leaf01', 'bb', Date.now(), JSON.stringify(info))
+  expect((await reader.agents())[0]!.info.protocol).toBe(protocol)
+})

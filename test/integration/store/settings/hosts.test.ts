@@ -1,0 +1,91 @@
+import type { Redis } from 'ioredis'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { changesIn, lineOf } from '../../../../src/model/protocol/batch.ts'
+import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
+import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { removeHosts } from '../../../../src/store/settings/hosts.ts'
+import { startStore } from '../../../support/redis.ts'
+
+let store: Awaited<ReturnType<typeof startStore>>
+let network: Redis
+let keys: ReturnType<typeof keysUnder>
+beforeEach(async () => {
+  store = await startStore()
+  network = await store.as()
+  keys = keysUnder(store.secrets.prefix)
+})
+afterEach(() => store.stop())
+
+/** A host with two tables, of which a full reading of one is under way. */
+async function host(name: string): Promise<void> {
+  await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
+  const payload = [lineOf.put('link', 'swp1', '{"mtu":1500}'), lineOf.put('a-made-up-one', 'x', '{}')]
+  const reading = [lineOf.begin('route'), lineOf.seen('route', 'r1', '{}')]
+  await network.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, 5, '', [...payload, ...reading].join('\n'))
+}
+/** As if it had not been heard for so long. */
+async function silentFor(name: string, ms: number): Promise<void> {
+  await store.admin.hset(keys.agent(name), 'seen', Date.now() - ms)
+}
+const remove = (...hosts: string[]) => removeHosts(store.admin, store.secrets.prefix, 1, hosts)
+const keysOf = async (name: string) => (await store.admin.keys('*')).filter((key) => key.endsWith(`:${name}`))
+
+test('a silent host is gone with all that is stored of it, and the log says so; the others stay', async () => {
+  await host('leaf01')
+  await host('leaf02')
+  await host('leaf011')
+  const others = await keysOf('leaf011')
+  await silentFor('leaf01', 95_000)
+  expect(await remove('leaf01', 'leaf02', 'leaf03')).toEqual({ gone: ['leaf01'], heard: ['leaf02'] })
+  expect(await keysOf('leaf01')).toEqual([])
+  expect(await keysOf('leaf011')).toEqual(others)
+  const reader = await store.reader()
+  expect((await reader.agents()).map(({ hostname }) => hostname)).toEqual(['leaf011', 'leaf02'])
+  expect(await reader.rows(['link'], ['leaf01'])).toEqual([[]])
+  const log = (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === 'leaf01')
+  expect(log.map(({ seq }) => seq)).toEqual([1, 0])
+  expect(changesIn(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
+})
+
+test('one with a slow heartbeat is silent later, and one that comes again starts over', async () => {
+  await host('slow')
+  await network.call('FCALL', 'netq_beat', 0, 'slow', 'bb', Date.now(), '{"heartbeatMs":60000}')
+  await silentFor('slow', 170_000)
+  expect(await remove('slow')).toEqual({ gone: [], heard: ['slow'] })
+  await silentFor('slow', 185_000)
+  expect(await remove('slow')).toEqual({ gone: ['slow'], heard: [] })
+  // What its agent still has on the way is refused, and it has to read everything again.
+  const late = network.call(
+    'FCALL',
+    'netq_push',
+    0,
+    'slow',
+    'bb',
+    1,
+    2,
+    6,
+    '',
+    lineOf.put('link', 'swp1', '{}'),
+  )
+  await expect(late).rejects.toThrow(/^FOREIGN /)
+  expect(await network.call('FCALL', 'netq_hello', 0, 'slow', 'aa', 'cc', Date.now())).toEqual([
+    'OK',
+    '0',
+    '',
+    '',
+    'push',
+    '',
+    '',
+    String(PROTOCOL_VERSION),
+  ])
+})
+
+test('nobody on the network can do that, nor say in a batch that it was done', async () => {
+  await host('leaf01')
+  await silentFor('leaf01', 95_000)
+  await expect(network.call('FCALL', 'netq_decommission', 0, 'leaf01', 'link')).rejects.toThrow()
+  expect(await keysOf('leaf01')).not.toEqual([])
+  const said = network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', 1, 2, 6, '', 'X\tdecommissioned')
+  expect(((await said) as string[]).slice(0, 2)).toEqual(['REFUSED', '1'])
+})

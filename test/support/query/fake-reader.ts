@@ -1,0 +1,161 @@
+import { statuses } from '../../../src/model/messages/server-status.ts'
+import type { ClusterView, ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type {
+  AgentInfo,
+  AgentRecord,
+  OnMissing,
+  StoreHealth,
+  StoreReader,
+} from '../../../src/model/queries/store-reader.ts'
+import type { Asking } from '../../../src/model/settings/enrollment.ts'
+import type { Suppression } from '../../../src/model/settings/suppression.ts'
+import type { Scheduled } from '../../../src/model/settings/validation.ts'
+import type { Answer, Sources } from '../../../src/query/core/handler.ts'
+import { Past } from '../../../src/query/core/time-range.ts'
+import { answer } from '../../../src/query/service/registry.ts'
+import { Database } from '../../../src/stats/influx/store.ts'
+import { keyOf, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
+import { tableNamed } from '../../../src/tables/index.ts'
+
+/** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
+export const NOW = Date.UTC(2026, 10, 23, 15)
+export const SECOND = 1000
+export const HOUR = 3_600_000
+
+/** A healthy agent, heard 10 s ago. */
+export function agent(
+  hostname: string,
+  changed: Partial<AgentRecord> = {},
+  info: Partial<AgentInfo> = {},
+): AgentRecord {
+  return {
+    hostname,
+    mark: 7,
+    seen: NOW - 10 * SECOND,
+    skew: 40,
+    initialized: NOW - 2 * HOUR,
+    info: {
+      version: '0.1.0',
+      systemStart: NOW - 3 * HOUR,
+      agentStart: NOW - 2 * HOUR,
+      ntpSync: true,
+      spooledBatches: 0,
+      spooledBytes: 0,
+      heartbeatMs: 30_000,
+      ...info,
+    },
+    ...changed,
+  }
+}
+
+export const healthy: StoreHealth = { markerTime: NOW - 500, writableSince: NOW - 24 * HOUR }
+
+export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serverTime = NOW): StoredRow {
+  return { hostname, row, agentTime, serverTime }
+}
+
+/** A telemetry server that is in order. */
+export const wellServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
+  ...{ server, role, status: statuses.of('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
+  room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
+  backups: { every: HOUR, since: NOW - 24 * HOUR, last: NOW - HOUR },
+})
+const wellServers: ClusterView = {
+  ...{ self: '10.0.0.5', formed: true },
+  servers: [wellServer('10.0.0.5', 'master'), wellServer('10.0.0.6'), wellServer('10.0.0.7')],
+}
+
+/** The store as far as `show` sees it; remembers which hosts' rows were asked for. */
+export class FakeReader implements StoreReader {
+  readonly asked: string[] = []
+  /** Who asks for names. */
+  askers: readonly Asking[] = []
+  /** The host of each text that is held as a row and is none. */
+  none: readonly string[] = []
+  /** The checks that the servers make by themselves. */
+  scheduled: readonly Scheduled[] = []
+  /** Hosts with more rows than there is room for. */
+  large: readonly string[] = []
+  private readonly known: readonly AgentRecord[]
+  private readonly held: Readonly<Record<string, readonly StoredRow[]>>
+  private readonly now: StoreHealth
+
+  constructor(
+    known: readonly AgentRecord[],
+    held: Readonly<Record<string, readonly StoredRow[]>> = {},
+    now: StoreHealth = healthy,
+  ) {
+    this.known = known
+    this.held = held
+    this.now = now
+  }
+
+  async agents(fits: (hostname: string) => boolean = () => true) {
+    return this.known.filter(({ hostname }) => fits(hostname))
+  }
+
+  async asking(): Promise<readonly Asking[]> {
+    return this.askers
+  }
+
+  async rows(
+    tables: readonly string[],
+    hostnames: readonly string[],
+    onMissing?: OnMissing,
+    isWanted: (key: string) => boolean = () => true,
+  ) {
+    this.asked.push(...hostnames)
+    for (const hostname of this.none) onMissing?.(hostname, 'no-row')
+    const wanted = new Set(hostnames)
+    for (const hostname of this.large) if (wanted.delete(hostname)) onMissing?.(hostname, 'no-room')
+    return tables.map((name) => {
+      const table = tableNamed(name)
+      return (this.held[name] ?? []).filter(
+        ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(keyOf(table, row))),
+      )
+    })
+  }
+
+  async health() {
+    return this.now
+  }
+
+  async notifications() {
+    return []
+  }
+
+  async validations() {
+    return this.scheduled
+  }
+
+  async statsEnd(): Promise<number | undefined> {
+    return undefined
+  }
+}
+
+/** The answer to a question that needs no InfluxDB. */
+export function show(
+  request: ShowRequest,
+  store: StoreReader,
+  at: number,
+  past = new Past('/nowhere', 'ts01'),
+  suppressions: readonly Suppression[] = [],
+  servers: Sources['servers'] = async () => wellServers,
+  said: Partial<Pick<Sources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},
+): Promise<Answer> {
+  return answer(
+    request,
+    {
+      store,
+      past,
+      suppressions: async () => suppressions,
+      servers,
+      moments: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
+      blueprint: async () => undefined,
+      ownChecks: async () => [],
+      statistics: new Database({ socket: '/nowhere', passwordFile: '/nowhere' }),
+      ...said,
+    },
+    at,
+  )
+}

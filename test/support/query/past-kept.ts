@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { hostsOf } from '../../../src/history/ingest/agent-snapshots.ts'
+import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { lineOf } from '../../../src/model/protocol/batch.ts'
+import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
+import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
+import type { Answer } from '../../../src/query/core/handler.ts'
+import { Past } from '../../../src/query/core/time-range.ts'
+import { keyOf, type Row } from '../../../src/tables/core/table.ts'
+import { tableNamed } from '../../../src/tables/index.ts'
+import { FakeReader, NOW, show } from './fake-reader.ts'
+
+/** A past in which a test says what happened, and of which it asks. */
+export class PastMade {
+  readonly file: HistoryFile
+  readonly kept: Past
+  private readonly folder: string
+  private entries = 0
+
+  /** @param begin ms since the epoch */
+  constructor(begin: number) {
+    this.folder = mkdtempSync(join(tmpdir(), 'past-'))
+    this.file = new HistoryFile(join(this.folder, 'history.db'))
+    this.kept = new Past(join(this.folder, 'history.db'), 'ts01')
+    this.file.setBegin(begin)
+    this.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
+  }
+
+  close(): void {
+    this.kept.close()
+    this.file.close()
+    rmSync(this.folder, { recursive: true })
+  }
+
+  /** @param rows by their tables, as they are from then on; a text is the key of one that is gone */
+  add(at: number, host: string, rows: Readonly<Record<string, string | Row | readonly Row[]>>): void {
+    const lines = Object.entries(rows).flatMap(([name, given]) =>
+      typeof given === 'string'
+        ? lineOf.gone(name, given)
+        : [given].flat().map((row) => lineOf.put(name, keyOf(tableNamed(name)!, row), JSON.stringify(row))),
+    )
+    this.write(at, host, 1, lines.join('\n'))
+  }
+
+  /** What the servers see of an agent or of themselves. @param row undefined: it is gone */
+  see(at: number, table: 'agent' | 'cluster', host: string, key: string, row: Row | undefined): void {
+    this.write(at, host, 0, row ? lineOf.put(table, key, JSON.stringify(row)) : lineOf.gone(table, key))
+  }
+
+  /** An entry of the log. @param seq 0: the servers wrote it */
+  write(at: number, host: string, seq: number, text: string): void {
+    const entry = { id: `${at}-${this.entries++}`, host, seq, changed: at, text }
+    this.file.append(entry)
+    hostsOf(this.file, [entry])
+  }
+
+  ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<Answer> {
+    return show(request, store, at, this.kept)
+  }
+}

@@ -1,0 +1,50 @@
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { AttackName } from '../../../../lab/attack/kinds/index.ts'
+import { attackOnce } from '../../../../lab/attack/trial.ts'
+import { TestCluster } from '../../../support/cluster.ts'
+import { expectHarmless } from './harmless.ts'
+
+/** For how long each attack goes on, in milliseconds; `npm run lab -- attack` takes longer ones. */
+const ATTACK_MS = 8000
+const programs = join(import.meta.dirname, '../../../../dist')
+
+let cluster: TestCluster
+let rogue: string
+beforeAll(async () => {
+  cluster = new TestCluster()
+  await cluster.form()
+  await cluster.preferStores()
+  await cluster.load(5)
+  rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
+})
+afterAll(() => cluster.end())
+
+const attacked = async (name: AttackName) => {
+  const { history } = cluster
+  const before = history.acknowledged()
+  const finding = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
+  expectHarmless(finding)
+  expect(history.acknowledged()).toBeGreaterThan(before)
+  return finding
+}
+
+test('a host that changes its rows as fast as it may does not take the log from the others', async () => {
+  const { logMs } = await attacked('empty-the-log')
+  expect(logMs).toBeGreaterThan(5000)
+})
+
+test('hosts that fill the memory with rows stop themselves', async () => {
+  await attacked('fill-the-store')
+})
+
+test('made-up hosts come at the rate of all, and are told of', async () => {
+  const { hosts } = await attacked('made-up-hosts')
+  expect(hosts).toBeLessThan(300)
+  const { err } = await cluster.netq('ts02', 'show', 'agents')
+  expect(err).toMatch(/^LIMITED: \d+ hellos of new hosts had to come later, the last \d+s ago/m)
+})
+
+test('and everything that was acknowledged meanwhile is on every server', async () => {
+  expect(await cluster.verdict(['ts01', 'ts02', 'ts03'], true)).toBe('')
+})

@@ -1,0 +1,98 @@
+import { describe, expect, it } from 'vitest'
+import { commandsFor } from '../../../../src/cli/commands/index.ts'
+import { find } from '../../../../src/cli/parse/match.ts'
+import { parametersOf } from '../../../../src/grammar/parameters.ts'
+import { questionLines } from '../../../../src/model/queries/specs.ts'
+import { tables } from '../../../../src/tables/index.ts'
+
+const lines = new Map(questionLines(tables).map((line) => [line.name, line]))
+const parameters = (question: string) => parametersOf(lines.get(question)!.usage, ['json'])
+const read = (question: string, query: string) =>
+  parameters(question).argumentsOf(new Map(new URLSearchParams(query)))
+const commands = commandsFor(tables)
+
+/** What the command has as its arguments. */
+function typed(words: string) {
+  const found = find(commands, words.split(' '))
+  if ('problem' in found) throw new Error(found.problem)
+  return found.args
+}
+
+describe('the parameters of a question are the arguments of its command', () => {
+  it.each([
+    ['agents', 'count=true', 'show agents count json'],
+    ['interfaces', '', 'show interfaces json'],
+    ['interfaces', 'state=up&remote-interface=swp1', 'show interfaces swp1 state up json'],
+    ['interfaces', 'count=false', 'show interfaces json'],
+    ['interfaces-type', 'type=swp', 'show interfaces type swp json'],
+    ['interfaces-type', 'type=ipip', 'show interfaces type ipip json'],
+    ['interfaces-physical', 'physical-port=swp1&plugged=true', 'show interfaces physical swp1 plugged json'],
+    ['interfaces-physical', 'vendor=Mellanox', 'show interfaces physical vendor Mellanox json'],
+    ['ip-addresses', 'ip=10.0.0.0/24&vrf=red', 'show ip addresses 10.0.0.0/24 vrf red json'],
+    ['ipv6-routes', 'ip=fd00::1&origin=true', 'show ipv6 routes fd00::1 origin json'],
+    ['bgp', 'bgp-session=swp51&vrf=red', 'show bgp swp51 vrf red json'],
+    ['bgp', 'asn=65020', 'show bgp asn 65020 json'],
+    ['macs', 'mac=00:02:00:00:00:11&vlan=10', 'show macs 00:02:00:00:00:11 vlan 10 json'],
+    ['services', 'name=ntp&status=fail', 'show services ntp status fail json'],
+    ['services', 'active=true', 'show services active json'],
+    ['sensors', 'kind=temp&name=coretemp-temp1', 'show sensors temp coretemp-temp1 json'],
+    ['ntp', 'out-of-sync=true', 'show ntp out-of-sync json'],
+    [
+      'check-bgp',
+      'include=0,2-4&hostnames=leaf01,leaf02',
+      'check bgp include 0,2-4 hostnames leaf01,leaf02 json',
+    ],
+    ['interface-stats', 'between=1h&and=now', 'show interface-stats between 1h and now json'],
+    ['interface-stats', 'interface=swp1&errors=true', 'show interface-stats swp1 errors json'],
+    ['trace', 'ip=10.0.0.9&from=leaf01&vrf=red', 'trace 10.0.0.9 from leaf01 vrf red json'],
+    [
+      'trace',
+      'mac=00:02:00:00:00:11&vlan=10&from=10.0.0.1&bidir=true',
+      'trace 00:02:00:00:00:11 vlan 10 from 10.0.0.1 bidir json',
+    ],
+  ])('%s?%s is `%s`', (question, query, words) => {
+    expect(read(question, query)).toEqual(typed(words))
+  })
+
+  it('every argument of every line is one', () => {
+    for (const line of lines.values()) {
+      const named = parameters(line.name).all.flatMap(({ name, values, choices }) => [
+        name,
+        ...values,
+        ...choices,
+      ])
+      for (const [, optional = ''] of line.usage.matchAll(/<([^>]+)>|\[(?:[a-z]+)\]/g))
+        if (optional !== '') expect(named).toContain(optional)
+    }
+  })
+})
+
+describe('what makes no sense is refused in a sentence', () => {
+  it.each([
+    ['agents', 'colour=red', 'There is no parameter "colour" here; there are: around, count.'],
+    ['agents', 'json=true', 'There is no parameter "json" here; there are: around, count.'],
+    ['agents', 'count=yes', 'The parameter count is true, false, or left out, and nothing else.'],
+    ['interfaces-type', '', 'The parameter type is missing: '],
+    ['sensors', '', 'The parameter kind is missing: all, psu, temp, fan.'],
+    ['macs', 'vlan=5000', 'The parameter vlan is not a number from 1 to 4096.'],
+    ['macs', 'mac=swp1', 'The parameter mac is not a MAC address such as 00:02:00:00:00:11.'],
+    [
+      'ip-routes',
+      'ip=10.0.0.300',
+      'The parameter ip is not an IP address or an address with a prefix length',
+    ],
+    ['bgp', 'vrf=', 'The parameter vrf is empty, or begins with a dash.'],
+    [
+      'bgp',
+      'bgp-session=swp1&asn=65020',
+      'These parameters cannot be asked for together: they are those of `show bgp',
+    ],
+    ['check-bgp', 'include=0&exclude=1', 'These parameters cannot be asked for together'],
+    ['check-bgp', 'include=first', 'The parameter include is not numbers of tests such as 0,2-4.'],
+    ['interface-stats', 'between=1h', 'These parameters cannot be asked for together'],
+    // It would be read as an address: not the one that was meant.
+    ['ip-addresses', 'remote-interface=10.0.0.1', 'These parameters cannot be asked for together'],
+  ])('%s?%s', (question, query, sentence) => {
+    expect(() => read(question, query)).toThrow(sentence)
+  })
+})

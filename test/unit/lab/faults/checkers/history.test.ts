@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { LabServer } from '../../../../../lab/cluster/server.ts'
+import { Pasts } from '../../../../../lab/faults/checkers/history.ts'
+import { StateModel } from '../../../../../lab/verify/state-model.ts'
+import { HistoryFile } from '../../../../../src/history/storage/history-db.ts'
+import { lineOf } from '../../../../../src/model/protocol/batch.ts'
+
+let folder: string
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'pasts-'))
+})
+afterEach(() => rmSync(folder, { recursive: true, force: true }))
+
+const payloadAt = (ms: number) => lineOf.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
+
+/** A server whose past has what happened in these milliseconds. */
+function server(name: string, known: readonly number[]): LabServer {
+  const history = join(folder, name)
+  const file = new HistoryFile(history)
+  file.setBegin(0)
+  for (const ms of known)
+    file.append({ id: `${ms}-0`, host: 'agent1', seq: ms, changed: ms, text: payloadAt(ms) })
+  file.setMarks({ cursor: '20-0', replid: '', restored: '', tables: '', until: 20 })
+  file.close()
+  return { name, paths: { history } } as LabServer
+}
+const all = Array.from({ length: 20 }, (_, i) => i + 1)
+const steps = all.map((at) => ({ at, payload: payloadAt(at) }))
+const taken = [{ host: 'agent1', before: new StateModel(), steps }]
+
+test('a past that has everything once is right; one that lacks a change, or has it twice, is not', async () => {
+  const right = server('ts01', all)
+  expect(await new Pasts().faults([right], taken, '20-0', false)).toEqual([])
+  const lacking = server('ts02', [...all.slice(0, 9), ...all.slice(10)])
+  const found = await new Pasts().faults([right, lacking], taken, '20-0', false)
+  expect(found).toContain('the past of ts02 has other rows of agent1 at 10 than its journal')
+  expect(found.at(-1)).toMatch(/^the past of ts02 has 19 changes of agent1, 20 were made: /)
+  expect(found.filter((one) => one.includes('ts01'))).toEqual([])
+})
+
+test('after a restore the pasts are held against each other', async () => {
+  const others = [server('ts01', all.slice(0, 9)), server('ts02', all.slice(0, 9))]
+  expect(await new Pasts().faults(others, taken, '20-0', true)).toEqual([])
+  const found = await new Pasts().faults([...others, server('ts03', all)], taken, '20-0', true)
+  expect(found).toContain('the pasts of ts01 and ts03 differ in agent1 at 20')
+})

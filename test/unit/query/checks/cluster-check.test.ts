@@ -1,0 +1,110 @@
+import { expect, it } from 'vitest'
+import { statuses } from '../../../../src/model/messages/server-status.ts'
+import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
+import { agent, FakeReader, HOUR, NOW, SECOND, show, wellServer } from '../../../support/query/fake-reader.ts'
+
+const DAY = 24 * HOUR
+type Server = ClusterView['servers'][number]
+
+/** What `netq check <name>` says while the replica 10.0.0.6 is so. */
+async function check(changed: Partial<Server>, name = 'cluster', args = {}, master: Partial<Server> = {}) {
+  const servers = [
+    { ...wellServer('10.0.0.5', 'master'), ...master },
+    { ...wellServer('10.0.0.6'), ...changed },
+    wellServer('10.0.0.7'),
+  ]
+  const view = async () => ({ self: '10.0.0.5', formed: true, servers })
+  const request = { question: `check-${name}`, args }
+  return show(request, new FakeReader([agent('leaf01')]), NOW, undefined, [], view)
+}
+
+it('three servers that are in order have passed', async () => {
+  const { body, exit, notes } = await check({})
+  expect({ exit, notes }).toEqual({ exit: 0, notes: [] })
+  expect(body.split('\n').slice(0, 1)).toEqual(['Total Servers: 3, Failed Servers: 0, Unknown Servers: 0'])
+  expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
+})
+
+const room = wellServer('').room!
+const backups = { every: HOUR, since: NOW - 9 * DAY }
+
+it.each<[string, Partial<Server>, string]>([
+  ['a copy that is old', { status: statuses.of('stale') }, 'stale'],
+  ['a lost quorum', { status: statuses.of('no-quorum') }, 'no quorum'],
+  ['a full disk', { room: { ...room, diskFree: 4 } }, '4 % of the disk is free'],
+  ['a full memory', { room: { ...room, memoryUsed: 97 } }, '3 % of the memory is free'],
+  [
+    'a certificate near its end',
+    { certificateEnd: NOW + DAY },
+    'its certificate ends on 2026-11-24T15:00:00Z',
+  ],
+  [
+    'a certificate past it',
+    { certificateEnd: NOW - DAY },
+    'its certificate has ended on 2026-11-22T15:00:00Z',
+  ],
+  ['an old backup', { backups: { ...backups, last: NOW - DAY } }, 'its last backup is of 1d:0h:0m:0s ago'],
+  [
+    'an old history backup',
+    { backups: { ...backups, last: NOW, history: { last: NOW - DAY } } },
+    'its last history backup is of 1d:0h:0m:0s ago',
+  ],
+  [
+    'no history backup for days',
+    { backups: { ...backups, last: NOW, history: {} } },
+    'no history backup was ever made',
+  ],
+  ['no backup for days', { backups }, 'no backup was ever made'],
+  ['a wrong clock', { clock: NOW - 90 * SECOND }, "its clock is 1m:30s behind the master's"],
+])('%s fails the server', async (_, changed, reason) => {
+  const { body, exit } = await check(changed, 'cluster', { json: true })
+  expect(exit).toBe(1)
+  expect(JSON.parse(body).failedNodes).toMatchObject([{ hostname: '10.0.0.6', reason }])
+  const { body: all } = await check(changed, 'all')
+  expect(all).toMatch(/^cluster +failed +3 +1 +0$/m)
+})
+
+it.each<[string, Partial<Server>, string]>([
+  ['does not answer', { status: statuses.of('unreachable') }, 'it does not answer: unreachable'],
+  ['does not say how it is', { backups: undefined as never }, 'it has not said yet whether it makes backups'],
+  ['made no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'no backup was made yet'],
+])('a server that %s is not judged, and has not passed', async (_, changed, reason) => {
+  const { body, exit } = await check(changed, 'cluster', { json: true })
+  expect(exit).toBe(2)
+  expect(JSON.parse(body)).toMatchObject({
+    ...{ verdict: 'unknown', failedNodes: [] },
+    unknownNodes: [{ hostname: '10.0.0.6', reason }],
+  })
+})
+
+it('a server that became the master goes on from the backups of the former one', async () => {
+  expect((await check({}, 'cluster', {}, { backups })).exit).toBe(1)
+  expect((await check({}, 'cluster', {}, { backups: { ...backups, onMaster: true } })).exit).toBe(0)
+})
+
+it('the notifier of the master is the one that tells: where it is silent the master fails', async () => {
+  expect((await check({ notifierSilentSeconds: 40 })).exit).toBe(0)
+  const { body, exit } = await check({}, 'cluster', {}, { notifierSilentSeconds: 40 })
+  expect(exit).toBe(1)
+  expect(body).toMatch(/^10\.0\.0\.5 +its notifier has been silent for 40s: nobody is told of anything /m)
+})
+
+it('where the servers cannot be asked, nothing of them has passed', async () => {
+  const silent = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
+  const reader = new FakeReader([agent('leaf01')])
+  const { body, exit, notes } = await show(
+    { question: 'check-cluster', args: {} },
+    reader,
+    NOW,
+    undefined,
+    [],
+    silent,
+  )
+  expect({ exit, codes: notes.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
+  expect(body).toContain('There was nothing to judge.')
+})
+
+it('all checks of one host leave the servers out', async () => {
+  const { body } = await check({ status: statuses.of('stale') }, 'all', { hostnames: 'leaf01' })
+  expect(body).not.toContain('cluster')
+})

@@ -1,0 +1,68 @@
+import { expect, it } from 'vitest'
+import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+
+const session = (hostname: string, state: string) =>
+  stored(hostname, { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state })
+/** One session that failed, and a leaf that is not heard of. */
+const reader = new FakeReader(
+  [agent('leaf01'), agent('leaf02'), agent('leaf03', { seen: NOW - HOUR }), agent('spine01')],
+  { bgp: [session('leaf01', 'established'), session('leaf02', 'failed')] },
+)
+const check = (args: Readonly<Record<string, string | true>>) =>
+  show({ question: 'check-bgp', args: { numbered: true, ...args } }, reader, NOW)
+
+it('a check has the form of NetQ 2.4, too, with each test by itself', async () => {
+  const { body, exit } = await check({ include: true, tests: '0' })
+  expect(exit).toBe(1)
+  expect(body).toBe(`bgp check result summary:
+
+Total nodes   : 4
+Checked nodes : 3
+Failed nodes  : 1
+Rotten nodes  : 1
+Warning nodes : 0
+
+Additional summary:
+Total Sessions  : 2
+Failed Sessions : 1
+
+Session Establishment Test : 0 warnings, 1 error
+Address Families Test      : skipped
+Hold Time Test             : skipped
+Router ID Test             : skipped
+Stale-path Time Test       : skipped
+Interface MTU Test         : skipped
+
+Session Establishment Test details:
+Hostname    VRF      Peer Name    Peer Hostname    Reason           Last Changed
+----------  -------  -----------  ---------------  ---------------  --------------
+leaf02      default  swp51        spine01          not established  1h:0m:0s
+
+Session Establishment Test unverified:
+Hostname    Reason                                       Last Changed
+----------  -------------------------------------------  --------------
+leaf03      its agent is Rotten: not heard for 1h:0m:0s  -
+`)
+})
+
+it('its JSON has the names of that form, and calls nothing passed that was not judged', async () => {
+  const { body } = await check({ json: true, exclude: true, tests: '3' })
+  const { tests, ...answer } = JSON.parse(body)
+  expect(answer).toEqual({
+    ...{ validation: 'bgp', verdict: 'failed' },
+    summary: { checked_cnt: 3, total_cnt: 4, rotten_node_cnt: 1, failed_node_cnt: 1, warn_node_cnt: 0 },
+    additional_summary: { total_sessions: 2, failed_sessions: 1 },
+    ...{ failed_node_set: ['leaf02'], rotten_node_set: ['leaf03'], warn_node_set: [] },
+  })
+  expect(tests['Session Establishment Test']).toMatchObject({
+    ...{ passed: false, enabled: true, warnings: [], suppressed_errors: [] },
+    errors: [{ hostname: 'leaf02', peer_name: 'swp51', peer_hostname: 'spine01', reason: 'not established' }],
+    unverified: [{ hostname: 'leaf03' }],
+  })
+  expect(tests['Address Families Test']).toMatchObject({ passed: false, errors: [] })
+  expect(tests['Router ID Test']).toMatchObject({ passed: false, enabled: false })
+})
+
+it('is refused with what it has no place for', async () => {
+  await expect(check({ explain: true })).rejects.toThrow('The numbered form has no place for what explain')
+})

@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest'
+import { agent, FakeReader, NOW, show, stored } from '../../../support/query/fake-reader.ts'
+
+const session = (hostname: string, state: string) =>
+  stored(hostname, { vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', state })
+/** One session that failed, and router ids that two nodes share. */
+const reader = new FakeReader([agent('leaf01'), agent('leaf02'), agent('spine01')], {
+  bgp: [session('leaf01', 'established'), session('leaf02', 'failed')],
+  'bgp-details': ['leaf01', 'leaf02'].map((hostname) =>
+    stored(hostname, { vrf: 'default', peerName: 'swp51', routerId: '10.0.0.1' }),
+  ),
+})
+const check = (args: Readonly<Record<string, string | true>>, question = 'check-bgp') =>
+  show({ question, args }, reader, NOW)
+
+it('an answer has its tests by their numbers, and those that were left out as skipped', async () => {
+  const { body, exit } = await check({ include: true, tests: '1-2' })
+  expect(body).toBe(`Total Nodes: 3, Failed Nodes: 0, Unknown Nodes: 0, Total Sessions: 2, Failed Sessions: 0
+
+Test    Name                   Verdict    Judged    Failed    Unknown
+------  ---------------------  ---------  --------  --------  ---------
+0       Session Establishment  skipped    0         0         0
+1       Address Families       passed     2         0         0
+2       Hold Time              passed     2         0         0
+3       Router ID              skipped    0         0         0
+4       Stale-path Time        skipped    0         0         0
+5       Interface MTU          skipped    0         0         0
+`)
+  expect(exit).toBe(0)
+})
+
+it.each([
+  ['include', '0', ['failed', 'skipped', 'skipped', 'skipped', 'skipped', 'skipped']],
+  ['include', '0,2-3', ['failed', 'skipped', 'passed', 'failed', 'skipped', 'skipped']],
+  ['exclude', '0,3-5', ['skipped', 'passed', 'passed', 'skipped', 'skipped', 'skipped']],
+])('%s %s', async (word, tests, verdicts) => {
+  const { body } = await check({ [word]: true, tests, json: true })
+  const found = JSON.parse(body) as { verdict: string; tests: { verdict: string }[] }
+  expect(found.tests.map(({ verdict }) => verdict)).toEqual(verdicts)
+  expect(found.verdict).toBe(verdicts.includes('failed') ? 'failed' : 'passed')
+})
+
+it.each([
+  ['include', '6', 'There is no test 6, so nothing was judged. The tests are 0 Session Establishment, 1 '],
+  ['exclude', '3-1', 'There is no test 3-1, so nothing was judged.'],
+  ['exclude', '0-5', 'That leaves no test, so nothing was judged.'],
+])('%s %s is refused: there would be nothing to judge by', async (word, tests, sentence) => {
+  await expect(check({ [word]: true, tests })).rejects.toThrow(sentence)
+})
+
+it('of hosts that were not asked about it says how many they are', async () => {
+  const { exit, notes } = await check({ hostnames: 'leaf01,spine*' })
+  expect({ exit, notes }).toEqual({
+    exit: 1,
+    notes: [{ code: 'not-asked', facts: { hosts: 1, of: 3 } }],
+  })
+  const all = await check({ hostnames: 'leaf01' }, 'check-agents')
+  expect(all.exit).toBe(0)
+})
+
+it('a name that no agent has is not judged, and so not all has passed', async () => {
+  const { body, exit } = await check({ hostnames: 'leaf01,leaf99' }, 'check-agents')
+  expect(body).toMatch(/^Checked nodes: 2, Rotten nodes: 0, Unknown nodes: 1\n/)
+  expect(body).toMatch(/^leaf99 +no agent has this name +-$/m)
+  expect(exit).toBe(2)
+  expect((await check({ hostnames: 'leaf99' }, 'check-all')).exit).toBe(2)
+})

@@ -1,0 +1,94 @@
+import { expect, it } from 'vitest'
+import type { Suppression } from '../../../../src/model/settings/suppression.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthy,
+  NOW,
+  SECOND,
+  show,
+  stored,
+} from '../../../support/query/fake-reader.ts'
+
+const session = (peerName: string, state: string) => ({
+  ...{ vrf: 'default', peerName, peerHostname: 'spine01', asn: 65011, peerAsn: 65020, state },
+})
+/** Two sessions that failed an hour ago. */
+const reader = new FakeReader(
+  [agent('leaf01')],
+  {
+    bgp: [session('swp51', 'failed'), session('swp52', 'failed'), session('swp53', 'established')].map(
+      (row) => stored('leaf01', row, NOW - HOUR, NOW - HOUR),
+    ),
+  },
+  healthy,
+)
+const rule = (changed: Partial<Suppression> = {}): Suppression => ({
+  ...{ name: 'maintenance', check: 'bgp', created: NOW - HOUR / 2, by: 'alice on 10.0.0.5' },
+  ...changed,
+})
+async function check(rules: readonly Suppression[], name = 'bgp', args = {}) {
+  const request = { question: `check-${name}`, args: { json: true, ...args } } as const
+  const { body, exit, notes } = await show(request, reader, NOW, undefined, rules)
+  return { ...JSON.parse(body), exit, codes: notes.map(({ code }) => code) }
+}
+const onlySessions = { include: true, tests: '0' }
+
+it('failures that an operator suppressed do not count, and are named with by what', async () => {
+  expect(await check([], 'bgp', onlySessions)).toMatchObject({ exit: 1, verdict: 'failed', codes: [] })
+  const { exit, verdict, failedNodes, suppressedNodes, codes } = await check([rule()], 'bgp', onlySessions)
+  expect({ exit, verdict, failedNodes, codes }).toEqual({
+    ...{ exit: 0, verdict: 'passed', failedNodes: [], codes: ['suppressed'] },
+  })
+  expect(suppressedNodes).toMatchObject([
+    { hostname: 'leaf01', peerName: 'swp51', suppressedBy: 'maintenance' },
+    { hostname: 'leaf01', peerName: 'swp52', suppressedBy: 'maintenance' },
+  ])
+  const { body } = await show(
+    { question: 'check-bgp', args: onlySessions as never },
+    ...([reader, NOW, undefined, [rule()]] as const),
+  )
+  expect(body).toMatch(/^Suppressed:\nHostname .* Suppressed By\n[- ]+\nleaf01 .*swp51 .* maintenance\n/m)
+})
+
+it.each<[string, Partial<Suppression>, number]>([
+  ['only what it is about', { about: 'swp51' }, 1],
+  ['only on its hosts', { hostname: 'spine*' }, 2],
+  ['only by its tests', { tests: '1-3' }, 2],
+  ['by one of its tests', { tests: '0' }, 0],
+  ['only what has it in that column', { about: 'peerName=*52' }, 1],
+  ['nothing that has it in another column', { about: 'vrf=swp52' }, 2],
+  ['what a regular expression finds in a column', { about: 'peerName=/^swp(49|52)$/' }, 1],
+  ['or in any', { about: '/.*p5\\d/' }, 0],
+  ['only its check', { check: 'ospf' }, 2],
+  ['not after its end', { until: NOW - SECOND }, 2],
+  ['until its end, whatever changes', { until: NOW + HOUR, created: NOW - 2 * HOUR }, 0],
+  ['without an end, only what has not changed since it was made', { created: NOW - 2 * HOUR }, 2],
+])('it holds %s', async (_, changed, failed) => {
+  const { failedNodes, codes } = await check([rule(changed)], 'bgp', onlySessions)
+  expect(failedNodes).toHaveLength(failed)
+  const isOver = changed.created !== undefined && changed.until === undefined
+  expect(codes.includes('suppression-over')).toBe(isOver)
+})
+
+it('all checks keep to it, too', async () => {
+  const { checks } = await check([rule()], 'all')
+  expect(checks).toContainEqual(expect.objectContaining({ check: 'bgp', failed: 0 }))
+})
+
+it('without an end it is over, and says so, once nothing fails of what it was made for', async () => {
+  const other = rule({ name: 'spare', about: 'swp53' })
+  expect((await check([other], 'bgp')).notes).toMatchObject([
+    { code: 'suppression-ended', facts: { name: 'spare' } },
+  ])
+  // Who asks for less cannot know.
+  expect((await check([other], 'bgp', onlySessions)).codes).toEqual([])
+  expect((await check([{ ...other, until: NOW + HOUR }], 'bgp')).codes).toEqual([])
+})
+
+it('its cause is not said to have ended by a test that was not made', async () => {
+  const rules = [rule({ check: 'evpn', tests: '4' })]
+  expect((await check(rules, 'evpn')).codes).toEqual([])
+  expect((await check(rules, 'evpn', { 'mac-consistency': true })).codes).toEqual(['suppression-ended'])
+})

@@ -1,0 +1,426 @@
+import { describe, expect, it } from 'vitest'
+import { notes } from '../../../../src/model/messages/warnings.ts'
+import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
+import { tableNamed } from '../../../../src/tables/index.ts'
+import { fitted } from '../../../../src/text/format/wrap.ts'
+import {
+  agent,
+  FakeReader,
+  HOUR,
+  healthy,
+  NOW,
+  SECOND,
+  show,
+  stored,
+} from '../../../support/query/fake-reader.ts'
+import { captured, handwritten } from '../../../support/tables/fixtures.ts'
+
+const interfaces = tableNamed('link')!.parse([handwritten('addr'), handwritten('vlan')])
+const uplinks = interfaces.filter((row) => ['swp1', 'swp2', 'swp10'].includes(String(row.interface)))
+
+function rowsOf(hostname: string, rows: readonly Row[] = uplinks, agentTime?: number, serverTime?: number) {
+  return rows.map((row) => stored(hostname, row, agentTime, serverTime))
+}
+
+function request(changed: Partial<ShowRequest> = {}): ShowRequest {
+  return { question: 'interfaces', args: {}, ...changed }
+}
+
+async function text(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW): Promise<string> {
+  const answer = await show(request(changed), reader, now)
+  expect(answer.type).toBe('text')
+  // As on a terminal, where the notes come first, on the standard error.
+  return [...answer.notes.map((note) => `${notes.words(note)}\n`), answer.body].join('')
+}
+
+async function json(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW) {
+  const answer = await show(request({ ...changed, args: { ...changed.args, json: true } }), reader, now)
+  expect(answer.type).toBe('json')
+  const value = JSON.parse(answer.body)
+  expect(value.notes ?? []).toEqual(answer.notes.map(notes.json))
+  return value
+}
+
+const fabric = () =>
+  new FakeReader([agent('leaf10'), agent('leaf2'), agent('spine01')], {
+    link: [...rowsOf('spine01'), ...rowsOf('leaf10'), ...rowsOf('leaf2')],
+  })
+
+describe('show', () => {
+  it('prints a table in natural order of hosts and interfaces', async () => {
+    expect(await text(fabric(), { hostname: 'leaf*' })).toBe(
+      [
+        'Matching link records:',
+        'Hostname    Interface    Type    State    VRF      Details                    Last Changed',
+        '----------  -----------  ------  -------  -------  -------------------------  --------------',
+        'leaf2       swp1         swp     up       default  Master: bond01, MTU: 9000  1h:0m:0s',
+        'leaf2       swp2         swp     down     default  Admin: down, MTU: 1500     1h:0m:0s',
+        'leaf2       swp10        swp     down     default  Master: bond01, MTU: 9000  1h:0m:0s',
+        'leaf10      swp1         swp     up       default  Master: bond01, MTU: 9000  1h:0m:0s',
+        'leaf10      swp2         swp     down     default  Admin: down, MTU: 1500     1h:0m:0s',
+        'leaf10      swp10        swp     down     default  Master: bond01, MTU: 9000  1h:0m:0s',
+        '',
+      ].join('\n'),
+    )
+  })
+
+  it('shows the other rows when a row has not what its table says', async () => {
+    const reader = new FakeReader([agent('leaf01')], {
+      link: [stored('leaf01', { interface: 'swp1', members: 5, vlans: null }), ...rowsOf('leaf01')],
+    })
+    const lines = (await text(reader)).split('\n')
+    expect(lines.find((line) => line.includes('swp2'))).toContain('Admin: down, MTU: 1500')
+    expect(lines.filter((line) => / \? /.test(line))).toHaveLength(1)
+    expect((await json(reader)).link).toHaveLength(4)
+  })
+
+  it('names a row that cannot be looked into, and shows the others', async () => {
+    const reader = new FakeReader([agent('leaf01')], {
+      vlan: [
+        stored('leaf01', { interface: 'bad', vlans: 'none' }),
+        stored('leaf01', { interface: 'bridge', vlans: ['10-20'], svis: [], ports: ['swp1 10'] }),
+      ],
+    })
+    const shown = await text(reader, { question: 'vlan-ports', args: { '1-4096': '10' } })
+    expect(shown).toMatch(
+      /^UNREADABLE: 1 row of leaf01: what was sent as a row is none, and is not shown\.\n/,
+    )
+    expect(shown).toMatch(/\nleaf01 +bridge +10 +swp1 +no +/)
+  })
+
+  it('says where the store holds what is no row', async () => {
+    const reader = fabric()
+    expect(await text(reader)).not.toContain('UNREADABLE')
+    reader.none = ['leaf2', 'leaf2', 'leaf\u001b10']
+    expect(await text(reader)).toMatch(
+      /^UNREADABLE: 2 rows of leaf2, 1 row of leaf\S*10: what was sent as a row is none, and is not shown\.\n/,
+    )
+    reader.none = Array.from({ length: 9 }, (_, i) => `leaf${i}`)
+    expect(await text(reader)).toMatch(/^UNREADABLE: .* of leaf4, and those of 4 more hosts: /)
+  })
+
+  it('names a host for whose rows there is no room, and shows the others', async () => {
+    const reader = fabric()
+    reader.large = ['leaf2']
+    const shown = await text(reader)
+    expect(shown).toMatch(
+      /^INCOMPLETE: leaf2: more rows than one answer has room for: not all are shown\. Ask for one host alone\.\n/,
+    )
+    expect(shown).toMatch(/^leaf10 /m)
+    expect(await json(reader)).toMatchObject({ truncatedResult: true, notes: [{ code: 'no-room' }] })
+  })
+
+  it('says whose rows are missing where others tell who a neighbor is, and reads them once', async () => {
+    const session = (id: string, neighbor: string) => ({
+      ...{ interface: 'swp1', daemon: 'ospfd', state: 'Full', area: '0.0.0.0', routerId: `10.0.0.${id}` },
+      ...{ address: `10.1.0.${id}`, neighbors: [`10.0.0.${neighbor}`], neighborStates: ['Full'] },
+      neighborAddresses: [`10.1.0.${neighbor}`],
+    })
+    const reader = new FakeReader([agent('leaf01'), agent('spine01')], {
+      ospf: [stored('leaf01', session('1', '2')), stored('spine01', session('2', '1'))],
+    })
+    const asked = { question: 'ospf', hostname: 'leaf01' } as const
+    expect(await text(reader, asked)).toMatch(/^leaf01 .* Full +spine01 +swp1 /m)
+    expect(reader.asked).toEqual(['leaf01', 'spine01'])
+    reader.large = ['spine01']
+    expect(await text(reader, asked)).toMatch(
+      /^INCOMPLETE: spine01: .*\n(.*\n)*leaf01 .* Full +10\.0\.0\.2 +- /,
+    )
+  })
+
+  it('reads only the rows of the hosts that were asked for', async () => {
+    const reader = fabric()
+    await text(reader, { hostname: 'leaf2' })
+    expect(reader.asked).toEqual(['leaf2'])
+  })
+
+  it('counts', async () => {
+    expect(await text(fabric(), { args: { count: true } })).toBe('Count of matching link records: 9\n')
+    expect(await json(fabric(), { args: { count: true, state: 'up' } })).toEqual({
+      count: 3,
+      truncatedResult: false,
+    })
+  })
+
+  it('says that nothing was found, and whether there is such a host at all', async () => {
+    expect(await text(fabric(), { args: { state: 'dormant' } })).toBe('No matching link records found\n')
+    expect(await text(fabric(), { args: { 'remote-interface': 'swp1*', state: 'up' } })).toContain('leaf10')
+    expect(await text(fabric(), { hostname: 'leaf3' })).toBe(
+      'UNKNOWN: no agent called leaf3 has ever reported to these servers.\nNo matching link records found\n',
+    )
+  })
+
+  it('says what of the question is not known at all, in text and JSON', async () => {
+    const nothing = 'No matching link records found\n'
+    expect(await text(fabric(), { args: { 'remote-interface': 'swp99' } })).toBe(
+      `UNKNOWN: none of these hosts has the interface swp99; there are: swp1, swp2, swp10.\n${nothing}`,
+    )
+    expect(await text(fabric(), { args: { state: 'upp', 'remote-interface': 'swp*' } })).toBe(
+      `UNKNOWN: there is no state upp; the states are up, down, testing, dormant.\n${nothing}`,
+    )
+    const vrf = { question: 'ip-addresses', args: { ip: true, vrf: 'mgmtt' } } as const
+    expect((await json(fabric(), vrf)).notes).toEqual([
+      {
+        code: 'unknown-value',
+        facts: { what: 'VRF', value: 'mgmtt', instead: ['default'], more: 0 },
+        sentence: 'UNKNOWN: none of these hosts has the VRF mgmtt; there are: default.',
+      },
+    ])
+    expect(await text(fabric(), { question: 'ip-addresses', args: { ip: true, vrf: 'default' } })).toBe(
+      'No matching address records found\n',
+    )
+    const bgp = new FakeReader([agent('leaf01')], {
+      bgp: [stored('leaf01', { vrf: 'default', peerName: 'swp51', peerAsn: 65020 })],
+    })
+    expect(await text(bgp, { question: 'bgp', args: { 'bgp-session': 'swp5' } })).toContain(
+      'UNKNOWN: none of these hosts has the neighbor swp5; there are: swp51.\n',
+    )
+    expect(await text(bgp, { question: 'bgp', args: { 'bgp-session': 'swp*' } })).toMatch(/^Matching bgp/)
+    // Hosts that have told nothing yet lack nothing.
+    expect(await text(new FakeReader([agent('leaf01')]), { args: { 'remote-interface': 'swp1' } })).toBe(
+      nothing,
+    )
+  })
+
+  it('gives JSON with what is on the screen, times in seconds', async () => {
+    const answer = await json(fabric(), { hostname: 'leaf2', args: { 'remote-interface': 'swp2' } })
+    expect(answer).toEqual({
+      link: [
+        {
+          hostname: 'leaf2',
+          ...uplinks.find((row) => row.interface === 'swp2'),
+          details: 'Admin: down, MTU: 1500',
+          lastChanged: (NOW - HOUR) / 1000,
+        },
+      ],
+      truncatedResult: false,
+    })
+  })
+
+  it('refuses in one sentence what it cannot answer', async () => {
+    const unknown = show(request({ question: 'isis' }), fabric(), NOW)
+    await expect(unknown).rejects.toMatchObject({ reason: { code: 'unknown-question' } })
+    await expect(unknown).rejects.toThrow(
+      'this server has nothing called "isis" to show: netq here and netqd there are of different versions',
+    )
+    const wrong = request({ question: 'ip-addresses', args: { ip: '10.0.0.300' } })
+    await expect(show(wrong, fabric(), NOW)).rejects.toThrow('"10.0.0.300" is not an IPv4 address')
+  })
+
+  it('answers for 200,000 rows of 100 hosts within seconds', async () => {
+    const routes = tableNamed('route')!.parse([captured('route4'), '[]', captured('addr')])
+    const hosts = Array.from({ length: 100 }, (_, i) => `leaf${i}`)
+    const rows = hosts.flatMap((host) =>
+      Array.from({ length: 2000 }, (_, i) =>
+        stored(host, { ...routes[i % routes.length], prefix: `10.${i >> 8}.${i & 255}.0/24` }),
+      ),
+    )
+    const reader = new FakeReader(
+      hosts.map((host) => agent(host)),
+      { route: rows },
+    )
+    const start = process.cpuUsage()
+    const all = await text(reader, { question: 'ip-routes' })
+    expect(all.split('\n')).toHaveLength(200_004)
+    // Of the processor, not by the clock: the machine may be busy with something else.
+    expect(process.cpuUsage(start).user / 1000).toBeLessThan(15_000)
+  })
+})
+
+describe('Last Changed', () => {
+  const ages = async (skew: number, agentTime: number, serverTime: number) => {
+    const reader = new FakeReader([agent('leaf01', { skew })], {
+      link: rowsOf('leaf01', uplinks.slice(0, 1), agentTime, serverTime),
+    })
+    return (await text(reader)).trimEnd().split('\n').at(-1)!.split('  ').at(-1)!.trim()
+  }
+
+  it('is when it happened, not when the servers were told after an outage', async () => {
+    expect(await ages(0, NOW - HOUR, NOW - SECOND)).toBe('1h:0m:0s')
+  })
+
+  it('79: is the same however wrong the clock of the agent has become since', async () => {
+    expect(await ages(2 * HOUR, NOW - 60 * SECOND, NOW - 60 * SECOND)).toBe('1m:0s')
+    expect(await ages(-2 * HOUR, NOW - 60 * SECOND, NOW - 59 * SECOND)).toBe('1m:0s')
+  })
+})
+
+describe('what an operator must know before believing the answer', () => {
+  it('says first that this copy is stale, and how old it is', async () => {
+    const stale = { ...healthy, markerTime: NOW - 850 * SECOND }
+    const reader = new FakeReader(
+      [agent('leaf01', { seen: NOW - 860 * SECOND })],
+      { link: rowsOf('leaf01') },
+      stale,
+    )
+    const [first, second] = (await text(reader)).split('\n')
+    expect(first).toContain('STALE: this is as of 14m:10s ago')
+    expect(second).toBe('Matching link records:')
+    expect(await json(reader)).toMatchObject({
+      staleSeconds: 850,
+      notes: [{ code: 'stale', facts: { seconds: 850 }, sentence: first }],
+    })
+    expect((await text(reader, { args: { count: true } })).split('\n')[0]).toBe(first)
+  })
+
+  it('does not say of the master that nothing reaches it from the master', async () => {
+    const silent = { ...healthy, markerTime: NOW - 65 * SECOND, isMaster: true }
+    const note = (await text(new FakeReader([agent('leaf01')], {}, silent))).split('\n')[0]
+    expect(note).toMatch(/^NO WRITES: this server is the master, and has taken no write for 1m:5s: /)
+    const begun = { markerTime: 0, writableSince: 0, isMaster: true }
+    expect(await text(new FakeReader([], {}, begun))).toMatch(/^NO WRITES: .* has taken no write yet: /)
+    expect(await text(new FakeReader([agent('leaf01')], {}, { ...healthy, isMaster: true }))).not.toMatch(
+      /^NO/,
+    )
+  })
+
+  it('does not take a server that never had a copy for an empty network', async () => {
+    const reader = new FakeReader([], {}, { markerTime: 0, writableSince: 0 })
+    expect(await text(reader)).toMatch(
+      /^STALE: this server has never had the master's data;.*\nNo matching link/,
+    )
+    expect(await json(reader)).toMatchObject({ staleSeconds: null })
+  })
+
+  it('does not take a server to which nobody reports for an empty network', async () => {
+    const replaced = new FakeReader([])
+    expect(await text(replaced)).toMatch(/^NO AGENTS: none has reported to this server, .*\nNo matching link/)
+    expect(await text(fabric(), { args: { state: 'dormant' } })).toMatch(/^No matching link/)
+  })
+
+  it('says that its own clock is behind', async () => {
+    const reader = new FakeReader([agent('leaf01')], {}, { ...healthy, markerTime: NOW + 65 * SECOND })
+    expect(await text(reader)).toContain("CLOCK: this server's clock is 1m:5s behind the master's")
+  })
+
+  it("names the hosts whose rows are from before their agent's silence", async () => {
+    const rotten = ['leaf1', 'leaf2', 'leaf3', 'leaf4', 'leaf5', 'leaf6'].map((name) =>
+      agent(name, { seen: NOW - 850 * SECOND }),
+    )
+    const reader = new FakeReader([...rotten, agent('leaf7')], { link: rowsOf('leaf7') })
+    expect((await text(reader)).split('\n')[0]).toBe(
+      'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s), leaf3 (14m:10s), leaf4 (14m:10s), leaf5 (14m:10s), ' +
+        'and 1 more; what is shown of them is from before.',
+    )
+    expect(await text(reader, { hostname: 'leaf7' })).toMatch(/^Matching link records:/)
+    expect(await json(reader, { hostname: 'leaf7' })).not.toHaveProperty('notes')
+  })
+
+  it('warns of wrong clocks', async () => {
+    const reader = new FakeReader([agent('leaf01', { skew: 6 * SECOND }), agent('leaf02', { skew: -HOUR })])
+    for (const question of ['agents', 'interfaces'])
+      expect(await text(reader, { question })).toMatch(
+        /^CLOCK: wrong on leaf01 \(6s behind\), leaf02 \(1h:0m:0s ahead\); the times shown are corrected/,
+      )
+    expect(await text(new FakeReader([agent('leaf01', { skew: 5 * SECOND })]))).not.toContain('CLOCK')
+  })
+})
+
+describe('show agents', () => {
+  const reader = new FakeReader([
+    agent('leaf01'),
+    agent('leaf02', { seen: NOW - HOUR }, { ntpSync: false }),
+    agent('leaf03', { initialized: 0 }, { version: '', systemStart: 0, agentStart: 0 }),
+  ])
+
+  it('prints who is heard, with the uptimes as of then', async () => {
+    expect(await text(reader, { question: 'agents' })).toBe(
+      [
+        'Matching agents records:',
+        'Hostname    Status    NTP Sync    Version    Sys Uptime    Agent Uptime    Reinitialize Time    Last Changed',
+        '----------  --------  ----------  ---------  ------------  --------------  -------------------  --------------',
+        'leaf01      Fresh     yes         0.1.0      3h:0m:0s      2h:0m:0s        2h:0m:0s             10s',
+        'leaf02      Rotten    no          0.1.0      2h:0m:0s      1h:0m:0s        1h:0m:0s             1h:0m:0s',
+        'leaf03      Fresh     yes         -          -             -               -                    10s',
+        '',
+      ].join('\n'),
+    )
+  })
+
+  it('fits a terminal where hosts have been up for days', async () => {
+    const since = NOW - 210 * 24 * HOUR - 62 * 60 * SECOND - 3 * SECOND
+    const old = { systemStart: since, agentStart: since }
+    const body = await text(new FakeReader([agent('leaf01', { initialized: since }, old)]), {
+      question: 'agents',
+    })
+    expect(fitted(body, 80).split('\n').at(-2)).toMatch(
+      /^leaf01 +Fresh +yes +0\.1\.0 +210d:1h:2m +210d:1h:2m +210d:1h:2m +10s$/,
+    )
+  })
+
+  it('can be narrowed, counted and had as JSON with the reason', async () => {
+    expect(await text(reader, { question: 'agents', args: { count: true }, hostname: 'leaf0[12]' })).toBe(
+      'Count of matching agents records: 2\n',
+    )
+    const { agents } = await json(reader, { question: 'agents', hostname: 'leaf02' })
+    expect(agents).toEqual([
+      {
+        hostname: 'leaf02',
+        status: 'Rotten',
+        reason: 'not heard for 1h:0m:0s',
+        ntpSync: 'no',
+        version: '0.1.0',
+        sysUptime: (NOW - 3 * HOUR) / 1000,
+        agentUptime: (NOW - 2 * HOUR) / 1000,
+        reinitializeTime: (NOW - 2 * HOUR) / 1000,
+        protocol: null,
+        skewSeconds: 0.04,
+        skew: 0.04,
+        spooledBatches: 0,
+        spooledBytes: 0,
+        unreadable: null,
+        asking: null,
+        limit: null,
+        lastChanged: (NOW - HOUR) / 1000,
+      },
+    ])
+  })
+
+  it('says which agents ask for names of others, and how many hosts are new', async () => {
+    const asking = new FakeReader([agent('leaf01'), agent('constructor')])
+    const since = NOW - 3 * 60 * SECOND
+    const asked = NOW - 4 * SECOND
+    const digest = '3f0a915cd27708ee0011223344556677889900aa'
+    asking.askers = [
+      { hostname: 'leaf01', since, asked, digest, address: '10.0.1.1' },
+      { hostname: 'new1', since, asked },
+      { hostname: 'new2', since, asked },
+      // They ask no more.
+      { hostname: 'gone1', since, asked: NOW - 61 * SECOND },
+      { hostname: 'constructor', since, asked: NOW - 601 * SECOND },
+    ]
+    const { agents, notes: told } = await json(asking, { question: 'agents' })
+    expect(told.map((note: { sentence: string }) => note.sentence)).toEqual([
+      'ASKING: another agent calls itself leaf01, at 10.0.1.1 as it says, with the fingerprint 3F0A-915C-D277-08EE, for 3m:0s; nothing of it is taken. If that node was reinstalled: netq config ts accept agent leaf01',
+      'ASKING: 2 new hosts wait to be let in: netq config ts show enrolment',
+    ])
+    expect(agents).toMatchObject([
+      { hostname: 'constructor', asking: null },
+      {
+        hostname: 'leaf01',
+        asking: {
+          since: since / 1000,
+          lastAsked: asked / 1000,
+          address: '10.0.1.1',
+          fingerprint: '3F0A-915C-D277-08EE',
+        },
+      },
+    ])
+  })
+
+  it('calls nobody rotten after an outage of the servers, and says why', async () => {
+    const after = { ...healthy, writableSince: NOW - 20 * SECOND }
+    const waiting = new FakeReader([agent('leaf01', { seen: NOW - 600 * SECOND })], {}, after)
+    expect(await text(waiting, { question: 'agents' })).toMatch(
+      /^WAITING: not heard from leaf01 \(10m:0s\), but the servers can take data again only for 20s;[\s\S]*leaf01 +Waiting/,
+    )
+  })
+
+  it('says unknown where the kernel cannot tell whether the clock is synchronised', async () => {
+    const { ntpSync: _, ...info } = agent('leaf01').info
+    expect(await text(new FakeReader([agent('leaf01', { info })]), { question: 'agents' })).toMatch(
+      /Fresh +unknown/,
+    )
+  })
+})

@@ -1,0 +1,141 @@
+import { expect, it, onTestFinished } from 'vitest'
+import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
+import { withBuiltIn } from '../../../../src/model/settings/validation.ts'
+import type { Row } from '../../../../src/tables/core/table.ts'
+import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
+import { PastMade } from '../../../support/query/past-kept.ts'
+
+const reader = new FakeReader([])
+const of = (name: string, check: string) => ({ name, check, every: HOUR })
+reader.scheduled = [
+  {
+    ...of('peering', 'bgp'),
+    result: {
+      ...{
+        check: 'bgp',
+        every: HOUR,
+        verdict: 'failed',
+        at: NOW - 30 * SECOND,
+        judged: 8,
+        failed: 1,
+        unknown: 2,
+      },
+      ...{ since: NOW - HOUR, what: 'leaf01 swp51: not established' },
+    },
+  },
+  of('mtu', 'mtu'),
+]
+
+it('the scheduled checks are shown with their last verdicts, and one that was not made has not passed', async () => {
+  const { body } = await show({ question: 'validation', args: {} }, reader, NOW)
+  expect(body.split('\n')).toEqual([
+    'Matching validation records:',
+    expect.stringMatching(/^Name +Type +Verdict +When +Judged +Failed +Unknown +Failing For +First$/),
+    expect.stringMatching(/^[- ]+$/),
+    expect.stringMatching(/^mtu +mtu +unknown +- +0 +0 +0 +- +it was not made yet$/),
+    expect.stringMatching(/^peering +bgp +failed +30s ago +8 +1 +2 +59m:30s +leaf01 swp51: not established$/),
+    '',
+  ])
+})
+
+it('one is shown by its name, and a name that there is not is said', async () => {
+  const asked = async (name: string) =>
+    show({ question: 'validation', args: { name, json: true } }, reader, NOW)
+  expect(JSON.parse((await asked('mtu')).body).validation).toMatchObject([
+    { name: 'mtu', verdict: 'unknown', time: null, judged: 0 },
+  ])
+  expect((await asked('nothing')).notes).toEqual([
+    { code: 'no-validation', facts: { name: 'nothing', instead: ['mtu', 'peering'] } },
+  ])
+})
+
+it('what came of them is known of the past, and is an event where it changed', async () => {
+  const past = new PastMade(NOW - 3 * HOUR)
+  onTestFinished(() => past.close())
+  const made = (at: number, more: object) => {
+    const result = { check: 'bgp', every: HOUR, at, judged: 8, failed: 0, unknown: 0, verdict: 'passed' }
+    past.see(at, 'cluster', 'cluster', 'validation peering', { ...result, ...more } as never)
+  }
+  made(NOW - 2 * HOUR, {})
+  made(NOW - HOUR, { verdict: 'failed', failed: 1, since: NOW - HOUR, what: 'leaf01 swp51: not established' })
+  made(NOW - 60 * SECOND, {})
+  const at = async (time: number) => {
+    const { body } = await show({ question: 'validation', args: {} }, past.kept.at(time, NOW), time)
+    return body.split('\n').filter((line) => line.startsWith('peering'))
+  }
+  expect(await at(NOW - 90 * 60 * SECOND)).toEqual([expect.stringMatching(/ passed +30m:0s ago +8 /)])
+  expect(await at(NOW - HOUR / 2)).toEqual([
+    expect.stringMatching(/ failed +30m:0s ago +8 +1 .*not established$/),
+  ])
+  expect(await at(NOW - 150 * 60 * SECOND)).toEqual([])
+
+  const { body } = await past.ask({
+    question: 'events',
+    args: { validation: true, json: true, 'text-time': '3h', 'text-endtime': 'now' },
+  })
+  expect(JSON.parse(body).events).toMatchObject([
+    {
+      type: 'Validation',
+      severity: 'INFO',
+      recovers: true,
+      message: 'VALIDATION: peering: passed again: 8 judged',
+    },
+    {
+      type: 'Validation',
+      severity: 'ERROR',
+      time: (NOW - HOUR) / 1000,
+      subject: 'Validation cluster peering',
+    },
+  ])
+})
+
+it('those of a name or a pattern are shown and counted, and no others', async () => {
+  const reader = new FakeReader([agent('leaf01')])
+  reader.scheduled = ['bfd', 'bgp', 'mtu'].map((name) => ({ name, check: name, every: HOUR }))
+  const body = async (name: string, count = {}) =>
+    (await show({ question: 'validation', args: { name, ...count } }, reader, NOW)).body
+  expect(await body('b*', { count: true })).toBe('Count of matching validation records: 2\n')
+  expect(await body('mtu')).toMatch(/^mtu +mtu +unknown /m)
+  expect(await body('nosuch')).toBe('No matching validation records found\n')
+})
+
+it('what is checked without being asked for can be asked', async () => {
+  const known = new FakeReader([agent('leaf01')])
+  for (const { name, check, args } of withBuiltIn([])) {
+    const { body } = await show({ question: `check-${check}`, args: { ...args, json: true } }, known, NOW)
+    const { tests } = JSON.parse(body) as { tests: { name: string; verdict: string }[] }
+    const made = tests.filter(({ verdict }) => verdict !== 'skipped')
+    // Of these no event tells as they happen.
+    if (name === 'upkeep') expect(made.map((one) => one.name)).toEqual(['Certificate', 'Backups', 'Clock'])
+  }
+})
+
+it('what came of a check each time is told, the newest first', async () => {
+  const past = new PastMade(NOW - 48 * HOUR)
+  onTestFinished(() => past.close())
+  const results = ['passed', 'failed', 'failed', 'passed'] as const
+  for (const [i, verdict] of results.entries()) {
+    const at = NOW - (4 - i) * HOUR
+    const counts = { judged: 8, failed: verdict === 'failed' ? 1 : 0, unknown: 0 }
+    const row = { check: 'bgp', every: HOUR, verdict, at, ...counts }
+    past.see(at, 'cluster', 'cluster', 'validation bgp', row)
+    past.see(at, 'cluster', 'cluster', 'validation mtu', { ...row, check: 'mtu', verdict: 'passed' })
+  }
+  const asked = async (args: ShowRequest['args']) => past.ask({ question: 'validation-history', args })
+  const all = JSON.parse((await asked({ name: 'bgp', json: true })).body)['validation-history'] as Row[]
+  expect(all.map(({ verdict, time }) => [verdict, (NOW / 1000 - Number(time)) / 3600])).toEqual([
+    ...[
+      ['passed', 1],
+      ['failed', 2],
+      ['failed', 3],
+      ['passed', 4],
+    ],
+  ])
+  expect((await asked({ count: true })).body).toBe('Count of matching validation-history records: 8\n')
+  const lately = await asked({ between: true, 'text-time': '90m', 'text-endtime': 'now' })
+  expect(lately.body.split('\n').slice(3, -1)).toEqual([
+    expect.stringMatching(/^mtu .* 1h:0m:0s ago /),
+    expect.stringMatching(/^bgp .* 1h:0m:0s ago /),
+  ])
+  expect((await asked({ name: 'nothing' })).notes.map(({ code }) => code)).toContain('no-validation')
+})

@@ -1,0 +1,71 @@
+import { expect, it } from 'vitest'
+import { MadeUp } from '../../../support/query/made-up.ts'
+import { macOf, overlay, trace, ways } from './helpers.ts'
+
+const [NEAR, FAR] = ['172.16.10.101', '172.16.10.102']
+
+it('the way of a silent host does not begin at its destination, which knows it as a neighbour', async () => {
+  expect((await trace(overlay().silent('server01'), FAR, NEAR)).exit).toBe(2)
+})
+
+it('a gateway that is down routes nothing', async () => {
+  const network = overlay()
+  const gateway = network.link('leaf01', 'vlan10', {
+    type: 'vlan',
+    parent: 'bridge',
+    vlans: ['10'],
+    state: 'down',
+  })
+  network.learned('leaf01', gateway, 'bridge', { origin: true })
+  network
+    .route('server01', '0.0.0.0/0', ['172.16.10.1: eth1'])
+    .neighbor('server01', 'eth1', '172.16.10.1', gateway)
+  expect(await trace(network, '10.0.0.12', 'server01')).toMatchObject({
+    exit: 1,
+    body: expect.stringMatching(/vlan10 .*down/),
+  })
+})
+
+it('peerlink.4094 is reached though the bridge of peerlink has no such VLAN', async () => {
+  const network = overlay().cable('leaf01', 'peerlink', 'leaf02', 'peerlink')
+  for (const i of [1, 2]) {
+    network.link(`leaf0${i}`, 'peerlink', { master: 'bridge', vlans: ['1', '10'], pvid: 1 })
+    const own = network.link(`leaf0${i}`, 'peerlink.4094', {
+      type: 'vlan',
+      parent: 'peerlink',
+      vlans: ['4094'],
+    })
+    network.own(`leaf0${i}`, 'peerlink.4094', `10.9.0.${i}/24`)
+    network.neighbor(`leaf0${3 - i}`, 'peerlink.4094', `10.9.0.${i}`, own)
+  }
+  expect((await trace(network, '10.9.0.2', 'leaf01')).exit).toBe(0)
+})
+
+it.each([
+  [['vni10'], 1500],
+  [['swp51', 'swp52'], 1450],
+])('a tunnel is no wider than %j at its beginning', async (names, mtu) => {
+  const network = overlay()
+  for (const name of names) network.change('leaf01', name, { mtu: 1500 })
+  expect((await trace(network, FAR, 'server01')).lines).toContain(`Path MTU: ${mtu}`)
+})
+
+it('no frame comes in by a port that the spanning tree blocks', async () => {
+  const network = new MadeUp()
+  for (const [i, name] of ['a', 'b', 'c'].entries()) {
+    network.node(name).link(name, 'br', { type: 'bridge' })
+    network.own(name, 'br', `10.9.0.${i + 1}/24`)
+    for (const port of ['swp1', 'swp2']) network.link(name, port, { master: 'br' })
+  }
+  network.cable('a', 'swp1', 'c', 'swp1').cable('a', 'swp2', 'b', 'swp1').cable('b', 'swp2', 'c', 'swp2')
+  network.put('stp', 'c', { bridge: 'br', blocked: ['swp1'] })
+  network.neighbor('a', 'br', '10.9.0.3', macOf(network, 'c', 'br'))
+  expect((await ways(network, '10.9.0.3', 'a'))[0]).toBe('1  a -- a:swp2 -- b:swp2 -- c:br')
+})
+
+it('a flood into tunnels that cannot be read is not known, and no drop', async () => {
+  const network = overlay()
+    .drop('mac', () => true)
+    .silent('leaf01', { vxlan: { since: 1, why: 'ip hangs' } })
+  expect((await trace(network, FAR, 'server01')).exit).toBe(2)
+})

@@ -1,0 +1,87 @@
+import { fitted } from '../../../../src/text/format/wrap.ts'
+import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+
+export async function trace(network: MadeUp, to: string, from: string, args = {}, hostname?: string) {
+  const destination = /^(..:){5}..$/.test(to) ? { mac: to, '1-4096': '10' } : { ip: to }
+  const asked = { question: 'trace', args: { ...destination, source: from, ...args } }
+  const { body, exit } = await show(
+    { ...asked, ...(hostname === undefined ? {} : { hostname }) },
+    network.reader(),
+    NOW,
+  )
+  // As a terminal of 80 columns shows it.
+  return { lines: fitted(body, 80).split('\n'), body, exit }
+}
+
+export async function traced(...[network, to, from, args = {}]: Parameters<typeof trace>) {
+  return JSON.parse((await trace(network, to, from, { ...args, json: true })).body)
+}
+
+/** The lines after the summary. */
+export async function ways(...asked: Parameters<typeof trace>) {
+  const { lines, exit } = await trace(...asked)
+  return [...lines.slice(6, -1), `exit ${exit}`]
+}
+
+/** Two leaves with a server each, and two spines between them. */
+export function leafSpine(): MadeUp {
+  const network = new MadeUp()
+  for (const i of [1, 2]) {
+    const [leaf, server, subnet] = [`leaf0${i}`, `server0${i}`, `10.1.${i}`]
+    network.node(leaf, `10.0.0.1${i}`).node(`spine0${i}`, `10.0.0.2${i}`).node(server)
+    const [port, card] = [network.link(leaf, 'swp1'), network.link(server, 'eth1', { type: 'eth' })]
+    network.own(leaf, 'swp1', `${subnet}.1/24`).own(server, 'eth1', `${subnet}.101/24`)
+    network.neighbor(leaf, 'swp1', `${subnet}.101`, card).neighbor(server, 'eth1', `${subnet}.1`, port)
+    network.cable(leaf, 'swp1', server, 'eth1').route(server, '0.0.0.0/0', [`${subnet}.1: eth1`])
+  }
+  const via = (host: string, port: string, own: string) => `${linkLocal(host, port)}: ${own}`
+  for (const i of [1, 2])
+    for (const j of [1, 2]) network.routed(`leaf0${i}`, `swp5${j}`, `spine0${j}`, `swp${i}`)
+  for (const i of [1, 2]) {
+    const other = 3 - i
+    const up = [1, 2].map((j) => via(`spine0${j}`, `swp${i}`, `swp5${j}`))
+    for (const prefix of [`10.1.${other}.0/24`, `10.0.0.1${other}/32`]) {
+      network.route(`leaf0${i}`, prefix, up)
+      for (const j of [1, 2])
+        network.route(`spine0${j}`, prefix, [via(`leaf0${other}`, `swp5${j}`, `swp${other}`)])
+    }
+  }
+  return network
+}
+
+/**
+ * Two leaves that bridge VLAN 10, the second by its access port swp1 to server02; between them a VXLAN tunnel
+ * through the spines.
+ */
+export function overlay(): MadeUp {
+  const network = leafSpine()
+  for (const i of [1, 2]) {
+    const [leaf, server] = [`leaf0${i}`, `server0${i}`]
+    const other = 3 - i
+    network.drop('address', ({ row }) => [`10.1.${i}.1/24`, `10.1.${i}.101/24`].includes(String(row.address)))
+    network.drop('route', ({ hostname }) => hostname === server)
+    network.drop('neighbor', ({ row }) => String(row.ipAddress).startsWith(`10.1.${i}.`))
+    network.change(leaf, 'swp1', { master: 'bridge', vlans: ['10'], pvid: 10 })
+    network.link(leaf, 'bridge', { type: 'bridge', vlans: ['1'], pvid: 1 })
+    network.link(leaf, 'vni10', { type: 'vxlan', master: 'bridge', vlans: ['10'], pvid: 10, vni: 10 })
+    network.put('vxlan', leaf, {
+      ...{ vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: `10.0.0.1${i}`, vlan: 10 },
+      replicationList: [`10.0.0.1${other}`],
+    })
+    network.own(server, 'eth1', `172.16.10.10${i}/24`)
+  }
+  const [card1, card2] = [1, 2].map((i) => macOf(network, `server0${i}`, 'eth1')) as [string, string]
+  network
+    .neighbor('server01', 'eth1', '172.16.10.102', card2)
+    .neighbor('server02', 'eth1', '172.16.10.101', card1)
+  network.learned('leaf01', card1, 'swp1').learned('leaf02', card2, 'swp1')
+  network.learned('leaf01', card2, 'vni10', { vtep: '10.0.0.12', remote: true })
+  return network.learned('leaf02', card1, 'vni10', { vtep: '10.0.0.11', remote: true })
+}
+
+export const macOf = (network: MadeUp, hostname: string, name: string) =>
+  String(
+    network.rows('link').find((one) => one.hostname === hostname && one.row.interface === name)!.row
+      .macAddress,
+  )

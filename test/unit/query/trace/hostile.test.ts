@@ -1,0 +1,83 @@
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { NOW, show } from '../../../support/query/fake-reader.ts'
+import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+
+/** A host that tells of more ways to an address than can be gone: each VRF leads into two others. */
+function endless(): MadeUp {
+  const network = new MadeUp()
+  network.node('rogue', '10.0.0.1')
+  const vtep = '10.9.9.9'
+  const vrf = (layer: number, side: number) => (layer === 0 ? 'default' : `vrf${layer}-${side}`)
+  for (let layer = 0; layer < 60; layer++)
+    for (const side of layer === 0 ? [0] : [0, 1]) {
+      const next = [vrf(layer + 1, 0), vrf(layer + 1, 1)]
+      network.route('rogue', `${vtep}/32`, next, { vrf: vrf(layer, side) })
+    }
+  for (let layer = 1; layer <= 60; layer++)
+    for (const side of [0, 1]) network.link('rogue', vrf(layer, side), { type: 'vrf' })
+  network.link('rogue', 'bridge', { type: 'bridge', vlans: ['10'], pvid: 10 })
+  network.link('rogue', 'vni10', { type: 'vxlan', master: 'bridge', vlans: ['10'], pvid: 10, vni: 10 })
+  const tunnel = { vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: '10.0.0.1', vlan: 10 }
+  return network.put('vxlan', 'rogue', { ...tunnel, replicationList: [vtep] })
+}
+
+it('a trace without an end is given up, and others are answered meanwhile', async () => {
+  const network = endless()
+  const args = {
+    mac: '02:00:00:00:00:99',
+    '1-4096': '10',
+    source: 'rogue',
+    json: true as const,
+  }
+  const answered: string[] = []
+  const trace = show({ question: 'trace', args }, network.reader(), NOW).then((answer) => {
+    answered.push('trace')
+    return answer
+  })
+  await show({ question: 'interfaces', args: {} }, network.reader(), NOW)
+  answered.push('interfaces')
+  const { body, exit } = await trace
+  expect(answered).toEqual(['interfaces', 'trace'])
+  expect(JSON.parse(body)).toMatchObject({ verdict: 'unknown', truncatedResult: true })
+  expect(exit).toBe(2)
+})
+
+it('a trace that has to wait for the processor of a busy machine is whole', async () => {
+  const network = new MadeUp().node('leaf01', '10.0.0.1')
+  const ports = Array.from({ length: 20 }, (_, i) => `swp${i + 1}`)
+  for (const [i, port] of ports.entries()) {
+    network.node(`spine${i}`, `10.0.1.${i}`).routed('leaf01', port, `spine${i}`, 'swp1')
+    network.own(`spine${i}`, 'lo', '10.0.0.9/32')
+  }
+  const hops = ports.map((port, i) => `${linkLocal(`spine${i}`, 'swp1')}: ${port}`)
+  network.route('leaf01', '10.0.0.9/32', hops)
+  // Whenever it looks, 100 ms have gone by.
+  let now = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (now += 100))
+  onTestFinished(() => clock.mockRestore())
+  const asked = { question: 'trace', args: { ip: '10.0.0.9', source: 'leaf01', json: true as const } }
+  const { body } = await show(asked, network.reader(), NOW)
+  expect(JSON.parse(body)).toMatchObject({ verdict: 'delivered', pathCount: 20, truncatedResult: false })
+})
+
+it('an address that is none is asked about in vain, whoever says it', async () => {
+  const network = endless()
+  network.drop('vxlan', () => true)
+  const tunnel = { vni: 10, interface: 'vni10', protocol: 'EVPN', vtepIp: '10.0.0.1', vlan: 10 }
+  network.put('vxlan', 'rogue', { ...tunnel, replicationList: ['nonsense'] })
+  const asked = (args: Record<string, string>) =>
+    show({ question: 'trace', args: { source: 'rogue', ...args } }, network.reader(), NOW)
+  const { body } = await asked({ mac: '02:00:00:00:00:99', '1-4096': '10' })
+  expect(body).toContain('has not learned')
+  await expect(asked({ ip: 'nonsense' })).rejects.toThrow(
+    '"nonsense" is no IP address, so nothing was traced',
+  )
+})
+
+it.each(['127.0.0.1', '0.0.0.0', '224.0.0.5', '255.255.255.255', '::1', 'fe80::1', 'ff02::1'])(
+  'no router is said to lack a route to %s, which is no address of one host',
+  async (ip) => {
+    const asked = { question: 'trace', args: { ip, source: 'rogue' } }
+    await expect(show(asked, endless().reader(), NOW)).rejects.toThrow('is no address of one host')
+  },
+)

@@ -1,0 +1,466 @@
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import type { StoredRow } from '../../../../src/tables/core/table.ts'
+import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
+import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
+import { PastMade } from '../../../support/query/past-kept.ts'
+import { leafSpine, macOf, overlay, trace, traced, ways } from './helpers.ts'
+
+const FAR = '10.1.2.101'
+
+describe('netq trace', () => {
+  it('follows every way of a route, and names the nodes and their ports', async () => {
+    const { lines, exit } = await trace(leafSpine(), FAR, 'server01')
+    expect(lines).toEqual([
+      'Number of Paths: 2',
+      'Number of Paths with Errors: 0',
+      'Number of Paths with Warnings: 0',
+      'Number of Paths Not Known: 0',
+      'Path MTU: 9216',
+      '',
+      '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01:swp2 -- leaf02:swp1 --',
+      '   server02:eth1',
+      '2  server01 -- server01:eth1 -- leaf01:swp52 -- spine02:swp2 -- leaf02:swp1 --',
+      '   server02:eth1',
+      '',
+    ])
+    expect(exit).toBe(0)
+  })
+
+  it('has what is between the ports with pretty, and a row a node with detail', async () => {
+    expect((await ways(leafSpine(), FAR, 'server01', { pretty: true })).slice(0, 2)).toEqual([
+      '1  server01 eth1 -- swp1 leaf01 swp51 -- swp1 spine01 swp2 -- swp51 leaf02 swp1',
+      '   -- eth1 server02',
+    ])
+    expect((await ways(leafSpine(), FAR, 'server01', { detail: true })).slice(0, 5)).toEqual([
+      'Id    Hop    Hostname    InPort    InRtrIf    OutRtrIf    OutPort',
+      '----  -----  ----------  --------  ---------  ----------  ---------',
+      '1     1      server01    -         -          eth1        eth1',
+      '1     2      leaf01      swp1      swp1       swp51       swp51',
+      '1     3      spine01     swp1      swp1       swp2        swp2',
+    ])
+  })
+
+  it('begins at an address, too, and a host before it asks for the ways by that one', async () => {
+    expect(await ways(leafSpine(), FAR, '10.1.1.101', {}, 'spine02')).toEqual([
+      '1  server01 -- server01:eth1 -- leaf01:swp52 -- spine02:swp2 -- leaf02:swp1 --',
+      '   server02:eth1',
+      'exit 0',
+    ])
+    expect(await ways(leafSpine(), FAR, 'server01', {}, 'spine03')).toEqual(['exit 2'])
+  })
+
+  it('tells a program what each way is, and the way back', async () => {
+    const answer = await traced(leafSpine(), FAR, 'server01', { bidir: true })
+    expect(answer).toMatchObject({
+      ...{ verdict: 'delivered', asOf: NOW / SECOND, from: 'server01', to: FAR, vrf: null, vlan: null },
+      ...{ pathCount: 2, errorCount: 0, unknownCount: 0, warningCount: 0, pathMtu: 9216 },
+      back: { from: FAR, to: '10.1.1.101', pathCount: 2, errorCount: 0, unknownCount: 0 },
+      truncatedResult: false,
+    })
+    expect(answer.paths[0]).toMatchObject({ id: 1, verdict: 'delivered', interface: 'eth1', errors: [] })
+    expect(answer.paths[0].hops[1]).toEqual({
+      ...{ hostname: 'leaf01', inPort: 'swp1', inVlan: null, inTunnel: null, outTunnel: null },
+      ...{ inRouterIf: 'swp1', inVrf: 'default', route: '10.1.2.0/24', via: linkLocal('spine01', 'swp1') },
+      ...{ outRouterIf: 'swp51', outVrf: 'default', outPort: 'swp51', outVlan: null, mtu: 9216 },
+    })
+  })
+
+  it('takes an IPv6 address in any spelling', async () => {
+    const network = leafSpine().own('server02', 'eth1', 'fd00:2::101/64')
+    const own = linkLocal('leaf02', 'swp51')
+    network.route('spine01', 'fd00:2::/64', [`${own}: swp2`]).route('leaf02', 'fd00:2::/64', ['swp1'])
+    network.neighbor('leaf02', 'swp1', 'fd00:2::101', macOf(network, 'server02', 'eth1'))
+    for (const ip of ['fd00:2::101', 'FD00:2:0:0::0101'])
+      expect(await ways(network, ip, 'spine01')).toEqual([
+        '1  spine01 -- spine01:swp2 -- leaf02:swp1 -- server02:eth1',
+        'exit 0',
+      ])
+  })
+
+  it('shows the smallest MTU, and the cable whose ends differ', async () => {
+    const network = leafSpine().change('spine01', 'swp2', { mtu: 1500 })
+    const { lines } = await trace(network, FAR, 'server01')
+    expect(lines).toContain('Path MTU: 1500')
+    expect(lines).toContain('Number of Paths with Warnings: 1')
+    expect(lines).toContain('  the MTU is 1500 at spine01 swp2, and 9216 at leaf02 swp51')
+  })
+})
+
+describe('a way that ends before its end', () => {
+  const up = '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01'
+  const isRoute = (hostname: string, prefix: string) => (one: StoredRow) =>
+    one.hostname === hostname && one.row.prefix === prefix
+
+  it.each<[string, (network: MadeUp) => MadeUp, string[], number]>([
+    [
+      'without a route',
+      (network) => network.drop('route', isRoute('spine01', '10.1.2.0/24')),
+      [up, `   dropped: spine01 has no route to ${FAR}`],
+      1,
+    ],
+    [
+      'into a blackhole',
+      (network) => network.route('spine01', `${FAR}/32`, [], { type: 'blackhole' }),
+      [up, `   dropped: spine01 has a route to ${FAR}/32 that leads nowhere: blackhole`],
+      1,
+    ],
+    [
+      'at an interface that is down',
+      (network) => network.change('spine01', 'swp2', { state: 'down' }),
+      [up, '   dropped: swp2 of spine01 is down'],
+      1,
+    ],
+    [
+      'at the other end of a cable that is down',
+      (network) => network.change('leaf02', 'swp51', { state: 'down' }),
+      [`${up}:swp2`, '   dropped: swp51 of leaf02 is down'],
+      1,
+    ],
+    [
+      'in a loop',
+      (network) =>
+        network
+          .drop('route', isRoute('spine01', '10.1.2.0/24'))
+          .route('spine01', '10.1.2.0/24', [`${linkLocal('leaf01', 'swp51')}: swp1`]),
+      [`${up}:swp1 -- leaf01`, '   dropped: routing loop: it comes to leaf01 a second time'],
+      1,
+    ],
+    [
+      'at a neighbour that has another MAC address',
+      (network) => network.change('leaf02', 'swp51', { macAddress: '02:00:00:00:00:ff' }),
+      [
+        `${up}:swp2 -- leaf02`,
+        '   dropped: it is sent to MAC, which is not the MAC address of',
+        '     swp51 of leaf02',
+      ],
+      1,
+    ],
+    [
+      'at a node without an agent',
+      (network) => {
+        network.agents.delete('spine01')
+        return network
+      },
+      ['1  server01 -- server01:eth1 -- leaf01:swp51', '   not known further: spine01 has no agent'],
+      2,
+    ],
+    [
+      'at a node whose agent is silent',
+      (network) => network.silent('spine01'),
+      [
+        '1  server01 -- server01:eth1 -- leaf01:swp51',
+        '   not known further: of spine01 nothing is known now: its agent is Rotten: not',
+        '     heard for 1h:0m:0s',
+      ],
+      2,
+    ],
+    [
+      'at a node whose routes cannot be read',
+      (network) => network.silent('spine01', { route: { since: NOW - HOUR, why: 'ip does not answer' } }),
+      [
+        up,
+        '   not known further: of spine01 nothing is known now: its route cannot be read:',
+        '     ip does not answer',
+      ],
+      2,
+    ],
+  ])('%s', async (_, change, lines, exit) => {
+    const network = leafSpine()
+    const mac = macOf(network, 'leaf02', 'swp51')
+    const all = await ways(change(network), FAR, 'server01')
+    expect(all.map((line) => line.replace(mac, 'MAC')).slice(0, lines.length)).toEqual(lines)
+    expect(all.at(-1)).toBe(`exit ${exit}`)
+    // The other spine is as good as before.
+    expect(all.join('\n')).toContain('leaf01:swp52 -- spine02:swp2 -- leaf02:swp1')
+  })
+
+  it('at an address that nobody is known to have', async () => {
+    expect(await ways(leafSpine(), '10.1.2.102', 'leaf02')).toEqual([
+      '1  leaf02',
+      '   not known further: leaf02 has no neighbour 10.1.2.102 on swp1: nobody has',
+      '     that address, or it was not asked for',
+      'exit 2',
+    ])
+  })
+
+  it('before it begins: a host, an address, a VRF that nobody has', async () => {
+    const why = async (from: string, args = {}) =>
+      (await ways(leafSpine(), FAR, from, args)).slice(1).join(' ')
+    expect(await why('server09')).toBe('   not known further: server09 has no agent exit 2')
+    expect(await why('10.9.9.9')).toMatch('no agent that is heard has 10.9.9.9')
+    expect(await why('leaf01', { vrf: 'red' })).toBe('   not known further: leaf01 has no VRF red exit 2')
+  })
+})
+
+it('a way that is longer than another has a warning', async () => {
+  const detour = ({ hostname, row }: StoredRow) => hostname === 'spine02' && row.prefix === '10.1.2.0/24'
+  const network = leafSpine().drop('route', detour).routed('spine02', 'swp9', 'spine01', 'swp9')
+  network.route('spine02', '10.1.2.0/24', [`${linkLocal('spine01', 'swp9')}: swp9`])
+  expect(await ways(network, FAR, 'server01')).toContain(
+    '  the ways are of unequal length: one has 6 nodes, the shortest 5',
+  )
+  expect((await traced(network, FAR, 'server01')).warningCount).toBe(1)
+})
+
+describe('VRFs', () => {
+  it('have routes of their own; what is not there is looked for in the default one', async () => {
+    const network = leafSpine()
+    network.link('leaf01', 'red', { type: 'vrf', vrf: 'red' })
+    expect((await ways(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
+    network.route('leaf01', '0.0.0.0/0', [], { vrf: 'red', type: 'unreachable', metric: 4278198272 })
+    expect(await ways(network, FAR, 'leaf01', { vrf: 'red' })).toEqual([
+      '1  leaf01',
+      '   dropped: leaf01 in VRF red has a route to 0.0.0.0/0 that leads nowhere:',
+      '     unreachable',
+      'exit 1',
+    ])
+    // A route that leaks into another VRF.
+    network.route('leaf01', '10.1.2.0/24', ['default'], { vrf: 'red' })
+    network.link('leaf01', 'default', { type: 'vrf' })
+    expect((await ways(network, FAR, 'leaf01', { vrf: 'red' })).at(-1)).toBe('exit 0')
+  })
+})
+
+describe('bridges', () => {
+  const card = (network: MadeUp) => macOf(network, 'server02', 'eth1')
+  const tunnel = '  packets of more than 9166 bytes do not pass the tunnel of VNI 10 in one piece'
+
+  it('carry it through a VXLAN tunnel, whose MTU is smaller', async () => {
+    expect(await ways(overlay(), '172.16.10.102', 'server01', { pretty: true })).toEqual([
+      '1  server01 eth1 -- swp1 leaf01 vni: 10 swp51 -- swp1 spine01 swp2 -- swp51 vni:',
+      '   10 leaf02 swp1 -- eth1 server02',
+      '2  server01 eth1 -- swp1 leaf01 vni: 10 swp52 -- swp1 spine02 swp2 -- swp52 vni:',
+      '   10 leaf02 swp1 -- eth1 server02',
+      ...['', 'Warnings:', tunnel, 'exit 0'],
+    ])
+    expect((await traced(overlay(), '172.16.10.102', 'server01')).pathMtu).toBe(9166)
+  })
+
+  it('are followed to a MAC address as well, there and back', async () => {
+    const network = overlay()
+    const { verdict, paths, back } = await traced(network, card(network), 'server01', { bidir: true })
+    expect([verdict, paths.length, back.paths.length]).toEqual(['delivered', 2, 2])
+    expect(back.to).toBe(macOf(network, 'server01', 'eth1'))
+  })
+
+  it('flood what they have not learned: it comes to who has the address, or to nobody', async () => {
+    const network = overlay().drop('mac', () => true)
+    const floods = (leaf: string) => `  bridge of ${leaf} has not learned ${card(network)}: it floods`
+    expect(await ways(network, card(network), 'server01')).toEqual([
+      '1  server01 -- server01:eth1 -- leaf01:swp51 -- spine01:swp2 -- leaf02:swp1 --',
+      '   server02:eth1',
+      ...['', 'Warnings:', floods('leaf01'), tunnel, floods('leaf02'), 'exit 0'],
+    ])
+    expect((await ways(network, '02:00:00:00:00:fe', 'server01')).slice(0, 3)).toEqual([
+      '1  server01 -- server01:eth1 -- leaf01',
+      '   dropped: bridge of leaf01 has not learned 02:00:00:00:00:fe, and nobody to',
+      '     whom it floods has it',
+    ])
+  })
+
+  it('drop what is in a VLAN or a VNI that is not there', async () => {
+    const port = overlay().change('leaf02', 'swp1', { vlans: ['20'], pvid: 20 })
+    expect(await ways(port, '172.16.10.102', 'server01')).toContain(
+      '   dropped: swp1 of leaf02 is not in VLAN 10',
+    )
+    const vni = overlay().drop('vxlan', ({ hostname }) => hostname === 'leaf02')
+    expect(await ways(vni, '172.16.10.102', 'server01')).toContain('   dropped: leaf02 has no VNI 10')
+  })
+
+  it('route between VLANs by a gateway that is on every leaf, and through an L3 VNI', async () => {
+    const network = overlay()
+    const gateway = '00:00:5e:00:01:0a'
+    for (const i of [1, 2]) {
+      const [leaf, other] = [`leaf0${i}`, `10.0.0.1${3 - i}`]
+      network.link(leaf, 'red', { type: 'vrf', vrf: 'red' })
+      network.link(leaf, 'vlan10', { type: 'vlan', parent: 'bridge', vlans: ['10'], vrf: 'red' })
+      network.link(leaf, 'vlan10-v0', { type: 'macvlan', parent: 'vlan10', macAddress: gateway, vrf: 'red' })
+      network.link(leaf, 'vlan4001', { type: 'vlan', parent: 'bridge', vlans: ['4001'], vrf: 'red' })
+      network.link(leaf, 'vni4001', { type: 'vxlan', master: 'bridge', vlans: ['4001'], pvid: 4001 })
+      const vni = { vni: 4001, interface: 'vni4001', vlan: 4001, replicationList: [] }
+      network.put('vxlan', leaf, { ...vni, protocol: 'EVPN', vtepIp: `10.0.0.1${i}` })
+      network.own(leaf, 'vlan10-v0', '172.16.10.1/24', 'red')
+      network.route(`server0${i}`, '0.0.0.0/0', ['172.16.10.1: eth1'])
+      network.neighbor(`server0${i}`, 'eth1', '172.16.10.1', gateway)
+      network.route(leaf, '192.0.2.0/24', i === 1 ? [`${other}: vlan4001`] : ['swp9'], { vrf: 'red' })
+    }
+    const router = macOf(network, 'leaf02', 'vlan4001')
+    network.neighbor('leaf01', 'vlan4001', '10.0.0.12', router, true)
+    network.learned('leaf01', router, 'vni4001', { vlan: 4001, vtep: '10.0.0.12', remote: true })
+    network.node('exit01').routed('leaf02', 'swp9', 'exit01', 'swp1').change('leaf02', 'swp9', { vrf: 'red' })
+    network.own('exit01', 'swp1', '192.0.2.9/24')
+    network.neighbor('leaf02', 'swp9', '192.0.2.9', macOf(network, 'exit01', 'swp1'))
+    expect((await ways(network, '192.0.2.9', 'server01', { pretty: true })).slice(0, 2)).toEqual([
+      '1  server01 eth1 -- swp1 leaf01 <vlan10-v0> <vlan4001> vni: 4001 swp51 -- swp1',
+      '   spine01 swp2 -- swp51 vni: 4001 leaf02 <vlan4001> swp9 -- swp1 exit01',
+    ])
+    // The gateway that answers is the nearest.
+    expect(await ways(network, '172.16.10.1', 'server02')).toEqual([
+      '1  server02 -- server02:eth1 -- leaf02:vlan10-v0',
+      'exit 0',
+    ])
+  })
+})
+
+describe('a server with a bond to two switches', () => {
+  /** Each switch of an MLAG pair has one of the server's two links. */
+  function pair(): MadeUp {
+    const network = new MadeUp().node('server01').node('leaf01').node('leaf02')
+    const bond = network.link('server01', 'bond0', {
+      type: 'bond',
+      active: ['eth1', 'eth2'],
+      members: ['eth1', 'eth2'],
+    })
+    for (const i of [1, 2]) {
+      const leaf = `leaf0${i}`
+      network.link('server01', `eth${i}`, { master: 'bond0', macAddress: bond })
+      network.link(leaf, 'swp1', { master: 'bond1' })
+      network.link(leaf, 'bond1', { type: 'bond', master: 'br10', active: ['swp1'], members: ['swp1'] })
+      const own = network.link(leaf, 'br10', { type: 'bridge', macAddress: '00:00:5e:00:01:0a' })
+      network.own(leaf, 'br10', '172.16.10.1/24').learned(leaf, bond, 'bond1', { vlan: null, bridge: 'br10' })
+      network.neighbor(leaf, 'br10', '172.16.10.101', bond)
+      network.neighbor('server01', 'bond0', '172.16.10.1', own)
+      network.cable('server01', `eth${i}`, leaf, 'swp1')
+    }
+    return network.own('server01', 'bond0', '172.16.10.101/24')
+  }
+
+  it('has a way by each', async () => {
+    expect(await ways(pair(), '172.16.10.1', 'server01')).toEqual([
+      '1  server01 -- server01:eth1 -- leaf01:br10',
+      '2  server01 -- server01:eth2 -- leaf02:br10',
+      'exit 0',
+    ])
+    expect(await ways(pair(), '172.16.10.101', 'leaf02')).toEqual([
+      '1  leaf02 -- leaf02:swp1 -- server01:bond0',
+      'exit 0',
+    ])
+  })
+
+  it('has a warning where one of its links, or the other switch, is missing', async () => {
+    const half = pair().change('server01', 'bond0', { active: ['eth2'] })
+    expect(await ways(half, '172.16.10.1', 'server01')).toEqual([
+      '1  server01 -- server01:eth2 -- leaf02:br10',
+      '',
+      'Warnings:',
+      '  bond0 of server01 does without eth1: what is left carries all',
+      'exit 0',
+    ])
+    const waiting = half.change('server01', 'bond0', { mode: 'active-backup' })
+    expect(await ways(waiting, '172.16.10.1', 'server01')).not.toContain('Warnings:')
+    const single = pair().put('clag', 'leaf02', { sysMac: 'a', peer: 'leaf01', single: ['bond1'] })
+    expect(await ways(single, '172.16.10.101', 'leaf02')).toEqual([
+      '1  leaf02 -- leaf02:swp1 -- server01:bond0',
+      '',
+      'Warnings:',
+      '  bond1 of leaf02 is not connected to leaf01, the other switch of the pair',
+      'exit 0',
+    ])
+  })
+
+  it('is found without LLDP by who has the MAC address, which is said', async () => {
+    const network = pair().drop('lldp', () => true)
+    expect(await ways(network, '172.16.10.101', 'leaf02')).toEqual([
+      '1  leaf02 -- leaf02:swp1 -- server01:bond0',
+      '',
+      'Warnings:',
+      '  nobody is heard by LLDP on swp1 of leaf02: who has the MAC address was taken',
+      'exit 0',
+    ])
+    expect((await ways(network, '172.16.10.1', 'server01', {}, 'leaf02')).at(0)).toBe(
+      '1  server01 -- server01:eth2 -- leaf02:br10',
+    )
+  })
+
+  it('is where a way begins if the server has no agent', async () => {
+    const network = pair()
+    network.agents.delete('server01')
+    expect((await ways(network, '172.16.10.1', '172.16.10.101')).slice(0, 2)).toEqual([
+      '1  leaf01 -- leaf01:br10',
+      '2  leaf02 -- leaf02:br10',
+    ])
+    expect(await ways(network, '172.16.10.101', 'leaf01')).toEqual([
+      '1  leaf01 -- leaf01:swp1',
+      '   not known further: server01 has no agent',
+      'exit 2',
+    ])
+  })
+})
+
+it('reads the nodes on the way, and of their routes those that lead there, and no others', async () => {
+  const network = leafSpine().node('leaf99', '10.0.0.99')
+  const reader = network.reader()
+  const read = vi.spyOn(reader, 'rows')
+  const args = { ip: FAR, source: 'server01' }
+  expect((await show({ question: 'trace', args }, reader, NOW)).exit).toBe(0)
+  const ofRoutes = read.mock.calls.flatMap(([tables, hosts], i) =>
+    tables.includes('route') ? [{ hosts, rows: read.mock.results[i]!.value as Promise<StoredRow[][]> }] : [],
+  )
+  const hosts = ofRoutes.flatMap((one) => one.hosts).sort()
+  expect(hosts).toEqual(['leaf01', 'leaf02', 'server01', 'server02', 'spine01', 'spine02'])
+  const rows = (await Promise.all(ofRoutes.map((one) => one.rows))).flat(2)
+  expect(new Set(rows.map(({ row }) => row.prefix))).toEqual(
+    new Set(['0.0.0.0/0', '10.1.2.0/24', `${FAR}/32`]),
+  )
+})
+
+it('goes where it went at a moment of the past', async () => {
+  const past = new PastMade(NOW - HOUR)
+  onTestFinished(() => past.close())
+  const network = leafSpine()
+  for (const host of network.agents.keys()) {
+    const own = (name: string) => network.rows(name).filter(({ hostname }) => hostname === host)
+    const tables = ['link', 'address', 'lldp', 'route', 'neighbor']
+    past.add(
+      NOW - HOUR,
+      host,
+      Object.fromEntries(tables.map((name) => [name, own(name).map(({ row }) => row)])),
+    )
+  }
+  past.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
+  const at = async (time: number) => {
+    const args = { ip: FAR, source: 'server01', json: true } as const
+    const { body } = await show({ question: 'trace', args }, past.kept.at(time, NOW), time)
+    return JSON.parse(body)
+  }
+  expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
+  expect(await at(NOW - 60 * SECOND)).toMatchObject({
+    ...{ verdict: 'dropped', asOf: NOW / 1000 - 60 },
+    paths: [{ errors: [{ code: 'no-route' }] }],
+  })
+})
+
+describe('from a MAC address', () => {
+  const MAC = '02:00:00:00:aa:01'
+  const withCard = () => {
+    const network = leafSpine()
+    network.change('server01', 'eth1', { macAddress: MAC })
+    return network
+  }
+
+  it('is from its IP address, there and back', async () => {
+    const from = (source: string) => traced(withCard(), '10.1.2.101', source, { bidir: true })
+    expect(await from(MAC.toUpperCase())).toEqual(await from('10.1.1.101'))
+  })
+
+  it('of a host without an agent begins where that is a neighbour', async () => {
+    const network = leafSpine().neighbor('leaf01', 'swp1', '10.1.1.77', MAC)
+    expect(await traced(network, '10.1.2.101', MAC)).toMatchObject({
+      from: '10.1.1.77',
+      verdict: 'delivered',
+    })
+  })
+
+  it('is not guessed where it has several addresses, or nobody knows it', async () => {
+    const several = await trace(withCard().own('server01', 'eth1', '10.1.1.102/24'), '10.1.2.101', MAC)
+    expect(several).toMatchObject({
+      exit: 2,
+      body: expect.stringContaining('may be 10.1.1.101, 10.1.1.102: name'),
+    })
+    const none = await trace(leafSpine(), '10.1.2.101', MAC, { bidir: true })
+    expect(none).toMatchObject({
+      exit: 2,
+      body: expect.stringContaining(`no agent that is heard has ${MAC}`),
+    })
+  })
+})

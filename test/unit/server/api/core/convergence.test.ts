@@ -1,0 +1,77 @@
+import { expect, test } from 'vitest'
+import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
+import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { lacking } from '../../../../../src/server/api/core/convergence.ts'
+import { told } from '../../../../support/server/model/reports.ts'
+
+const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
+const [a, b, c] = order
+
+/** Three servers in order, the first the master, with what is said of each changed. */
+function servers(changes: Partial<Record<string, (report: ServerReport) => ServerReport>> = {}) {
+  return order.map((ip) => {
+    const base = told(ip, order)
+    const sentinel = {
+      ...base.sentinel!,
+      master: a,
+      others: 2,
+      replicas: 2,
+      knows: order.filter((one) => one !== ip),
+    }
+    const role =
+      ip === a
+        ? { role: 'master' as const, minReplicas: 1 }
+        : { role: 'replica' as const, follows: a, linkUp: true }
+    const report: ServerReport = {
+      ...base,
+      desired: { order, clusterId: 'x', generation: 1, formed: true },
+      redis: { ...base.redis!, ...role },
+      sentinel: { ...sentinel, quorum: true },
+    }
+    return changes[ip]?.(report) ?? report
+  })
+}
+const said = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
+  const lack = lacking(reports, order, absent)
+  return lack && reasons.words(lack)
+}
+
+test('servers that agree lack nothing, also without one that is away', () => {
+  expect(said(servers())).toBeUndefined()
+  expect(said(servers().slice(0, 2), [c])).toBeUndefined()
+  expect(said(servers().slice(0, 2))).toBe(`${c} is in no cluster yet, or does not answer`)
+})
+
+test.each<[string, string, (report: ServerReport) => ServerReport]>([
+  ['no server is the master yet', a, (r) => ({ ...r, redis: { ...r.redis!, role: 'replica' } })],
+  [
+    `${a} does not have the settings of a master yet`,
+    a,
+    (r) => ({ ...r, redis: { ...r.redis!, minReplicas: 0 } }),
+  ],
+  [`${b} does not have the list yet`, b, (r) => ({ ...r, desired: { ...r.desired!, order: [b, a, c] } })],
+  [
+    `${b} is not a replica of ${a} that is linked to it yet`,
+    b,
+    (r) => ({ ...r, redis: { ...r.redis!, linkUp: false } }),
+  ],
+  [`the Sentinel of ${c} still watches ${b}`, c, (r) => ({ ...r, sentinel: { ...r.sentinel!, master: b } })],
+  [
+    `the Sentinel of ${c} sees 1 other Sentinel and 2 replicas`,
+    c,
+    (r) => ({ ...r, sentinel: { ...r.sentinel!, others: 1 } }),
+  ],
+  [
+    `the Sentinel of ${c} sees 2 other Sentinels and 2 replicas, and knows 10.0.0.8 of before`,
+    c,
+    (r) => ({ ...r, sentinel: { ...r.sentinel!, knows: [a, b, '10.0.0.8'] } }),
+  ],
+  [
+    `the Sentinel of ${b} has no quorum yet`,
+    b,
+    (r) => ({ ...r, sentinel: { ...r.sentinel!, quorum: false } }),
+  ],
+  [`the Sentinel of ${b} does not answer yet`, b, ({ sentinel: _, ...rest }) => rest],
+])('what is lacking is said: %s', (words, ip, change) => {
+  expect(said(servers({ [ip]: change }))).toBe(words)
+})

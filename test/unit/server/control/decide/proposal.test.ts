@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import type { Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
+import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import {
+  candidatesAmong,
+  newcomersAmong,
+  outcomeOf,
+} from '../../../../../src/server/control/decide/proposal.ts'
+import {
+  A,
+  asMaster,
+  B,
+  C,
+  D,
+  healthy,
+  member,
+  ORDER,
+  told,
+} from '../../../../support/server/model/reports.ts'
+
+const HOUR = 3_600_000
+const replaced = [A, B, D]
+const asked: Proposal = { id: 'p', order: replaced, base: 1, at: 0 }
+const reports = healthy(A, { [B]: { proposal: asked } })(A)
+const { desired } = reports[0]
+
+test('a server that a change takes in is spoken with, and is known once its own operator has told it', () => {
+  expect(candidatesAmong(reports)).toEqual(replaced)
+  expect(newcomersAmong(reports, ORDER)).toEqual([])
+  expect(newcomersAmong([...reports, told(D, replaced)], ORDER)).toEqual([D])
+  expect(newcomersAmong([...reports, told(D, [D, B, C])], ORDER)).toEqual([])
+  // One that waits for its own cluster asks for nothing.
+  expect(candidatesAmong([told(D, replaced, { proposal: asked })])).toEqual([])
+})
+
+test('a change goes on until it is made, refused, overtaken, or an hour old', () => {
+  const outcome = (list = desired, seen: readonly ServerReport[] = reports, now = HOUR) =>
+    outcomeOf(asked, list, seen, now)
+  expect(outcome()).toBeUndefined()
+  expect(outcome({ ...desired!, order: replaced, generation: 2 })).toBe('made')
+  const refusal = { id: 'p', reason: reasons.of('several-new') }
+  const refused = healthy(A, { [A]: { refusal } })(A)
+  expect(outcome(desired, refused)).toEqual(refusal.reason)
+  const other = { ...desired!, order: [B, A, C], generation: 2 }
+  expect(outcome(other)).toEqual(reasons.of('overtaken', { order: [B, A, C] }))
+  expect(outcome(desired, reports, HOUR + 1)).toEqual(reasons.of('given-up'))
+})
+
+test('a restore is made once a single server has it', () => {
+  const restore: Proposal = { ...asked, order: [A], base: 0, restore: 'a backup' }
+  const alone = (parts = {}) => [
+    member(A, { desired: undefined, redis: asMaster({ replicas: [], ...parts }) }),
+  ]
+  expect(outcomeOf(restore, undefined, alone(), 0)).toBeUndefined()
+  const restored = { id: 'p', name: 'a backup', time: 1 }
+  expect(outcomeOf(restore, undefined, alone({ restored }), 0)).toBe('made')
+})

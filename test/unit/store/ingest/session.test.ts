@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
+import { BatchRefused, NotNow, Session } from '../../../../src/store/ingest/session.ts'
+import { freshAddresses } from '../../../support/addresses.ts'
+import { answering, sent } from '../../../support/answering.ts'
+import { connect } from '../../../support/connection.ts'
+
+/*
+ * In clear text anybody may be in the place of the master. What a real one answers is tested in push.test.ts.
+ */
+
+/** An agent's conversation with what answers so. */
+async function talkingTo(...answers: readonly string[]): Promise<Session> {
+  const [address] = freshAddresses()
+  await answering(address, REDIS_PORT, ...answers)
+  return new Session(address, await connect({ host: address, port: REDIS_PORT }), 'leaf01', 'aa')
+}
+
+const good = sent(['OK', '7', '', ''])
+
+test.each([
+  ['a number', sent(1)],
+  ['nothing', sent([])],
+  ['a status alone', sent(['OK'])],
+  ['a mark that is no number', sent(['OK', 'many', '', ''])],
+  ['a mark beyond all numbers', sent(['OK', '9'.repeat(16), '', ''])],
+  ['a server by a name', sent(['OK', '7', 'evil.example.net', 'c1'])],
+  ['four servers', sent(['OK', '7', '10.0.0.5 10.0.0.6 10.0.0.7 10.0.0.8', 'c1'])],
+  ['a cluster that drives the terminal', sent(['OK', '7', '10.0.0.5', '\x1b[2J'])],
+])('a master that answers %s is told nothing more', async (_, answer) => {
+  const hello = (await talkingTo(answer)).hello(Date.now())
+  await expect(hello).rejects.toThrow(/^it answered what no telemetry server answers \(/)
+})
+
+test('a master refuses only a batch that it was given', async () => {
+  const batches = [{ prev: 7, seq: 8, time: 1, payload: 'D\tlink\tswp1' }]
+  const refusing = async (number: string) => {
+    const session = await talkingTo(
+      sent(['OK', '7', '', '', 'push']),
+      sent(['REFUSED', '7', '', '', 'push', number, 'it is odd']),
+    )
+    expect(await session.hello(Date.now())).toMatchObject({ mark: 7, servers: [], clusterId: '' })
+    return session.push(batches, 0).catch((error: unknown) => error)
+  }
+  expect(await refusing('8')).toBeInstanceOf(BatchRefused)
+  const other = await refusing('1')
+  expect(other).not.toBeInstanceOf(BatchRefused)
+  expect(other).toMatchObject({ message: 'it refused a batch that it was not given' })
+})
+
+test('nobody sends an agent away for longer than a minute', async () => {
+  const session = await talkingTo(good, '-LIMITED rows 1 99999999999999\r\n')
+  await session.hello(Date.now())
+  const away = await session.hello(Date.now()).catch((error: unknown) => error)
+  expect(away).toBeInstanceOf(NotNow)
+  expect(away).toMatchObject({ waitMs: 60_000 })
+})

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest'
+import { together } from '../../../../src/tables/link/bridge-vlans.ts'
+import { has } from '../../../../src/text/parse/ranges.ts'
+
+it.each([
+  [
+    ['1', '20-30', '10'],
+    ['1', '10', '20-30'],
+  ],
+  [
+    ['10-20', '15-30', '31', '33'],
+    ['10-31', '33'],
+  ],
+  [['1-4094', '7'], ['1-4094']],
+  [[], []],
+])('the VLANs %j of several ports are %j together', (vlans, all) => {
+  expect(together(vlans)).toEqual(all)
+})
+
+it('a VLAN is among ranges by its number, and not by its digits', () => {
+  const vlans = ['1', '20-30']
+  expect([1, 2, 3, 19, 20, 25, 30, 31].filter((number) => has(vlans, number))).toEqual([1, 20, 25, 30])
+})

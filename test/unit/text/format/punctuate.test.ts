@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { clause, ended } from '../../../../src/text/format/punctuate.ts'
+
+it.each([
+  ['The end of that silence is past. Nothing was changed', '.'],
+  ['Nothing was changed.', ''],
+  ['Is it?', ''],
+  ['There are: ops, noc', '.'],
+  ['10.0.0.5 cannot be asked (port 6379)', '.'],
+  ['To see them all: netq config ts show server', ''],
+  ['Type: sudo netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', ''],
+  ['Look with: netq config ts show server; nothing was changed', '.'],
+])('"%s" is ended by "%s"', (text, end) => {
+  expect(ended(text)).toBe(text + end)
+})
+
+it('what another program says is a part of a sentence, whatever it ends with', () => {
+  expect(['Connection is closed.', 'no room', ''].map(clause)).toEqual([
+    'Connection is closed',
+    'no room',
+    '',
+  ])
+  const why = reasons.of('aside-failed', { server: '10.0.0.7', problem: 'Connection is closed.' })
+  expect(reasons.words(why)).toBe(
+    '10.0.0.7 could not put aside what it holds: Connection is closed. Nothing was changed: run the command again',
+  )
+})

@@ -1,0 +1,87 @@
+import type { ComponentChildren } from 'preact'
+import { addressOf, go } from '../lib/router.ts'
+
+/** How something is: each has a shape and a word besides its colour. */
+export type Grade = 'good' | 'coming' | 'bad' | 'unknown'
+
+const SHAPES: Readonly<Record<Grade, string>> = {
+  good: 'M4.5 8.3 7 10.800l4.5-5',
+  coming: 'M8 4.500V8l2.5 1.5',
+  bad: 'M5.5 5.500l5 5m0-5l-5 5',
+  unknown: 'M6.2 6.300a1.9 1.9 0 1 1 2.6 1.800q-.8.3-.8 1.100m0 2v.1',
+}
+
+export function Mark({ grade }: { readonly grade: Grade }) {
+  return (
+    <svg class={`mark ${grade}`} viewBox="0 0 16 16" aria-hidden="true">
+      <circle cx="8" cy="8" r="7" />
+      <path d={SHAPES[grade]} />
+    </svg>
+  )
+}
+
+/** A mark with its word. */
+export function State({ grade, children }: { readonly grade: Grade; readonly children: ComponentChildren }) {
+  return (
+    <span class={`state ${grade}`}>
+      <Mark grade={grade} />
+      <span>{children}</span>
+    </span>
+  )
+}
+
+/** What to know before believing what is below. */
+export function Notes({ notes, grade }: { readonly notes: readonly string[]; readonly grade?: Grade }) {
+  if (notes.length === 0) return null
+  return (
+    <div class={`notes ${grade ?? 'coming'}`} role="status">
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
+    </div>
+  )
+}
+
+/** An answer takes its time: it is said, after a moment. */
+export function Waiting() {
+  return (
+    <p class="quiet waiting" role="status">
+      Waiting for the answer
+    </p>
+  )
+}
+
+interface LinkProps {
+  readonly to: string
+  readonly children: ComponentChildren
+  readonly current?: boolean
+  readonly class?: string
+  readonly title?: string
+}
+
+/** To another page for the same moment, without loading anything again. */
+export function Link({ to, children, current = false, class: name, title }: LinkProps) {
+  const address = to.includes('?') ? to : addressOf(to)
+  return (
+    <a
+      href={address}
+      class={name}
+      title={title}
+      aria-current={current ? 'page' : undefined}
+      onClick={(event) => {
+        // In another tab the browser opens it itself.
+        if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== 0) return
+        event.preventDefault()
+        go(address)
+        scrollTo(0, 0)
+      }}
+    >
+      {children}
+    </a>
+  )
+}
+
+/** A host's name, which leads to its page. */
+export function HostLink({ name }: { readonly name: string }) {
+  return <Link to={addressOf('/node', { hostname: name })}>{name}</Link>
+}

@@ -1,0 +1,10 @@
+import { createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import type { ConsoleSession } from '../../src/model/protocol/console.ts'
+
+const nobody: ConsoleSession = { user: '', administers: false, server: '', version: '' }
+
+/** Who is logged in: pages show what that person may do. The server decides it. */
+export const Session = createContext(nobody)
+
+export const useSession = () => useContext(Session)

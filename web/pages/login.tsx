@@ -1,0 +1,44 @@
+import { useState } from 'preact/hooks'
+import type { ConsoleSession } from '../../src/model/protocol/console.ts'
+import { Notes } from '../components/common.tsx'
+import { ask, type Refusal } from '../lib/api.ts'
+
+/** With an account of the server. */
+export function LogIn({ then }: { readonly then: (session: ConsoleSession) => void }) {
+  const [problem, setProblem] = useState<string>()
+  const [busy, setBusy] = useState(false)
+  const logIn = async (event: SubmitEvent) => {
+    event.preventDefault()
+    const form = event.currentTarget as HTMLFormElement
+    const { user, password } = Object.fromEntries(new FormData(form))
+    setBusy(true)
+    try {
+      then(await ask('/console/session', { method: 'POST', body: JSON.stringify({ user, password }) }))
+    } catch (error) {
+      setProblem((error as Refusal).message)
+      setBusy(false)
+      form.querySelector<HTMLInputElement>('[name=password]')?.select()
+    }
+  }
+  return (
+    <main class="log-in">
+      <form onSubmit={logIn}>
+        <img src="/icon.svg" alt="" width="40" height="40" />
+        <h1>netq</h1>
+        <p class="quiet">Your account on {location.hostname}</p>
+        <label>
+          User
+          <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required />
+        </label>
+        <label>
+          Password
+          <input name="password" type="password" autocomplete="current-password" required />
+        </label>
+        <button type="submit" class="primary" disabled={busy}>
+          {busy ? 'Logging in' : 'Log in'}
+        </button>
+        <Notes notes={problem === undefined ? [] : [problem]} grade="bad" />
+      </form>
+    </main>
+  )
+}

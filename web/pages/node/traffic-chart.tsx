@@ -1,0 +1,131 @@
+import { amount } from '../../../src/text/format/units.ts'
+import { isoSecond } from '../../../src/text/parse/time.ts'
+import { Notes } from '../../components/common.tsx'
+import { ask, useAnswer, useLive } from '../../lib/api.ts'
+import { addressOf, go, momentAtVisit, useAddress, type Words } from '../../lib/router.ts'
+import { type Answer, type Row, rowsIn } from '../../lib/rows.ts'
+
+/** The graph is of an hour, in steps of 3 minutes: in each there are 12 samples. */
+const STEPS = 20
+const STEP_S = 180
+/** How often it is made, and how long each of its questions may take, in milliseconds. */
+const EVERY_MS = 60_000
+const ANSWER_MS = 30_000
+
+/** Its lines differ in their strokes, too. */
+const LINES = { received: 'rxBitsPerSecond', sent: 'txBitsPerSecond' } as const
+const TROUBLES = ['rx_errs', 'rx_drop', 'rx_frame', 'tx_errs', 'tx_drop', 'tx_carrier', 'tx_colls']
+
+/** What the interfaces of a host counted, one of them as a graph; nothing where the statistics are off. */
+export function Traffic({ name, around }: { readonly name: string; readonly around: string | undefined }) {
+  const { path, query } = useAddress()
+  const { answer } = useAnswer<Answer>(addressFor({ hostname: name }, STEPS * STEP_S, 0, around))
+  const ports = answer ? rowsIn(answer, 'interface-stats') : []
+  if (ports.length === 0) return null
+  const bytes = (row: Row) => Number(row.rx_bytes) + Number(row.tx_bytes)
+  const busiest = ports.reduce((most, row) => (bytes(row) > bytes(most) ? row : most))
+  const shown = ports.find((row) => row.interface === query.get('port')) ?? busiest
+  const port = String(shown.interface)
+  const troubles = TROUBLES.filter((counter) => Number(shown[counter]) > 0)
+  const choose = (chosen: string) =>
+    go(addressOf(path, { ...Object.fromEntries(query), port: chosen }), false)
+  return (
+    <section>
+      <h2>Traffic of the last hour</h2>
+      <div class="traffic">
+        <div class="tools">
+          <label class="choice">
+            Interface
+            <select value={port} onChange={(event) => choose(event.currentTarget.value)}>
+              {ports.map((row) => (
+                <option key={row.interface} value={String(row.interface)}>
+                  {String(row.interface)}
+                </option>
+              ))}
+            </select>
+          </label>
+          <span class="quiet">
+            {troubles.map((counter) => `${counter} ${shown[counter]}`).join(', ') || 'No errors, no drops'}
+          </span>
+        </div>
+        <Graph key={`${name} ${port} ${around}`} hostname={name} port={port} around={around} />
+      </div>
+    </section>
+  )
+}
+
+/**
+ * What was counted in a while, and its mean: by the clock of the server, where it is about now.
+ * @param from how long before the moment of the page, in seconds; so is `to`
+ */
+function addressFor(words: Words, from: number, to: number, around: string | undefined): string {
+  const at = around === undefined ? undefined : momentAtVisit(around)
+  const [between, and] = [from, to].map((ago) => (at === undefined ? `${ago}s` : isoSecond(at - ago * 1000)))
+  return addressOf('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
+}
+
+interface GraphProps {
+  readonly hostname: string
+  readonly port: string
+  readonly around: string | undefined
+}
+
+/** Each of its steps is a question. */
+function Graph({ hostname, port, around }: GraphProps) {
+  const asks = () =>
+    Promise.all(
+      Array.from({ length: STEPS }, async (_, i) => {
+        const from = (STEPS - i) * STEP_S
+        const asked = addressFor({ hostname, interface: port }, from, from - STEP_S, around)
+        return rowsIn(await ask<Answer>(asked, {}, ANSWER_MS), 'interface-stats')[0]
+      }),
+    )
+  const { answer: steps = [], refusal } = useLive(`${hostname} ${port}`, EVERY_MS, ANSWER_MS, asks)
+  if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
+  const until = momentAtVisit(around ?? '') ?? Date.now()
+  const lines = Object.entries(LINES).map(([name, field]) => {
+    const rates = steps
+      .map((row) => row?.[field])
+      .map((rate) => (typeof rate === 'number' ? rate : undefined))
+    return { name, rates, most: Math.max(0, ...rates.map((rate = 0) => rate)) }
+  })
+  const most = Math.max(1, ...lines.map((line) => line.most))
+  const times = [0, 0.5, 1].map((share) =>
+    isoSecond(until - (1 - share) * STEPS * STEP_S * 1000).slice(11, 16),
+  )
+  return (
+    <figure>
+      <figcaption>
+        {lines.map((line) => (
+          <span key={line.name}>
+            <svg width="28" height="12" aria-hidden="true">
+              <path class={line.name} d="M0 6h28" />
+            </svg>
+            {line.name},{' '}
+            {line.rates.some(Number.isFinite) ? `at most ${amount(line.most, 'bit/s')}` : 'not known'}
+          </span>
+        ))}
+      </figcaption>
+      <svg class="graph" viewBox={`0 0 ${STEPS - 1} 100`} preserveAspectRatio="none" aria-hidden="true">
+        {lines.map(({ name, rates }) => (
+          <path key={name} class={name} d={curveOf(rates, most)} />
+        ))}
+      </svg>
+      <p aria-hidden="true">
+        {times.map((time) => (
+          <span key={time}>{time}</span>
+        ))}
+      </p>
+    </figure>
+  )
+}
+
+/** With a gap where nothing is known. */
+function curveOf(rates: readonly (number | undefined)[], most: number): string {
+  return rates
+    .map((rate, i) => {
+      if (rate === undefined) return ''
+      return `${rates[i - 1] === undefined ? 'M' : 'L'}${i} ${100 - (98 * rate) / most}`
+    })
+    .join('')
+}
