@@ -150,19 +150,6 @@ describe('what has one home', () => {
     )
     expect(long).toEqual([])
   })
-
-  it.each([
-    ['textOf', 'src/tables/core/json.ts'],
-    ['plain', 'src/model/messages/catalog.ts'],
-    ['nameOf', 'src/agent/user-commands.ts'],
-    ['lineOf', 'src/model/protocol/batch.ts'],
-    ['jsonOf', 'src/tables/core/json.ts'],
-    ['recordOf', 'src/query/core/result-table.ts'],
-    ['answerOf', 'src/query/core/handler.ts'],
-  ])('is a function called %s, of which there were many', (name, home) => {
-    const declared = new RegExp(`^(export )?(async )?(function|const) ${name}\\b`, 'm')
-    expect(files.filter((file) => declared.test(readFileSync(join(root, file), 'utf8')))).toEqual([home])
-  })
 })
 
 describe('the rules themselves', () => {

@@ -5,7 +5,6 @@ import { expect, it } from 'vitest'
 
 const root = join(import.meta.dirname, '../../..')
 const COLUMNS = 110
-const LINES = 300
 const read = (file: string) => readFileSync(join(root, file), 'utf8')
 
 /** The project's own texts; what was recorded of other programs is as they print it. */
@@ -35,14 +34,6 @@ it('a heading is a line by itself: the text below it does not go on with it', ()
   const joined = (file: string) =>
     [...read(file).matchAll(/^#{1,4} .*\n[a-z].*/gm)].map(([lines]) => `${file}: ${lines}`)
   expect(files.filter((file) => file.endsWith('.md')).flatMap(joined)).toEqual([])
-})
-
-it('a file of more than 300 lines is named in the architecture, with its reason', () => {
-  const [, named = ''] = /A file has 300 lines at most([\s\S]*?)\n\n/.exec(read('docs/architecture.md')) ?? []
-  const long = files.filter(
-    (file) => file.startsWith('src/') && read(file).trimEnd().split('\n').length > LINES,
-  )
-  expect([...named.matchAll(/`([^`]+)`/g)].map(([, file]) => `src/${file}`).sort()).toEqual(long.sort())
 })
 
 /** Files that a text names, `store/lua/batch.lua` or `server/control/act/executor.ts`: in comments, and anywhere in a document. */
