@@ -1,7 +1,7 @@
 import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/protocol/console.ts'
-import { ago } from '../src/text/format/duration.ts'
+import { formatAge } from '../src/text/format/duration.ts'
 import { Link, Notes, Waiting } from './components/common.tsx'
 import { Unanswered } from './components/offline-banner.tsx'
 import { Moment } from './components/time-picker.tsx'
@@ -109,7 +109,7 @@ function Age() {
   }
   return (
     <button type="button" class="age" onClick={again}>
-      As of {ago(age)} ago: ask again
+      As of {formatAge(age)} ago: ask again
     </button>
   )
 }

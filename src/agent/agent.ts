@@ -11,7 +11,7 @@ import { parseJsonObject } from '../platform/versioned-files.ts'
 import type { Standing } from '../store/ingest/cluster-info.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import { shownAs } from '../tables/index.ts'
-import { ago } from '../text/format/duration.ts'
+import { formatAge } from '../text/format/duration.ts'
 import { VERSION } from '../version.ts'
 import { Backlog } from './collect/backlog.ts'
 import { fitting } from './collect/collection-health.ts'
@@ -293,7 +293,7 @@ export class Agent {
   }
 
   private clockWasSet(by: number): void {
-    const how = `${ago(Math.abs(by))} ${by > 0 ? 'forward' : 'back'}`
+    const how = `${formatAge(Math.abs(by))} ${by > 0 ? 'forward' : 'back'}`
     this.options.log.warning(`the clock of this node was set ${how}: what is spooled is dated by it`)
     this.pusher?.clockWasSet()
   }
@@ -331,7 +331,7 @@ export class Agent {
     this.requireOwn(standing)
     const { servers, clusterId, certificates } = standing
     const { cluster, learned } = this.known
-    if (certificates) this.certificates.vouched(certificates)
+    if (certificates) this.certificates.applyClusterPins(certificates)
     const now = servers.length > 1 ? clusterId : ''
     if (servers.length === 0 || (now === cluster && servers.join() === learned.join())) return
     if (servers.join() !== learned.join()) this.options.log.info(`the servers are ${servers.join(' ')}`)

@@ -1,5 +1,5 @@
 import { type Log, sentenceOf } from '../platform/log.ts'
-import { canonicalHost } from '../text/net/hostname.ts'
+import { normalizeHostname } from '../text/net/hostname.ts'
 
 /** Names that say nothing: of a machine that DHCP or its administrator has not named yet. */
 const NO_NAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
@@ -40,7 +40,7 @@ export class Named {
 
   /** Throws one sentence if the agent cannot run here at all. */
   start(): void {
-    this.use(canonicalHost(this.parts.nameOf()))
+    this.use(normalizeHostname(this.parts.nameOf()))
     const { everyMs = 5_000 } = this.parts
     this.timer = setInterval(() => this.look(), everyMs)
   }
@@ -54,7 +54,7 @@ export class Named {
 
   private look(): void {
     const { nameOf, log, waiting } = this.parts
-    const name = canonicalHost(nameOf())
+    const name = normalizeHostname(nameOf())
     if (!isName(name)) waiting?.()
     const before = this.current
     if (!before || name === before.name) return

@@ -8,7 +8,7 @@ import {
   readSecrets,
   type Secrets,
 } from '../config/secrets.ts'
-import { logCrowds, shareAmongUsers } from '../http/connection-limiter.ts'
+import { limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import type { ServerReport } from '../model/cluster/report.ts'
 import { reasons } from '../model/messages/controller-reasons.ts'
 import { FIGURES, pastFigures } from '../model/protocol/history-stats.ts'
@@ -78,8 +78,8 @@ import { influxOf } from '../stats/influx/credentials.ts'
 import { Database } from '../stats/influx/store.ts'
 import { statisticsFor } from '../stats/peer-client.ts'
 import { isAdministeredOverSocket } from '../store/client/admin-connection.ts'
-import { count } from '../text/format/plural.ts'
-import { namedBy } from '../text/net/fingerprint.ts'
+import { pluralize } from '../text/format/plural.ts'
+import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
 import { situationOf } from './health-snapshot.ts'
 
@@ -119,7 +119,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const self = address ?? '127.0.0.1'
   if (identity.isNew && state.desired)
     log.warning(
-      `the certificate of this server was lost: it has another one, which the other servers do not believe. To have them believe it, type on one of them: netq config ts trust server ${self} fingerprint ${namedBy(identity.fingerprint)}`,
+      `the certificate of this server was lost: it has another one, which the other servers do not believe. To have them believe it, type on one of them: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
     )
   mendSecrets(paths, log.warning)
   if (state.desired?.formed && !secretsOfMember(paths, log)) {
@@ -268,7 +268,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     stats: (question) => statisticsFor(statistics, question),
     past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
   })
-  logCrowds(server.server, `port ${PEER_PORT}`, log, refused.add)
+  logThrottledClients(server.server, `port ${PEER_PORT}`, log, refused.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   releasers.add('the port for the other servers', () => server.close())
@@ -309,8 +309,8 @@ async function openSockets(
   const changes = createServer((request, reply) => api.routing(request, reply))
   const services = servicesAccount(paths)?.uid ?? process.getuid?.()
   onlyAdministratorsChange(api, changes, callers, log, services)
-  shareAmongUsers(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
-  logCrowds(api.server, 'the socket', log)
+  limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
+  logThrottledClients(api.server, 'the socket', log)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
   const passed = passedSockets()
@@ -365,7 +365,7 @@ async function agentsOf(store: HealthStore): Promise<AgentsSeen | undefined> {
   if (!figures) return undefined
   const { fresh, waiting, rotten } = figures.agents
   return {
-    words: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${count(figures.spooledSum, 'batch', 'batches')} in their spools`,
+    words: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(figures.spooledSum, 'batch', 'batches')} in their spools`,
     reporting: figures.reporting,
   }
 }
@@ -383,7 +383,7 @@ async function serveHealth(
 ): Promise<void> {
   const past = () => ask(paths.historySocket, FIGURES, {}, PAST_MS, { as: pastFigures })
   const server = healthServer({ version: VERSION, store, situation, past })
-  logCrowds(server.server, `port ${HEALTH_PORT}`, log, refused.add)
+  logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, refused.add)
   releasers.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })

@@ -3,7 +3,7 @@ import { consoleListener } from '../console/handler.ts'
 import { redirectToConsole } from '../console/redirect.ts'
 import { Accounts } from '../console/sessions.ts'
 import { Pages } from '../console/static-files.ts'
-import { SecureDoor } from '../http/https-server.ts'
+import { HttpsServer } from '../http/https-server.ts'
 import { CONSOLE_PORT } from '../model/protocol/console.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
 import { Loop } from '../platform/daemon/loop.ts'
@@ -19,13 +19,13 @@ export class ConsoleDaemon extends Daemon {
     const { paths, address, log, manager, releasers } = this.parts
     const pages = new Pages(join(programs, 'web'))
     const listener = consoleListener({ paths, accounts: new Accounts(paths), pages, log })
-    const door = new SecureDoor({ paths, address, port: CONSOLE_PORT, listener, log })
+    const door = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
     releasers.add('the port of the console', () => door.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
     const opening = new Loop(
       'the console',
       log,
-      () => door.look(),
+      () => door.reloadCertificate(),
       () => manager.alive(),
     )
     releasers.add('the look for the certificate', () => opening.stop())

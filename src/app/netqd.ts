@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { readNetqConfig } from '../config/netq-yml.ts'
-import { logCrowds, shareAmongUsers, whoAsks } from '../http/connection-limiter.ts'
+import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import { KnownServers } from '../http/known-servers.ts'
-import { type Reply, refusal } from '../http/reply.ts'
-import { Unread } from '../http/response-budget.ts'
+import { type HttpReply, toProblemReply } from '../http/reply.ts'
+import { ResponseBudget } from '../http/response-budget.ts'
 import { problemOf } from '../model/messages/problem.ts'
 import type { ShowRequest } from '../model/protocol/local-api.ts'
 import { Daemon, type DaemonParts } from '../platform/daemon/daemon.ts'
@@ -43,7 +43,7 @@ export class Netqd extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, manager, releasers } = this.parts
     releasers.add('the connection to Redis', () => this.copy.close())
-    const unread = new Unread()
+    const unread = new ResponseBudget()
     const listener = showListener({ show: (request) => this.show(request), log, unread })
     const peerOf = await peerReader()
     const own = process.getuid?.()
@@ -51,13 +51,13 @@ export class Netqd extends Daemon {
     // which runs as the same user, says for whom it asks; the others are who they are.
     const local = restListener({
       show: (request) => this.show(request),
-      token: async (name, socket) => ({ name: peerOf(socket)?.uid === own ? name : whoAsks(socket) }),
+      token: async (name, socket) => ({ name: peerOf(socket)?.uid === own ? name : getClientId(socket) }),
       log,
       unread,
     })
     const server = createServer(byPath(listener, local))
-    shareAmongUsers(server, peerOf, own, USERS_QUESTIONS)
-    logCrowds(server, 'the socket', log)
+    limitConnectionsPerUser(server, peerOf, own, USERS_QUESTIONS)
+    logThrottledClients(server, 'the socket', log)
     await listenForEveryone(server, paths.netqdSocket)
     releasers.add('the socket', () => {
       server.close()
@@ -73,7 +73,7 @@ export class Netqd extends Daemon {
     })
     const door = networkDoor({ paths, address, log }, listener, rest)
     releasers.add('the port for the nodes', () => door.close())
-    const opening = new Loop('answers to the nodes', log, () => door.look())
+    const opening = new Loop('answers to the nodes', log, () => door.reloadCertificate())
     releasers.add('the look for the certificate', () => opening.stop())
     const checking = new Loop('a question to myself', log, async () => {
       await ask(paths.netqdSocket, '/v1/alive')
@@ -86,7 +86,7 @@ export class Netqd extends Daemon {
   }
 
   /** From the copy of this server, once cts-auth has made it one; on a node, from a server's netqd. */
-  private async show(request: ShowRequest): Promise<Reply> {
+  private async show(request: ShowRequest): Promise<HttpReply> {
     const { paths, log } = this.parts
     if (existsSync(paths.serviceSecrets)) return this.copy.show(request)
     if (this.relay) return this.relay.show(request)
@@ -94,7 +94,7 @@ export class Netqd extends Daemon {
     if (servers.join() === '127.0.0.1') {
       const problem =
         'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.'
-      return refusal(problemOf(503, 'told-of-no-server', problem))
+      return toProblemReply(problemOf(503, 'told-of-no-server', problem))
     }
     const now = () => serversNow(paths.agentStatus, servers)
     this.relay = new Relay(now, new KnownServers(paths.knownServers, log), log, boundVrf(vrf))

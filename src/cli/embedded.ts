@@ -2,7 +2,7 @@ import { EXIT, Refusal } from '../model/messages/exit.ts'
 import { sentenceOf } from '../platform/log.ts'
 import type { Arguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { ended } from '../text/format/punctuate.ts'
+import { ensurePeriod } from '../text/format/punctuate.ts'
 import { VERSION } from '../version.ts'
 import { commandsAfar } from './commands/index.ts'
 import type { Io } from './core/io.ts'
@@ -45,7 +45,7 @@ export async function runAfar(words: readonly string[], visitor: Visitor, io: Io
     const context = { io, places, commands, session: visitor.session }
     return await ('run' in command ? command.run(args, context) : ask(command, args, context))
   } catch (error) {
-    const refused = { code: 'said', facts: {}, sentence: ended(sentenceOf(error)) }
+    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(sentenceOf(error)) }
     return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
   }
 }

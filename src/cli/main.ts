@@ -2,7 +2,7 @@ import { EXIT, Refusal } from '../model/messages/exit.ts'
 import { sentenceOf } from '../platform/log.ts'
 import type { Arguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
-import { ended } from '../text/format/punctuate.ts'
+import { ensurePeriod } from '../text/format/punctuate.ts'
 import { VERSION } from '../version.ts'
 import { demoCommand, isDemoCommand } from './commands/demo.ts'
 import { commandsFor } from './commands/index.ts'
@@ -59,7 +59,7 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
   } catch (error) {
     const status = error instanceof NeedsRoot ? await runAsRoot(words) : undefined
     if (status !== undefined) return status
-    const refused = { code: 'said', facts: {}, sentence: ended(sentenceOf(error)) }
+    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(sentenceOf(error)) }
     return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
   }
 }

@@ -1,7 +1,7 @@
 import { readSync, writeFileSync } from 'node:fs'
 import { confine } from '../platform/native/seccomp.ts'
 import { answerQuery } from '../query/sql/engine.ts'
-import { linesFrom } from '../text/parse/line-reader.ts'
+import { createLineReader } from '../text/parse/line-reader.ts'
 
 /**
  * Started by netqd for one query, which comes on its standard input with all that it may read: after its
@@ -10,6 +10,6 @@ import { linesFrom } from '../text/parse/line-reader.ts'
  */
 const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
 const end = await confine(seconds, mebibytes * 2 ** 20)
-const next = linesFrom((buffer) => readSync(0, buffer))
+const next = createLineReader((buffer) => readSync(0, buffer))
 answerQuery(next, (line) => writeFileSync(1, line))
 end()

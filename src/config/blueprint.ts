@@ -1,4 +1,4 @@
-import type { Cable } from '../text/net/cable.ts'
+import type { ExpectedCable } from '../text/net/cable.ts'
 import { ConfigMistakes, type Mistake, mistakeAt, mistakesOf, parseFile, section } from './yml-file.ts'
 
 const NAME = String.raw`(?:"([^"]+)"|([\w.-]+))`
@@ -12,7 +12,7 @@ const NO_CABLE = new RegExp(`^((strict\\s+)?graph(\\s+${NAME})?|${NAME}|\\w+\\s*
  * JSON whose `links` are pairs of {node, interface}.
  * @throws ConfigMistakes with all that is wrong
  */
-export async function cablesIn(path: string, text: string): Promise<Cable[]> {
+export async function cablesIn(path: string, text: string): Promise<ExpectedCable[]> {
   const found = text.trimStart().startsWith('{') ? await inJson(path, text) : inGraph(path, text)
   const mistakes = [...found.mistakes, ...doubled(found.cables)]
   if (mistakes.length > 0) throw new ConfigMistakes(mistakes)
@@ -29,7 +29,7 @@ interface Found {
 }
 
 interface Placed {
-  readonly cable: Cable
+  readonly cable: ExpectedCable
   /** A mistake where it stands. */
   at(what: string): Mistake
 }
@@ -47,7 +47,7 @@ function inGraph(path: string, text: string): Found {
       const names = CABLE.exec(statement)
         ?.slice(1)
         .filter((one) => one !== undefined)
-      if (names) cables.push({ cable: names as unknown as Cable, at })
+      if (names) cables.push({ cable: names as unknown as ExpectedCable, at })
       else if (statement !== '' && !NO_CABLE.test(statement))
         mistakes.push(at(`\`${statement}\` is no cable such as "leaf01":"swp51" -- "spine01":"swp1"`))
     }

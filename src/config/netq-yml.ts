@@ -4,7 +4,7 @@ import type { z } from 'zod'
 import { readIfThere } from '../platform/files.ts'
 import type { Level } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { parseSpan } from '../text/parse/time.ts'
+import { parseDuration } from '../text/parse/time.ts'
 import { isNotifierSection, wholeFile } from './sections.ts'
 import { whatIsWrong } from './servers.ts'
 import { type UserCommand, userCommandsOf, userCommandsSchema } from './user-commands.ts'
@@ -137,10 +137,10 @@ function misplaced(file: ParsedFile, netqConfig: string): Mistake[] {
 
 const DAY_MS = 86_400_000
 /** How many days a span is; not a whole number where it is none. */
-const daysOf = (text: string) => (parseSpan(text) ?? 0) / DAY_MS
+const daysOf = (text: string) => (parseDuration(text) ?? 0) / DAY_MS
 
 function backupOf({ interval = '5m', on = 'all', keep = 48, max_age = '7d' }: BackupSection): BackupSettings {
-  return { intervalMs: parseSpan(interval)!, on, keep, maxAgeMs: parseSpan(max_age)! }
+  return { intervalMs: parseDuration(interval)!, on, keep, maxAgeMs: parseDuration(max_age)! }
 }
 
 type BackupSection = NonNullable<z.infer<ReturnType<typeof schemaOf>>['netq-backup']>
@@ -193,7 +193,7 @@ function backupSchema(zod: typeof z) {
     '`interval` must be a time of 5m or more, such as 1h: a backup is a copy of the whole store, and cts-backup looks every 5 minutes'
   const age = '`max_age` must be a time such as 12h, 7d or 4w'
   const spanOf = (sentence: string, least: number) =>
-    string(sentence).refine((text) => (parseSpan(text) ?? 0) >= least, sentence)
+    string(sentence).refine((text) => (parseDuration(text) ?? 0) >= least, sentence)
   return section(
     zod,
     {

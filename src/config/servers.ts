@@ -1,5 +1,5 @@
 import { isIPv4, isIPv6 } from 'node:net'
-import { printable } from '../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 
 /**
  * Which command's servers: those of the cluster (exactly three), or those that an agent reports to (one or
@@ -41,7 +41,7 @@ export function whatIsWrong(words: readonly string[], servers: ServersOf): strin
 }
 
 function whatIsWrongWith(word: string): string | undefined {
-  const shown = word === '' ? 'an empty word' : printable(word).slice(0, 80)
+  const shown = word === '' ? 'an empty word' : toPrintable(word).slice(0, 80)
   if (isIPv4(word)) {
     const first = Number(word.split('.')[0])
     if (word === '255.255.255.255') return `${shown} is the broadcast address, not a server's`

@@ -3,7 +3,7 @@ import type { Visitor } from '../cli/embedded.ts'
 import type { ConsoleSaid } from '../model/protocol/console.ts'
 import { LONGEST_WORD } from '../model/protocol/local-api.ts'
 import { textWithin } from '../platform/net/body.ts'
-import { jsonText } from '../text/format/safe-json.ts'
+import { toSafeJson } from '../text/format/safe-json.ts'
 
 const LINE_BYTES = 16_384
 /** The most words of a line. */
@@ -39,7 +39,7 @@ export class Commands {
     this.running.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
-      const say = (said: ConsoleSaid) => written(response, `${jsonText(said)}\n`)
+      const say = (said: ConsoleSaid) => written(response, `${toSafeJson(said)}\n`)
       const decoder = new TextDecoder()
       const { runAfar } = await command()
       const exit = await runAfar(words, visitor, {

@@ -1,13 +1,13 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { send, unanswered } from '../http/reply.ts'
-import { Rate } from '../http/token-bucket.ts'
+import { sendReply, toErrorReply } from '../http/reply.ts'
+import { TokenBucket } from '../http/token-bucket.ts'
 import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import { textWithin } from '../platform/net/body.ts'
 import type { Paths } from '../platform/paths.ts'
-import { ended } from '../text/format/punctuate.ts'
-import { jsonText } from '../text/format/safe-json.ts'
+import { ensurePeriod } from '../text/format/punctuate.ts'
+import { toSafeJson } from '../text/format/safe-json.ts'
 import { VERSION } from '../version.ts'
 import { answerFrom } from './api-proxy.ts'
 import { askCtsAuth } from './auth-client.ts'
@@ -55,7 +55,8 @@ export function consoleListener(parts: ConsoleParts): RequestListener {
     door.answer(call, response).catch((error: unknown) => {
       // A browser that has hung up is no trouble.
       if (response.destroyed) return
-      if (!response.headersSent) return void send(response, unanswered(error, parts.log)).catch(() => {})
+      if (!response.headersSent)
+        return void sendReply(response, toErrorReply(error, parts.log)).catch(() => {})
       parts.log.warning(sentenceOf(error))
       response.destroy()
     })
@@ -72,7 +73,7 @@ const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
 class Door {
   private readonly parts: ConsoleParts
   private readonly shared = new Map<string, { readonly at: number; readonly answer: Promise<object> }>()
-  private readonly tries = new Rate(TRIES.burst, TRIES.perSecond)
+  private readonly tries = new TokenBucket(TRIES.burst, TRIES.perSecond)
   private readonly commands = new Commands()
 
   constructor(parts: ConsoleParts) {
@@ -142,7 +143,7 @@ class Door {
   private async logIn(call: IncomingMessage, response: ServerResponse): Promise<void> {
     const { accounts, log } = this.parts
     const from = addressOf(call)
-    if (!this.tries.takes(from, performance.now())) {
+    if (!this.tries.tryTake(from, performance.now())) {
       const wait = String(1 / TRIES.perSecond)
       response.setHeader('retry-after', wait)
       return refuse(response, 429, 'too-many', `There were too many log-ins from here: wait ${wait} s.`)
@@ -152,7 +153,7 @@ class Door {
     if (!answer.ok) {
       // Without the name: people type their passwords there.
       log.warning(`refused a log-in from ${from}: ${answer.why}`)
-      return refuse(response, 403, 'wrong', ended(answer.why))
+      return refuse(response, 403, 'wrong', ensurePeriod(answer.why))
     }
     log.info(`${user} logged in from ${from}`)
     response.setHeader('set-cookie', `${COOKIE}=${answer.session}; ${COOKIE_RULES}`)
@@ -201,10 +202,10 @@ function accountIn(text = ''): { user: string; password: string } {
 
 function json(response: ServerResponse, value: object): void {
   response.writeHead(200, { 'content-type': 'application/json', 'cache-control': 'no-store' })
-  response.end(`${jsonText(value)}\n`)
+  response.end(`${toSafeJson(value)}\n`)
 }
 
 function refuse(response: ServerResponse, status: number, code: string, sentence: string): void {
   response.writeHead(status, { 'content-type': PROBLEM_TYPE, 'cache-control': 'no-store' })
-  response.end(`${jsonText(problemOf(status, code, sentence))}\n`)
+  response.end(`${toSafeJson(problemOf(status, code, sentence))}\n`)
 }

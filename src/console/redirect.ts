@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
-import { LOOK_FOR_SLOW_MS, sharePlaces } from '../http/connection-limiter.ts'
+import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console.ts'
 
 const PLACES = { all: 64, each: 16, eachPerSecond: 20, strangersPerSecond: 100, questionsPerSecond: 50 }
@@ -10,7 +10,7 @@ const HOST = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
 /** The page's port, on which nothing is said but where the console is. Rejects if the port is taken. */
 export async function redirectToConsole(address: string | undefined): Promise<Server> {
-  const limits = { requestTimeout: QUESTION_MS, connectionsCheckingInterval: LOOK_FOR_SLOW_MS }
+  const limits = { requestTimeout: QUESTION_MS, connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS }
   const server = createServer(limits, (call, response) => {
     const [, host = call.socket.localAddress ?? ''] = HOST.exec(call.headers.host ?? '') ?? []
     // A path alone: what looks like another address is none.
@@ -21,7 +21,7 @@ export async function redirectToConsole(address: string | undefined): Promise<Se
     })
     response.end()
   })
-  sharePlaces(server, PLACES)
+  limitConnections(server, PLACES)
   server.setTimeout(QUESTION_MS)
   server.listen({ host: address ?? '0.0.0.0', port: CONSOLE_PLAIN_PORT })
   await once(server, 'listening')

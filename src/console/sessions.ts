@@ -1,5 +1,5 @@
-import { TooMany } from '../http/request-queue.ts'
-import { Rate } from '../http/token-bucket.ts'
+import { OverloadedError } from '../http/request-queue.ts'
+import { TokenBucket } from '../http/token-bucket.ts'
 import type { SessionAnswer, WhoseAnswer } from '../model/protocol/login.ts'
 import type { Paths } from '../platform/paths.ts'
 import { askCtsAuth } from './auth-client.ts'
@@ -25,8 +25,8 @@ export type Person = Extract<WhoseAnswer, { user: string }>
 export class Accounts {
   private readonly paths: Paths
   private readonly known = new Map<string, { readonly person: Person; readonly until: number }>()
-  private readonly strange = new Rate(STRANGE.burst, STRANGE.perSecond)
-  private readonly strangeOfOne = new Rate(STRANGE_OF_ONE.burst, STRANGE_OF_ONE.perSecond)
+  private readonly strange = new TokenBucket(STRANGE.burst, STRANGE.perSecond)
+  private readonly strangeOfOne = new TokenBucket(STRANGE_OF_ONE.burst, STRANGE_OF_ONE.perSecond)
 
   constructor(paths: Paths) {
     this.paths = paths
@@ -48,8 +48,8 @@ export class Accounts {
     const now = performance.now()
     const known = this.known.get(session)
     if (known && now < known.until) return known.person
-    if (!known && !(this.strangeOfOne.takes(from, now) && this.strange.takes('', now)))
-      throw new TooMany('Too many sessions are shown that are not known here.', 1)
+    if (!known && !(this.strangeOfOne.tryTake(from, now) && this.strange.tryTake('', now)))
+      throw new OverloadedError('Too many sessions are shown that are not known here.', 1)
     const person = await askCtsAuth<WhoseAnswer>(this.paths, '/v1/log-in/session', { session })
     if (person.user === undefined) {
       this.known.delete(session)

@@ -1,15 +1,15 @@
 import { isIP } from 'node:net'
 import { STATES } from '../tables/link/link.ts'
-import { fingerprintTyped } from '../text/net/fingerprint.ts'
+import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
 import { parsePrefix } from '../text/net/ip.ts'
 import {
-  isMomentName,
-  MOMENTS,
-  momentOf,
-  NAMED_MOMENTS,
-  parseIso,
-  parseSpan,
-  SPANS,
+  DURATION_EXAMPLES,
+  isSnapshotName,
+  parseDuration,
+  parseIsoTime,
+  parseTime,
+  TIME_EXAMPLES,
+  TIME_OR_SNAPSHOT_EXAMPLES,
 } from '../text/parse/time.ts'
 
 /** What help and completion know of a value. */
@@ -59,10 +59,10 @@ const mac: Kind = {
   is: 'a MAC address such as 00:02:00:00:00:11',
   resembles: /^[\da-f]{1,4}([:.-][\da-f]{1,4}){2,5}$/i,
 }
-const time: Kind = { accepts: (word) => momentOf(word, 0) !== undefined, is: `a time: ${MOMENTS}` }
+const time: Kind = { accepts: (word) => parseTime(word, 0) !== undefined, is: `a time: ${TIME_EXAMPLES}` }
 const moment: Kind = {
-  accepts: (word) => time.accepts(word) || isMomentName(word),
-  is: `a time: ${NAMED_MOMENTS}`,
+  accepts: (word) => time.accepts(word) || isSnapshotName(word),
+  is: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
 }
 
 const kinds: Readonly<Record<string, Kind>> = {
@@ -74,17 +74,20 @@ const kinds: Readonly<Record<string, Kind>> = {
   },
   mac,
   fingerprint: {
-    accepts: (word) => fingerprintTyped(word) !== undefined,
+    accepts: (word) => parseFingerprintPrefix(word) !== undefined,
     is: 'the first 8 pairs, or more, of a fingerprint such as 0A:1B:2C:3D:4E:5F:60:71',
   },
   time,
   'text-time': moment,
   'text-endtime': moment,
   end: {
-    accepts: (word) => parseIso(word) !== undefined,
+    accepts: (word) => parseIsoTime(word) !== undefined,
     is: 'a time to come such as 2026-11-23T18:00:00Z',
   },
-  span: { accepts: (word) => parseSpan(word) !== undefined, is: `a length of time: ${SPANS}` },
+  span: {
+    accepts: (word) => parseDuration(word) !== undefined,
+    is: `a length of time: ${DURATION_EXAMPLES}`,
+  },
   retention: {
     accepts: (word) => /^[1-9]\d{0,5}(d|GB)$/.test(word),
     is: 'whole days or gigabytes such as 90d or 20GB',

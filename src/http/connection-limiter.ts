@@ -3,28 +3,28 @@ import type { Server, Socket } from 'node:net'
 import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
 import type { Log } from '../platform/log.ts'
 import type { Peer } from '../platform/native/ffi.ts'
-import { Rate } from './token-bucket.ts'
+import { TokenBucket } from './token-bucket.ts'
 
-export interface PlaceLimits {
+export interface ConnectionLimits {
   /** Connections at a time, of all addresses and of each. */
-  readonly all: number
-  readonly each: number
+  readonly maxConnections: number
+  readonly maxConnectionsPerClient: number
   /** New connections a second of each address, and of all that are not `known` together. */
-  readonly eachPerSecond: number
-  readonly strangersPerSecond: number
+  readonly connectsPerClientPerSecond: number
+  readonly anonymousConnectsPerSecond: number
   /** Questions a second of each that is not `known`, on all of its connections. */
-  readonly questionsPerSecond: number
+  readonly requestsPerSecond: number
   /** Addresses that are expected, and have as much to ask as they have. Absent: none is. */
-  readonly known?: (address: string) => boolean
+  readonly isTrusted?: (address: string) => boolean
   /** Who has a share, where that is not an address. Undefined: nobody who has one. */
-  readonly who?: (socket: Socket) => string | undefined
+  readonly identifyClient?: (socket: Socket) => string | undefined
 }
 
 /**
  * How often a server looks whether a question comes in too slowly, in milliseconds. Node's own 30 s would let
  * a silent connection stay for that long, whatever its time limit is.
  */
-export const LOOK_FOR_SLOW_MS = 1000
+export const SLOW_REQUEST_CHECK_INTERVAL_MS = 1000
 
 /** What an address may do at once, in seconds of what it may do for ever. */
 const BURST_S = 2
@@ -44,24 +44,32 @@ const TELL_MS = 1000
  * connection can bring thousands of questions at once, and to refuse each would cost as much as to answer it.
  * @param server with the listener for its questions, which from now on gets those that are let in
  */
-export function sharePlaces(server: Server, limits: PlaceLimits): void {
-  const { all, each, eachPerSecond, strangersPerSecond, questionsPerSecond, known = () => false } = limits
-  const whoIs = limits.who ?? (({ remoteAddress }: Socket) => remoteAddress)
-  const ofEach = new Rate(BURST_S * eachPerSecond, eachPerSecond)
-  const strangers = new Strangers(strangersPerSecond)
-  const questions = new Rate(BURST_S * questionsPerSecond, questionsPerSecond)
+export function limitConnections(server: Server, limits: ConnectionLimits): void {
+  const {
+    maxConnections,
+    maxConnectionsPerClient,
+    connectsPerClientPerSecond,
+    anonymousConnectsPerSecond,
+    requestsPerSecond,
+    isTrusted = () => false,
+  } = limits
+  const whoIs = limits.identifyClient ?? (({ remoteAddress }: Socket) => remoteAddress)
+  const ofEach = new TokenBucket(BURST_S * connectsPerClientPerSecond, connectsPerClientPerSecond)
+  const strangers = new Strangers(anonymousConnectsPerSecond)
+  const questions = new TokenBucket(BURST_S * requestsPerSecond, requestsPerSecond)
   const places = new Places()
   server.on('connection', (socket: Socket) => {
     const who = whoIs(socket)
     const now = performance.now()
-    const isWithin = who !== undefined && !places.isShutOut(who, now) && ofEach.takes(who, now)
+    const isWithin = who !== undefined && !places.isShutOut(who, now) && ofEach.tryTake(who, now)
     const may =
       isWithin &&
-      (known(who) || strangers.take(who, now)) &&
-      (places.of(who) < each || places.makeRoom(who)) &&
-      (places.taken < all || places.makeRoom())
+      (isTrusted(who) || strangers.take(who, now)) &&
+      (places.of(who) < maxConnectionsPerClient || places.makeRoom(who)) &&
+      (places.taken < maxConnections || places.makeRoom())
     // Not who is refused because others have taken all.
-    if (who !== undefined && (!isWithin || places.of(who) >= each)) server.emit(CROWDED, who)
+    if (who !== undefined && (!isWithin || places.of(who) >= maxConnectionsPerClient))
+      server.emit(CROWDED, who)
     if (may) places.take(socket, who)
     else socket.destroy()
   })
@@ -70,7 +78,7 @@ export function sharePlaces(server: Server, limits: PlaceLimits): void {
     const now = performance.now()
     // It was ended by a question before, which came in the same piece.
     if (!place || place.socket.destroyed || places.isShutOut(place.who, now)) return false
-    if (known(place.who) || questions.takes(place.who, now)) {
+    if (isTrusted(place.who) || questions.tryTake(place.who, now)) {
       reply.once('close', places.busy(place))
       return true
     }
@@ -97,15 +105,15 @@ const CROWDED = 'crowded'
  * @param where as it reads in a sentence: `port 9003`
  * @param tell is told the same
  */
-export function logCrowds(
+export function logThrottledClients(
   server: Server,
   where: string,
   log: Pick<Log, 'warning'>,
   tell?: (who: string) => void,
 ): void {
-  const seldom = new Rate(1, 1 / 60)
+  const seldom = new TokenBucket(1, 1 / 60)
   server.on(CROWDED, (who: string) => {
-    if (!seldom.takes('', Math.round(performance.now()))) return
+    if (!seldom.tryTake('', Math.round(performance.now()))) return
     log.warning(`${who} has more connections or questions than its share of ${where}: some are refused`)
     tell?.(who)
   })
@@ -116,17 +124,17 @@ export function logCrowds(
  * addresses would leave the others nothing.
  */
 class Strangers {
-  private readonly seldom = new Rate(BURST_S, 1)
-  private readonly ofSeldom: Rate
-  private readonly ofAll: Rate
+  private readonly seldom = new TokenBucket(BURST_S, 1)
+  private readonly ofSeldom: TokenBucket
+  private readonly ofAll: TokenBucket
 
   constructor(perSecond: number) {
-    this.ofSeldom = new Rate((BURST_S * perSecond) / 2, perSecond / 2)
-    this.ofAll = new Rate((BURST_S * perSecond) / 2, perSecond / 2)
+    this.ofSeldom = new TokenBucket((BURST_S * perSecond) / 2, perSecond / 2)
+    this.ofAll = new TokenBucket((BURST_S * perSecond) / 2, perSecond / 2)
   }
 
   take(who: string, now: number): boolean {
-    return (this.seldom.takes(who, now) && this.ofSeldom.takes('', now)) || this.ofAll.takes('', now)
+    return (this.seldom.tryTake(who, now) && this.ofSeldom.tryTake('', now)) || this.ofAll.tryTake('', now)
   }
 }
 
@@ -148,7 +156,7 @@ const SERVICE = 'a service: '
  * @param services the user that the services run as, by number
  * @param questionsPerSecond of each user
  */
-export function shareAmongUsers(
+export function limitConnectionsPerUser(
   server: Server,
   peerOf: (socket: Socket) => Peer | undefined,
   services: number | undefined,
@@ -159,13 +167,18 @@ export function shareAmongUsers(
     return peer && (peer.uid === services ? `${SERVICE}${peer.pid}` : `uid ${peer.uid}`)
   }
   const known = (name: string) => name.startsWith(SERVICE)
-  sharePlaces(server, { ...OF_USERS, questionsPerSecond, known, who })
+  limitConnections(server, {
+    ...OF_USERS,
+    requestsPerSecond: questionsPerSecond,
+    isTrusted: known,
+    identifyClient: who,
+  })
 }
 
 const names = new WeakMap<Socket, string>()
 
 /** Who is at the other end of the connection of a question: whose turn it is, and whose share. */
-export const whoAsks = (socket: Socket): string => names.get(socket) ?? socket.remoteAddress ?? 'nobody'
+export const getClientId = (socket: Socket): string => names.get(socket) ?? socket.remoteAddress ?? 'nobody'
 
 /** A connection, and whose it is. */
 interface Place {

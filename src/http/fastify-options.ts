@@ -8,6 +8,6 @@ const none = () => {
  * For each fastify(): without it, its compilers of JSON schemas are loaded, which nobody uses here: 110
  * files, a sixth of what the start of cts-auth costs.
  */
-export const withoutSchemas: Pick<FastifyServerOptions, 'schemaController'> = {
+export const FASTIFY_NO_SCHEMA_OPTIONS: Pick<FastifyServerOptions, 'schemaController'> = {
   schemaController: { compilersFactory: { buildValidator: none, buildSerializer: none } },
 }

@@ -7,7 +7,11 @@ import { readIfThere } from '../platform/files.ts'
 import type { Log } from '../platform/log.ts'
 import { ask } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
-import { LOOK_FOR_SLOW_MS, logCrowds, sharePlaces } from './connection-limiter.ts'
+import {
+  limitConnections,
+  logThrottledClients,
+  SLOW_REQUEST_CHECK_INTERVAL_MS,
+} from './connection-limiter.ts'
 
 /** How often it is looked whether the certificate is there, or another one, in milliseconds. */
 const LOOK_MS = 1000
@@ -17,7 +21,7 @@ const QUESTION_MS = 5000
 /** In milliseconds: so long somebody may take to read an answer, and to read why there is none. */
 const [STALL_MS, TELL_MS] = [60_000, 1000]
 
-export interface SecureDoorParts {
+export interface HttpsServerOptions {
   readonly paths: Paths
   /** Undefined: every address of this machine. */
   readonly address: string | undefined
@@ -30,12 +34,12 @@ export interface SecureDoorParts {
  * A port of a telemetry server to which everybody on the network may connect: HTTPS, with the certificate
  * that cts-auth makes for it at its first start (server/pki/https-certificate.ts).
  */
-export class SecureDoor {
-  private readonly parts: SecureDoorParts
+export class HttpsServer {
+  private readonly parts: HttpsServerOptions
   private server: Server | undefined
   private shown: string | undefined
 
-  constructor(parts: SecureDoorParts) {
+  constructor(parts: HttpsServerOptions) {
     this.parts = parts
   }
 
@@ -43,7 +47,7 @@ export class SecureDoor {
    * Opens it, or shows another certificate, if it is time to.
    * @returns after how many milliseconds to look again
    */
-  async look(): Promise<number> {
+  async reloadCertificate(): Promise<number> {
     // Not by its time: that goes in ticks of some milliseconds, and `cp -p` brings any time along.
     const pem = readIfThere(this.parts.paths.door)
     if (pem === undefined || pem === this.shown) return LOOK_MS
@@ -67,13 +71,13 @@ export class SecureDoor {
         ...pair,
         requestTimeout: QUESTION_MS,
         handshakeTimeout: QUESTION_MS,
-        connectionsCheckingInterval: LOOK_FOR_SLOW_MS,
+        connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
       },
       this.parts.listener,
     )
     server.on('clientError', refuse)
-    sharePlaces(server, PLACES)
-    logCrowds(server, `port ${this.parts.port}`, this.parts.log, (ip) => {
+    limitConnections(server, PLACES)
+    logThrottledClients(server, `port ${this.parts.port}`, this.parts.log, (ip) => {
       // Where cts-auth does not answer, the log has it all the same.
       ask(this.parts.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })

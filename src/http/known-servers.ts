@@ -20,7 +20,7 @@ export class KnownServers {
     this.log = log
   }
 
-  knows(address: string): boolean {
+  isPinned(address: string): boolean {
     return this.pinned(address) !== undefined
   }
 
@@ -29,7 +29,7 @@ export class KnownServers {
    * known from now on.
    * @param own of the certificate that this one has signed: a node of build f0105f5 wrote that down
    */
-  check(address: string, fingerprint: string | undefined, own = fingerprint): void {
+  verify(address: string, fingerprint: string | undefined, own = fingerprint): void {
     if (!fingerprint) throw new Error('it showed no certificate')
     const pinned = this.pinned(address)
     if (pinned === fingerprint) {
@@ -47,7 +47,7 @@ export class KnownServers {
   }
 
   /** What the cluster says of its servers, on a connection to one that is known. */
-  vouched(certificates: ReadonlyMap<string, string>): void {
+  applyClusterPins(certificates: ReadonlyMap<string, string>): void {
     const news = new Map(
       [...certificates].filter(([address, fingerprint]) => this.pinned(address) !== fingerprint),
     )
@@ -58,7 +58,7 @@ export class KnownServers {
   }
 
   /** Whether one of these showed another certificate than the one by which it is known. */
-  refuses(addresses: readonly string[]): boolean {
+  hasRejectedAny(addresses: readonly string[]): boolean {
     return addresses.some((address) => this.refused.has(address))
   }
 
@@ -67,10 +67,10 @@ export class KnownServers {
    * now on. What it says of others is left: it may be a replica that is cut off, and speak of before.
    * @returns whether there was one
    */
-  acquitted(certificates: ReadonlyMap<string, string>): boolean {
+  acceptConfirmedPins(certificates: ReadonlyMap<string, string>): boolean {
     const rightly = [...this.refused].filter(([address, shown]) => certificates.get(address) === shown)
     for (const [address] of rightly) this.refused.delete(address)
-    this.vouched(new Map(rightly))
+    this.applyClusterPins(new Map(rightly))
     return rightly.length > 0
   }
 

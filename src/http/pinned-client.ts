@@ -4,15 +4,15 @@ import type { Socket } from 'node:net'
 import { PROBLEM_TYPE } from '../model/messages/problem.ts'
 import { textWithin } from '../platform/net/body.ts'
 import { fingerprintOn, type SecureWay, secured } from '../platform/net/tls-connect.ts'
-import { amount } from '../text/format/units.ts'
+import { formatSiUnits } from '../text/format/units.ts'
 
 /** How the connections are made. */
-export interface Way extends SecureWay {
+export interface PinnedClientOptions extends SecureWay {
   /** How many connections to a server are kept for further questions; 0: each question has its own. */
-  readonly kept: number
+  readonly maxKeepAliveSockets: number
 }
 
-export interface PinnedQuestion {
+export interface PinnedRequest {
   readonly host: string
   readonly port: number
   readonly path: string
@@ -22,32 +22,40 @@ export interface PinnedQuestion {
    * Certificates are self-made: who asks says whether this one (its SHA-256) is the server's. Throws a
    * sentence if not; nothing is sent then.
    */
-  readonly judge: (fingerprint: string | undefined, socket: Socket) => void
+  readonly verifyCertificate: (fingerprint: string | undefined, socket: Socket) => void
   /** The certificate was taken, and the question is being sent. */
   readonly onConnected?: () => void
   /**
    * The server says that it is at work on the answer (102). Called once: one that says so for ever holds up
    * nobody.
    */
-  readonly onAtWork?: () => void
+  readonly onProcessing?: () => void
 }
 
-export interface PinnedAnswer {
+export interface PendingResponse {
   /** Settles with the head of the answer; what its body ends with is the reader's. */
   readonly response: Promise<IncomingMessage>
   /** Ends it all with this, also while the body comes. */
-  readonly giveUp: (why: Error) => void
+  readonly abort: (why: Error) => void
 }
 
 /** Asks servers over HTTPS that are known by their certificates (see `judge`), and by nothing else. */
-export class PinnedHttps {
+export class PinnedHttpsClient {
   private readonly agent: Agent
 
-  constructor(way: Way) {
+  constructor(way: PinnedClientOptions) {
     this.agent = new SecuredAgent(way)
   }
 
-  ask({ host, port, path, body, judge, onConnected, onAtWork }: PinnedQuestion): PinnedAnswer {
+  request({
+    host,
+    port,
+    path,
+    body,
+    verifyCertificate,
+    onConnected,
+    onProcessing,
+  }: PinnedRequest): PendingResponse {
     const content = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body ?? '') }
     const headers = { accept: PROBLEM_TYPE, ...(body === undefined ? {} : content) }
     const options = { host, port, path, agent: this.agent, headers }
@@ -63,19 +71,19 @@ export class PinnedHttps {
     call.on('error', reject)
     call.once('socket', (socket) => {
       try {
-        judge(fingerprintOn(socket), socket)
+        verifyCertificate(fingerprintOn(socket), socket)
       } catch (error) {
         return giveUp(error as Error)
       }
       onConnected?.()
     })
-    call.once('information', () => onAtWork?.())
+    call.once('information', () => onProcessing?.())
     call.on('response', (response) => {
       head = response
       resolve(response)
     })
     call.end(body)
-    return { response: promise, giveUp }
+    return { response: promise, abort: giveUp }
   }
 
   close(): void {
@@ -86,9 +94,13 @@ export class PinnedHttps {
 /**
  * All of an answer. Rejects with one sentence, which begins with `who`, if it is larger than so many bytes.
  */
-export async function bodyOf(response: IncomingMessage, bytes: number, who: string): Promise<string> {
+export async function readResponseBody(
+  response: IncomingMessage,
+  bytes: number,
+  who: string,
+): Promise<string> {
   const text = await textWithin(response, bytes)
-  if (text === undefined) throw new Error(`${who} more than ${amount(bytes, 'B')}`)
+  if (text === undefined) throw new Error(`${who} more than ${formatSiUnits(bytes, 'B')}`)
   return text
 }
 
@@ -97,14 +109,14 @@ export async function bodyOf(response: IncomingMessage, bytes: number, who: stri
  * sent.
  */
 class SecuredAgent extends Agent {
-  private readonly way: Way
+  private readonly way: PinnedClientOptions
 
-  constructor(way: Way) {
+  constructor(way: PinnedClientOptions) {
     // No TLS resumption: a resumed session would not show the certificate again.
     super({
-      keepAlive: way.kept > 0,
+      keepAlive: way.maxKeepAliveSockets > 0,
       maxCachedSessions: 0,
-      ...(way.kept > 0 ? { maxSockets: way.kept } : {}),
+      ...(way.maxKeepAliveSockets > 0 ? { maxSockets: way.maxKeepAliveSockets } : {}),
     })
     this.way = way
   }

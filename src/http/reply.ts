@@ -6,55 +6,61 @@ import { Declined } from '../model/messages/errors.ts'
 import { PROBLEM_TYPE, type Problem, problemOf } from '../model/messages/problem.ts'
 import { EXIT_HEADER, NOTE_HEADER } from '../model/protocol/local-api.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
-import { ended } from '../text/format/punctuate.ts'
-import { jsonText } from '../text/format/safe-json.ts'
-import { TooMany } from './request-queue.ts'
+import { ensurePeriod } from '../text/format/punctuate.ts'
+import { toSafeJson } from '../text/format/safe-json.ts'
+import { OverloadedError } from './request-queue.ts'
 
 /** One answer of netqd. */
-export interface Reply {
+export interface HttpReply {
   readonly status: number
   readonly type: string
   readonly body: string | Readable
   /** Why there is no answer; it is the body then. */
   readonly problem?: Problem
   /** What the operator should know before believing the answer, a line each, without the last line end. */
-  readonly note?: string
+  readonly warningText?: string
   /** The exit status of the command (exit.ts), if not 0. */
-  readonly exit?: number
+  readonly exitStatus?: number
   readonly headers?: Readonly<Record<string, string>>
 }
 
 /** There is no answer, for this reason. */
-export function refusal(reason: Problem, more: Pick<Reply, 'note' | 'exit' | 'headers'> = {}): Reply {
-  const problem = { ...reason, detail: ended(reason.detail) }
-  return { ...more, status: problem.status, type: PROBLEM_TYPE, body: `${jsonText(problem)}\n`, problem }
+export function toProblemReply(
+  reason: Problem,
+  more: Pick<HttpReply, 'note' | 'exit' | 'headers'> = {},
+): HttpReply {
+  const problem = { ...reason, detail: ensurePeriod(reason.detail) }
+  return { ...more, status: problem.status, type: PROBLEM_TYPE, body: `${toSafeJson(problem)}\n`, problem }
 }
 
 /** After how many seconds something may be there again that is missing. */
 const RETRY_S = 5
 
 /** The answer to a question that ended with this error. */
-export function unanswered(error: unknown, log: Log): Reply {
-  if (error instanceof Declined) return refusal(problemFor(error))
-  const [code, seconds] = error instanceof TooMany ? ['busy', error.seconds] : ['unavailable', RETRY_S]
+export function toErrorReply(error: unknown, log: Log): HttpReply {
+  if (error instanceof Declined) return toProblemReply(problemFor(error))
+  const [code, seconds] =
+    error instanceof OverloadedError ? ['busy', error.retryAfterSeconds] : ['unavailable', RETRY_S]
   if (code === 'unavailable') log.warning(sentenceOf(error))
-  return refusal(problemOf(503, code, sentenceOf(error)), { headers: { 'retry-after': String(seconds) } })
+  return toProblemReply(problemOf(503, code, sentenceOf(error)), {
+    headers: { 'retry-after': String(seconds) },
+  })
 }
 
 /** As whoever asked understands it: a former version shows a refusal as it comes, and gets the sentence. */
-export function replyTo({ headers }: IncomingMessage, reply: Reply): Reply {
+export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
   if (!reply.problem || headers.accept?.includes(PROBLEM_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
 }
 
 /** Rejects if the answer cannot be sent to its end. */
-export async function send(response: ServerResponse, reply: Reply): Promise<void> {
-  const { status, type, body, note, exit, headers = {} } = reply
+export async function sendReply(response: ServerResponse, reply: HttpReply): Promise<void> {
+  const { status, type, body, warningText, exitStatus, headers = {} } = reply
   response.statusCode = status
   response.setHeader('content-type', type)
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-  if (note !== undefined) response.setHeader(NOTE_HEADER, headerOf(note))
-  if (exit !== undefined) response.setHeader(EXIT_HEADER, exit)
+  if (warningText !== undefined) response.setHeader(NOTE_HEADER, headerOf(warningText))
+  if (exitStatus !== undefined) response.setHeader(EXIT_HEADER, exitStatus)
   if (typeof body !== 'string') return pipeline(body, response)
   response.end(body)
   await finished(response)

@@ -3,21 +3,21 @@ import { laneOf } from '../model/queries/specs.ts'
 import type { Lane } from '../tables/core/table.ts'
 
 /** Too much is asked; whoever asks may do so again after this many seconds. */
-export class TooMany extends Error {
-  readonly seconds: number
+export class OverloadedError extends Error {
+  readonly retryAfterSeconds: number
 
   constructor(why: string, seconds: number) {
     super(`${why} Ask again in ${seconds} s, or another server.`)
-    this.seconds = seconds
+    this.retryAfterSeconds = seconds
   }
 }
 
-export interface GateLimits {
+export interface QueueLimits {
   /** Answers that are made at a time, and questions that wait for that. */
-  readonly atWork: number
-  readonly waiting: number
+  readonly maxRunning: number
+  readonly maxWaiting: number
   /** Questions of one who asks, from when they come until their answers are sent. */
-  readonly each: number
+  readonly maxPerClient: number
 }
 
 /** Questions of the past, and SQL, take longest. */
@@ -27,19 +27,19 @@ const PAST = { waiting: 20, each: 4 }
  * A gate for each lane of questions. What may take long is answered by threads, one at a time
  * (query/service/worker-client.ts): a second one at work there would only be in the way of who has the next turn.
  */
-export class Gates {
-  private readonly gates: Readonly<Record<Lane, Gate>>
+export class QueryQueues {
+  private readonly gates: Readonly<Record<Lane, RequestQueue>>
 
-  constructor(now: GateLimits) {
+  constructor(now: QueueLimits) {
     this.gates = {
-      now: new Gate(now),
-      compared: new Gate({ ...now, atWork: 1 }),
-      past: new Gate({ ...PAST, atWork: 1 }),
-      queried: new Gate({ ...PAST, atWork: 1 }),
+      now: new RequestQueue(now),
+      compared: new RequestQueue({ ...now, maxRunning: 1 }),
+      past: new RequestQueue({ ...PAST, maxRunning: 1 }),
+      queried: new RequestQueue({ ...PAST, maxRunning: 1 }),
     }
   }
 
-  of(asked: ShowRequest): Gate {
+  of(asked: ShowRequest): RequestQueue {
     return this.gates[laneOf(asked)]
   }
 }
@@ -49,15 +49,15 @@ export class Gates {
  * has many of them waits behind who has few: each has its turn. An answer that nobody reads counts against
  * who asked, and holds up nobody else.
  */
-export class Gate {
-  private readonly limits: GateLimits
+export class RequestQueue {
+  private readonly limits: QueueLimits
   /** By who asks, in the order of their turns. */
   private readonly queues = new Map<string, PromiseWithResolvers<void>[]>()
   private readonly asked = new Map<string, number>()
   private waiting = 0
   private working = 0
 
-  constructor(limits: GateLimits) {
+  constructor(limits: QueueLimits) {
     this.limits = limits
   }
 
@@ -66,10 +66,13 @@ export class Gate {
    * @param who an address, or a name
    * @param use sends what was made; the next one is made meanwhile
    */
-  async pass<T>(who: string, make: () => Promise<T>, use: (made: T) => Promise<void>): Promise<void> {
+  async run<T>(who: string, make: () => Promise<T>, use: (made: T) => Promise<void>): Promise<void> {
     const before = this.asked.get(who) ?? 0
-    if (before >= this.limits.each)
-      throw new TooMany('Too many questions of yours are not answered yet, or their answers not read.', 1)
+    if (before >= this.limits.maxPerClient)
+      throw new OverloadedError(
+        'Too many questions of yours are not answered yet, or their answers not read.',
+        1,
+      )
     this.asked.set(who, before + 1)
     try {
       await use(await this.made(who, make))
@@ -81,7 +84,7 @@ export class Gate {
   }
 
   private async made<T>(who: string, make: () => Promise<T>): Promise<T> {
-    if (this.working < this.limits.atWork) this.working++
+    if (this.working < this.limits.maxRunning) this.working++
     else await this.turn(who)
     try {
       return await make()
@@ -92,7 +95,7 @@ export class Gate {
 
   private turn(who: string): Promise<void> {
     const queue = this.queues.get(who) ?? []
-    if (this.waiting >= this.limits.waiting && !this.sendAway(queue.length + 1)) throw busy()
+    if (this.waiting >= this.limits.maxWaiting && !this.sendAway(queue.length + 1)) throw busy()
     const turn = Promise.withResolvers<void>()
     queue.push(turn)
     this.queues.set(who, queue)
@@ -128,4 +131,4 @@ export class Gate {
   }
 }
 
-const busy = () => new TooMany('This server is busy with the questions of others.', 1)
+const busy = () => new OverloadedError('This server is busy with the questions of others.', 1)

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http'
-import { whoAsks } from './connection-limiter.ts'
-import { type Reply, send } from './reply.ts'
+import { getClientId } from './connection-limiter.ts'
+import { type HttpReply, sendReply } from './reply.ts'
 
 /** Letters of all answers that are on their way, at most. A large one has a hundred million. */
 const LETTERS = 256 * 2 ** 20
@@ -14,7 +14,7 @@ interface Sending {
  * Answers on their way: one that nobody reads stays in memory. Where they become too many, the address that
  * has most of them loses the one that was begun first. So who does not read harms nobody who does.
  */
-export class Unread {
+export class ResponseBudget {
   private readonly most: number
   private readonly sending = new Map<ServerResponse, Sending>()
 
@@ -23,13 +23,13 @@ export class Unread {
   }
 
   /** Rejects if the answer cannot be sent to its end. */
-  async send(response: ServerResponse, reply: Reply): Promise<void> {
+  async send(response: ServerResponse, reply: HttpReply): Promise<void> {
     const letters = typeof reply.body === 'string' ? reply.body.length : 0
-    const one = { who: response.socket ? whoAsks(response.socket) : '', letters }
+    const one = { who: response.socket ? getClientId(response.socket) : '', letters }
     while (this.sending.size > 0 && sum([one, ...this.sending.values()]) > this.most) this.breakOff(one)
     this.sending.set(response, one)
     try {
-      await send(response, reply)
+      await sendReply(response, reply)
     } finally {
       this.sending.delete(response)
     }

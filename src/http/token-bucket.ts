@@ -1,5 +1,5 @@
 /** How much each may do: a burst, and after that so many a second. */
-export class Rate {
+export class TokenBucket {
   private readonly burst: number
   private readonly perSecond: number
   /** When each would have none left to wait for, in milliseconds; whoever has waited for all is forgotten. */
@@ -11,7 +11,7 @@ export class Rate {
   }
 
   /** Whether `who` may do one more. @param now milliseconds of a clock that is never set */
-  takes(who: string, now: number): boolean {
+  tryTake(who: string, now: number): boolean {
     const each = 1000 / this.perSecond
     const until = Math.max(this.paid.get(who) ?? 0, now) + each
     if (until - now > this.burst * each) return false

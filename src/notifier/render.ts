@@ -1,6 +1,6 @@
-import { ago } from '../text/format/duration.ts'
-import { inSeconds } from '../text/format/json-times.ts'
-import { textTable } from '../text/format/table.ts'
+import { formatAge } from '../text/format/duration.ts'
+import { convertTimesToSeconds } from '../text/format/json-times.ts'
+import { formatTable } from '../text/format/table.ts'
 import { receiversOf, shownOf } from './channels/index.ts'
 import { syslogUrl } from './channels/syslog/target.ts'
 import type { NotifierSettings, Rule } from './config/parse.ts'
@@ -35,7 +35,7 @@ export function withoutSecrets({ settings, ...rest }: NotifierShown): object {
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(shownOf) },
   }
-  return inSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
+  return convertTimesToSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
 }
 
 /** `netq config ts show notifier`. */
@@ -60,11 +60,11 @@ export function settingsText(shown: NotifierShown, logFile: string, now: number)
   const parts = [
     `${doing(shown)}\nLog level: ${logLevel}\n`,
     ...(running && status && now - status.updated > BELIEVED_MS
-      ? [`It said this ${ago(now - status.updated)} ago, and nothing since: it may hang.\n`]
+      ? [`It said this ${formatAge(now - status.updated)} ago, and nothing since: it may hang.\n`]
       : []),
     ...mistakes.map((mistake) => `${mistake}\n`),
-    `\n${textTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
-    `\n${textTable(
+    `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
+    `\n${formatTable(
       ['Filter', 'Rule', 'Output'],
       filters.map(({ name, rule, output, terminateOnMatch }) => [
         name,
@@ -75,8 +75,8 @@ export function settingsText(shown: NotifierShown, logFile: string, now: number)
   ]
   const active = silences.filter(({ until }) => until > now)
   if (active.length > 0) {
-    const rows = active.map(({ name, rule, until }) => [name, ruleText(rule), ago(until - now)])
-    parts.push(`\n${textTable(['Silence', 'Rule', 'Ends In'], rows)}`)
+    const rows = active.map(({ name, rule, until }) => [name, ruleText(rule), formatAge(until - now)])
+    parts.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
   }
   return parts.join('')
 }
@@ -87,7 +87,7 @@ function doing({ running, master, masterSilentSeconds: silent, status }: Notifie
     return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
   }
   if (silent !== undefined)
-    return `netq-notifier is running; that of the master has been silent for ${ago(silent * 1000)}: nobody is told of anything.`
+    return `netq-notifier is running; that of the master has been silent for ${formatAge(silent * 1000)}: nobody is told of anything.`
   if (status?.sends) return 'netq-notifier is running; this server is the master and sends.'
   return master
     ? 'netq-notifier is running; this server is the master, and does not send yet.'
@@ -96,18 +96,20 @@ function doing({ running, master, masterSilentSeconds: silent, status }: Notifie
 
 function laneText(lane: LaneStatus | undefined, now: number): string {
   if (!lane) return '-'
-  if (lane.trouble) return `not taken for ${ago(now - lane.trouble.since)}: ${lane.trouble.problem}`
+  if (lane.trouble) return `not taken for ${formatAge(now - lane.trouble.since)}: ${lane.trouble.problem}`
   const { refused } = lane
   if (refused && (lane.lastSent ?? 0) <= refused.time)
-    return `the last one refused ${ago(now - refused.time)} ago: ${refused.problem}`
-  return lane.lastSent === undefined ? 'nothing sent yet' : `ok, last sent ${ago(now - lane.lastSent)} ago`
+    return `the last one refused ${formatAge(now - refused.time)} ago: ${refused.problem}`
+  return lane.lastSent === undefined
+    ? 'nothing sent yet'
+    : `ok, last sent ${formatAge(now - lane.lastSent)} ago`
 }
 
 /** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
 function toldText(behindMs: number | undefined, sends: boolean): string {
   if (behindMs === undefined) return '-'
   if (behindMs < BEHIND_MS) return sends ? 'told by the master' : 'not told now'
-  return `not told of the last ${ago(behindMs)}${sends ? ": see the master's" : ''}`
+  return `not told of the last ${formatAge(behindMs)}${sends ? ": see the master's" : ''}`
 }
 
 function ruleText(rule: Rule): string {

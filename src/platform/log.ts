@@ -1,5 +1,5 @@
 import { fstatSync } from 'node:fs'
-import { printable } from '../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 
 export type Level = 'debug' | 'info' | 'warning' | 'error'
 const order: readonly Level[] = ['debug', 'info', 'warning', 'error']
@@ -39,7 +39,7 @@ export function makeLog(
   const at = (level: Level) => (sentence: string) => {
     const least = typeof threshold === 'string' ? threshold : threshold()
     if (order.indexOf(level) < order.indexOf(least)) return
-    const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${printable(sentence)}\n`
+    const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${toPrintable(sentence)}\n`
     process.stderr.write(journal ? priorities[level] + line : line)
     also(line)
   }

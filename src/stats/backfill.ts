@@ -1,6 +1,6 @@
 import type { Log } from '../platform/log.ts'
 import { sentenceOf } from '../platform/log.ts'
-import { count } from '../text/format/plural.ts'
+import { pluralize } from '../text/format/plural.ts'
 import type { Database, Range } from './influx/store.ts'
 
 /** Points asked for at once: more than one minute only while it is no more than these. 10,000 are 2 MB. */
@@ -99,7 +99,9 @@ export class Filler {
         const points = await this.fillFrom(server, gap, signal)
         if (signal.aborted || noted !== this.noted) return 0
         this.taken.add(`${gap} ${server}`)
-        this.log.info(`${server} gave ${count(points, 'sample')} of before ${new Date(gap).toISOString()}`)
+        this.log.info(
+          `${server} gave ${pluralize(points, 'sample')} of before ${new Date(gap).toISOString()}`,
+        )
       } catch (error) {
         failures.push(`${server}: ${sentenceOf(error)}`)
       }

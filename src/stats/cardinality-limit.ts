@@ -1,5 +1,5 @@
 import type { Log } from '../platform/log.ts'
-import { printable } from '../text/format/table.ts'
+import { toPrintable } from '../text/format/table.ts'
 import type { Entry } from './influx/line-protocol.ts'
 
 /** Interfaces of a host of which samples are kept: a large switch has some hundreds that are physical. */
@@ -41,7 +41,7 @@ export class KnownInterfaces {
     if (kept.length < lines.length && !known.isTold) {
       known.isTold = true
       this.log.warning(
-        `${printable(host)} has told of more than ${MOST} interfaces: samples of the others are left out`,
+        `${toPrintable(host)} has told of more than ${MOST} interfaces: samples of the others are left out`,
       )
     }
     return { ...entry, lines: kept.join('\n') }

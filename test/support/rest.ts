@@ -4,9 +4,9 @@ import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import type { SecureDoor } from '../../src/http/https-server.ts'
-import type { Reply } from '../../src/http/reply.ts'
-import { Unread } from '../../src/http/response-budget.ts'
+import type { HttpsServer } from '../../src/http/https-server.ts'
+import type { HttpReply } from '../../src/http/reply.ts'
+import { ResponseBudget } from '../../src/http/response-budget.ts'
 import { SHOW_PORT, type ShowRequest } from '../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../src/platform/paths.ts'
 import { type RestParts, restListener } from '../../src/query/rest/handler.ts'
@@ -69,7 +69,7 @@ export class TestDoor {
   readonly address: string
   readonly logged: string[] = []
   private readonly folder: string
-  private readonly door: SecureDoor
+  private readonly door: HttpsServer
   /** Questions one after the other have one connection: an address may open so many a second only. */
   private readonly agent = new Agent({ keepAlive: true })
 
@@ -81,14 +81,14 @@ export class TestDoor {
     ensureDoorCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
-    const show = (asked: ShowRequest): Promise<Reply> => parts.show(asked)
-    const unread = new Unread()
+    const show = (asked: ShowRequest): Promise<HttpReply> => parts.show(asked)
+    const unread = new ResponseBudget()
     const rest = restListener({ ...parts, log, unread })
     this.door = networkDoor({ paths, address, log }, showListener({ show, log, unread }), rest)
   }
 
   async open(): Promise<void> {
-    await this.door.look()
+    await this.door.reloadCertificate()
   }
 
   get(path: string, asking: Asking = {}): Promise<Got> {

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { momentOf, parseSpan } from '../../src/text/parse/time.ts'
+import { parseDuration, parseTime } from '../../src/text/parse/time.ts'
 import { addressOf, go, lasting, useAddress } from '../lib/router.ts'
 
 /** How long ago, from the left end of the slider to the right one: the nearer, the finer. */
@@ -58,7 +58,9 @@ export function Moment() {
 /** The stop of the slider that is next to a moment; that of now for one whose time is not known here. */
 function stopOf(moment: string): number {
   const now = Date.now()
-  const ago = now - (momentOf(moment || 'now', now) ?? now)
-  const far = STOPS.map((stop) => Math.abs(Math.log1p(parseSpan(stop) ?? 0) - Math.log1p(Math.max(0, ago))))
+  const ago = now - (parseTime(moment || 'now', now) ?? now)
+  const far = STOPS.map((stop) =>
+    Math.abs(Math.log1p(parseDuration(stop) ?? 0) - Math.log1p(Math.max(0, ago))),
+  )
   return far.indexOf(Math.min(...far))
 }

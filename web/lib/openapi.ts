@@ -1,5 +1,5 @@
 import { EPOCH_SECONDS } from '../../src/model/protocol/console.ts'
-import { isoSecond } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type Refusal, useAnswer } from './api.ts'
 import { momentAtVisit, type Words } from './router.ts'
 
@@ -98,5 +98,5 @@ export function momentFor(
   if (takes('around')) return [{ around }]
   const until = takes('between') ? momentAtVisit(around) : undefined
   if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
-  return [{ between: isoSecond(until - spanMs), and: isoSecond(until) }]
+  return [{ between: formatIsoSeconds(until - spanMs), and: formatIsoSeconds(until) }]
 }

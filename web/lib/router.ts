@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import { isoSecond, momentOf } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds, parseTime } from '../../src/text/parse/time.ts'
 
 /** Of every address: the moment that the page is about, as `netq ... around <text-time>` takes it. */
 const MOMENT = 'around'
@@ -12,7 +12,7 @@ let visits = 0
 let visited = Date.now()
 
 /** A moment of an address, ms since the epoch. `2h` stays the same until the next visit. */
-export const momentAtVisit = (around: string) => momentOf(around, visited)
+export const momentAtVisit = (around: string) => parseTime(around, visited)
 
 export interface Address {
   readonly visit: number
@@ -58,6 +58,6 @@ export function useAddress(): Address {
 /** `2h` is another time for whoever opens the address later; the name of a moment is not. */
 export function lasting(word: string): string {
   const text = word.trim()
-  const time = momentOf(text, Date.now())
-  return time === undefined ? text : isoSecond(time)
+  const time = parseTime(text, Date.now())
+  return time === undefined ? text : formatIsoSeconds(time)
 }

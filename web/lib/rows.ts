@@ -1,5 +1,5 @@
-import { ago } from '../../src/text/format/duration.ts'
-import { isoSecond } from '../../src/text/parse/time.ts'
+import { formatAge } from '../../src/text/format/duration.ts'
+import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import type { Grade } from '../components/common.tsx'
 import type { Cell, Line } from '../components/table.tsx'
 import { type Fields, isTime } from './openapi.ts'
@@ -90,7 +90,11 @@ function tellingFirst(heads: readonly string[], rows: readonly Row[]): string[] 
 export function linesOf(fields: Fields, heads: readonly string[], rows: readonly Row[], now: number): Line[] {
   const cellOf = (field: string, value: unknown): Cell => {
     if (typeof value === 'number' && isTime(fields[field] ?? {}))
-      return { text: `${ago(now - value * 1000)} ago`, order: value, title: isoSecond(value * 1000) }
+      return {
+        text: `${formatAge(now - value * 1000)} ago`,
+        order: value,
+        title: formatIsoSeconds(value * 1000),
+      }
     const text = shown(value)
     const grade = JUDGED.includes(field) ? GRADES[text] : undefined
     const isHost = HOSTS.includes(field) && !isEmpty(value)

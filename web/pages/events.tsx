@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { isoSecond, momentOf, parseSpan } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds, parseDuration, parseTime } from '../../src/text/parse/time.ts'
 import { type Grade, HostLink, Link, Notes, State, Waiting } from '../components/common.tsx'
 import { useAnswer } from '../lib/api.ts'
 import { allQuestions, momentFor } from '../lib/openapi.ts'
@@ -25,7 +25,7 @@ export function Events() {
   const { path, query, around } = useAddress()
   const { span = SPAN, level = '', find = '' } = Object.fromEntries(query)
   const question = allQuestions().find(({ name }) => name === 'events')
-  const length = parseSpan(span) ?? 0
+  const length = parseDuration(span) ?? 0
   const lately: Words = around === undefined ? { between: span, and: 'now' } : {}
   const [moment, problem] = question ? momentFor(question, lately, around, length) : [{}]
   const asked = { ...(level === '' ? {} : { level }), ...lately, ...moment }
@@ -37,7 +37,7 @@ export function Events() {
     const fits = ({ hostname, message }: Row) => `${hostname} ${message}`.toLowerCase().includes(wanted)
     return answer ? rowsIn(answer, 'events').filter(fits) : []
   }, [answer, find])
-  const until = useMemo(() => momentOf(around ?? 'now', Date.now()) ?? 0, [answer, around])
+  const until = useMemo(() => parseTime(around ?? 'now', Date.now()) ?? 0, [answer, around])
   const change = (words: Words) => go(addressOf(path, { span, level, find, ...words }), false)
   return (
     <section class="answered" aria-busy={waiting}>
@@ -77,7 +77,7 @@ export function Events() {
 
 /** A time, which leads to the network as it was then. @param time ms since the epoch */
 function Then({ time }: { readonly time: number }) {
-  const iso = isoSecond(time)
+  const iso = formatIsoSeconds(time)
   return (
     <Link to={addressOf('/topology', {}, iso)} title={`The topology at ${iso}`}>
       <time dateTime={iso}>{iso.slice(5, 19).replace('T', ' ')}</time>
@@ -140,7 +140,7 @@ function Lanes({ events, from, until }: LanesProps) {
       <p>
         {[0, 0.25, 0.5, 0.75, 1].map((share) => (
           <span key={share}>
-            {isoSecond(from + share * (until - from))
+            {formatIsoSeconds(from + share * (until - from))
               .slice(5, 16)
               .replace('T', ' ')}
           </span>

@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { isoSecond } from '../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { Link, Notes, Waiting } from '../components/common.tsx'
 import { spoken, Table } from '../components/table.tsx'
 import { useAnswer } from '../lib/api.ts'
@@ -180,7 +180,7 @@ function Records({ question, answer, find, sort, columns, onChange }: RecordsPro
     const wanted = find.toLowerCase()
     return texts ? rows.filter((_, i) => texts[i]!.includes(wanted)) : rows
   }, [rows, texts, find])
-  const file = `${question.name}-${isoSecond(Date.now()).replaceAll(':', '')}`
+  const file = `${question.name}-${formatIsoSeconds(Date.now()).replaceAll(':', '')}`
   return (
     <>
       <div class="tools">

@@ -1,7 +1,7 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { EXIT } from '../../src/model/messages/exit.ts'
-import { coloured } from '../../src/text/format/color.ts'
-import { fitted } from '../../src/text/format/wrap.ts'
+import { colorize } from '../../src/text/format/color.ts'
+import { wrapText } from '../../src/text/format/wrap.ts'
 import { Notes } from '../components/common.tsx'
 import { candidatesFor, carryOut } from '../lib/command.ts'
 import { useAddress } from '../lib/router.ts'
@@ -185,7 +185,10 @@ function Answer({
   readonly entry: Entry
   readonly columns: number
 }) {
-  const text = useMemo(() => said.map((one) => coloured(fitted(one.text, columns))).join(''), [said, columns])
+  const text = useMemo(
+    () => said.map((one) => colorize(wrapText(one.text, columns))).join(''),
+    [said, columns],
+  )
   return (
     <>
       <p class="typed">

@@ -1,7 +1,7 @@
 import type { Unreadable } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
-import { clipped } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 
 /**
  * A heartbeat has room for so many bytes of it: an older server takes 4096 of everything that an agent says.
@@ -105,7 +105,7 @@ function setLeft(known: Known, left: number): boolean {
 export function fitting(all: Readonly<Record<string, Unreadable>>): Readonly<Record<string, Unreadable>> {
   for (const length of LENGTHS) {
     const short = Object.fromEntries(
-      Object.entries(all).map(([name, one]) => [name, { ...one, why: clipped(one.why, length) }]),
+      Object.entries(all).map(([name, one]) => [name, { ...one, why: truncatePrintable(one.why, length) }]),
     )
     if (Buffer.byteLength(JSON.stringify(short)) <= ROOM_BYTES) return short
   }

@@ -3,7 +3,7 @@ import { readIfThere, replaceFile } from '../../platform/files.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Credentials } from '../../store/ingest/session.ts'
-import { agentFingerprint } from '../../text/net/agent-fingerprint.ts'
+import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
 
 const FORM = /^[\w-]{43}$/
 const OWN_ONLY = 0o600
@@ -46,7 +46,7 @@ export class AgentSecret {
   /** By which an operator knows this agent, here and on the servers; undefined while it has no secret. */
   get fingerprint(): string | undefined {
     const { secret } = this
-    return secret && agentFingerprint(createHash('sha1').update(secret).digest('hex'))
+    return secret && formatAgentFingerprint(createHash('sha1').update(secret).digest('hex'))
   }
 
   private made(): string {

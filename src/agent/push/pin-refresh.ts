@@ -22,11 +22,11 @@ export async function lookForVouchers(
   servers: readonly string[],
   { certificates, dial, port, requireOwn }: Parts,
 ): Promise<boolean> {
-  if (!certificates.refuses(servers)) return false
+  if (!certificates.hasRejectedAny(servers)) return false
   const answers = await Promise.all(
     servers.map(async (host) => {
       try {
-        if (!certificates.knows(host)) return undefined
+        if (!certificates.isPinned(host)) return undefined
         const dialled = await dial({ host, port })
         try {
           const standing = await standingAt(dialled)
@@ -42,5 +42,5 @@ export async function lookForVouchers(
   )
   // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
   const [newest] = answers.filter((one) => one !== undefined).sort((a, b) => b.mark - a.mark)
-  return certificates.acquitted(newest?.certificates ?? new Map())
+  return certificates.acceptConfirmedPins(newest?.certificates ?? new Map())
 }

@@ -3,7 +3,7 @@ import { type Batch, gapBatch } from '../../model/protocol/batch.ts'
 import { lockFolder } from '../../platform/lock.ts'
 import type { Log } from '../../platform/log.ts'
 import { sentenceOf } from '../../platform/log.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import type { Losses, Lost } from './lost-ranges.ts'
 import { Losses as LossList } from './lost-ranges.ts'
 import { encodeRecord, HEADER_BYTES } from './record.ts'
@@ -223,7 +223,7 @@ export class Spool {
         this.lose(
           mark + 1,
           mark + 1,
-          `${count(held, 'batch', 'batches')} that the store may not have ${held === 1 ? 'was' : 'were'} dropped: ${sentence}`,
+          `${pluralize(held, 'batch', 'batches')} that the store may not have ${held === 1 ? 'was' : 'were'} dropped: ${sentence}`,
         )
       }
       return { ready: true, fullReading: true, sentence }

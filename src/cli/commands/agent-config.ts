@@ -9,9 +9,9 @@ import { publishFile, replaceFile } from '../../platform/files.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { ago } from '../../text/format/duration.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import { textTable } from '../../text/format/table.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { formatTable } from '../../text/format/table.ts'
 import type { Context } from '../core/command.ts'
 import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
 import { agentJson, readAgent, remarks, serverStatus } from './agent-status.ts'
@@ -148,14 +148,14 @@ export async function showServers(args: Arguments, context: Context): Promise<nu
       servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: seconds(lastTried) })),
       agent: agentJson(view),
     }
-    await io.out(`${jsonText(json, 4)}\n`)
+    await io.out(`${toSafeJson(json, 4)}\n`)
     return EXIT.done
   }
   const now = Date.now()
-  const tried = (at: number | undefined) => (at === undefined ? '-' : `${ago(now - at)} ago`)
+  const tried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
   const rows = servers.map((row) => [row.server, String(row.port), row.vrf, row.status, tried(row.lastTried)])
   const lines = remarks(view, agent.servers, now).map((line) => `${line}\n`)
-  await io.out(textTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
+  await io.out(formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
   return EXIT.done
 }
 
@@ -184,7 +184,7 @@ export async function controlAgent(args: Arguments, context: Context): Promise<n
     return EXIT.no
   }
   const { status } = readAgent(paths, running.pid)
-  const since = status ? `: ${status.sentence} (for ${ago(Date.now() - status.since)})` : ''
+  const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
   const lines = [`netq-agent is running (pid ${running.pid})${since}`]
   if (status) lines.push(...remarks({ status }, status.servers, Date.now()))
   await io.out(`${lines.join('\n')}\n`)

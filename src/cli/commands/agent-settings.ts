@@ -3,8 +3,8 @@ import { writeAgentLogLevel, writeAgentStats } from '../../config/netq-yml-edit.
 import { EXIT } from '../../model/messages/exit.ts'
 import { makeServices } from '../../platform/daemon/supervisor.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import { textTable } from '../../text/format/table.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { formatTable } from '../../text/format/table.ts'
 import type { Context } from '../core/command.ts'
 import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
 import { readAgent } from './agent-status.ts'
@@ -21,7 +21,7 @@ export async function showSettings(args: Arguments, context: Context): Promise<n
   const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
   const always = 'Sensors and containers need no setting: they are collected where there are any.'
-  await io.out(`${args.json ? jsonText({ agent }, 4) : textTable(['Setting', 'Value'], rows) + always}\n`)
+  await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + always}\n`)
   return EXIT.done
 }
 

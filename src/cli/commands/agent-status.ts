@@ -4,9 +4,9 @@ import { readIfThere } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
 import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
-import { ago } from '../../text/format/duration.ts'
-import { inSeconds } from '../../text/format/json-times.ts'
-import { count } from '../../text/format/plural.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { convertTimesToSeconds } from '../../text/format/json-times.ts'
+import { pluralize } from '../../text/format/plural.ts'
 
 /** How the agent of a node is, as far as can be known from outside. */
 export interface AgentView {
@@ -66,7 +66,7 @@ export function serverStatus({ pid, status, newerFormat }: AgentView, server: st
 /** The agent itself in JSON. */
 export function agentJson({ pid, status }: AgentView): object {
   const points = ['updated', 'since', 'heard', 'at']
-  return { running: pid !== undefined, ...(inSeconds(status, points) as object | undefined) }
+  return { running: pid !== undefined, ...(convertTimesToSeconds(status, points) as object | undefined) }
 }
 
 /** What there is to say of the agent besides its servers; each without a line end. */
@@ -86,22 +86,22 @@ export function remarks({ status }: AgentView, servers: readonly string[], now: 
   if (status.spoolProblem !== undefined) said.push(`The spool is in trouble: ${status.spoolProblem}`)
   if (status.state === 'searching') {
     said.push(
-      `No writable server for ${ago(now - status.since)}: what changes is kept in the spool and sent later`,
+      `No writable server for ${formatAge(now - status.since)}: what changes is kept in the spool and sent later`,
     )
   }
   if (status.asks) {
     const by = status.fingerprint === undefined ? '' : `, where it is known by ${status.fingerprint}`
     said.push(
-      `It has asked to be let in for ${ago(now - status.since)} (on a telemetry server: netq config ts show ` +
+      `It has asked to be let in for ${formatAge(now - status.since)} (on a telemetry server: netq config ts show ` +
         `enrolment${by}); what changes is kept in the spool and sent after`,
     )
   } else if (status.state === 'refused') {
     said.push(
-      `Nothing has been taken of this node for ${ago(now - status.since)}: what changes is kept in the spool and sent later`,
+      `Nothing has been taken of this node for ${formatAge(now - status.since)}: what changes is kept in the spool and sent later`,
     )
   }
   if (now - status.updated > believedMs) {
-    said.push(`netq-agent said this ${ago(now - status.updated)} ago, and nothing since: it may hang`)
+    said.push(`netq-agent said this ${formatAge(now - status.updated)} ago, and nothing since: it may hang`)
   }
   return said
 }
@@ -111,10 +111,10 @@ function spoolRemarks({ spooledBatches, spooledBytes, waitingBatches, inCluster 
   if (spooledBatches === 0) return []
   if (waitingBatches > 0)
     return [
-      `In the spool, ${count(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${count(spooledBytes, 'byte')} in all`,
+      `In the spool, ${pluralize(waitingBatches, 'batch', 'batches')} not acknowledged yet, ${pluralize(spooledBytes, 'byte')} in all`,
     ]
   const why = inCluster ? 'not yet on two replicas' : 'kept for 10 minutes, as there is one server only'
   return [
-    `In the spool, acknowledged and ${why}: ${count(spooledBatches, 'batch', 'batches')}, ${count(spooledBytes, 'byte')}`,
+    `In the spool, acknowledged and ${why}: ${pluralize(spooledBatches, 'batch', 'batches')}, ${pluralize(spooledBytes, 'byte')}`,
   ]
 }

@@ -10,7 +10,7 @@ import type {
 import { CHOICES } from '../../model/settings/enrollment.ts'
 import { LIMITED, limitNames, MOST_OF_A_LIMIT, pastTables } from '../../model/settings/limits.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { isPattern } from '../../text/parse/glob.ts'
+import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { Administering } from '../core/command.ts'
 
 /** The words of a value that may be given several times. */
@@ -242,7 +242,7 @@ export const serverCommands: readonly Administering[] = [
     request(args) {
       const hostname = String(args.hostname)
       // As NetQ has it, which does not ask for a host. What a pattern is of, the operator sees before.
-      const sure = args.purge && !isPattern(hostname) ? { ...args, yes: true as const } : args
+      const sure = args.purge && !isGlobPattern(hostname) ? { ...args, yes: true as const } : args
       const body: DecommissionRequest = { hostname, ...confirmOf(sure) }
       return { path: '/v1/decommission', body }
     },

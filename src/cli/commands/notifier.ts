@@ -7,7 +7,7 @@ import type {
   NotifierTest,
 } from '../../model/protocol/local-api.ts'
 import { type Arguments, EVENT_TYPES } from '../../tables/core/table.ts'
-import { parseIso, parseSpan } from '../../text/parse/time.ts'
+import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
 import type { Administering } from '../core/command.ts'
 
 const text = (args: Arguments, name: string): string => String(args[name] ?? '')
@@ -209,8 +209,8 @@ export const notifierCommands: readonly Administering[] = [
     (args) => ({
       do: 'add-silence',
       rule: [text(args, 'key'), text(args, 'value')],
-      ...(args.for ? { forMs: parseSpan(text(args, 'span'))! } : {}),
-      ...(args.until ? { until: parseIso(text(args, 'end'))! } : {}),
+      ...(args.for ? { forMs: parseDuration(text(args, 'span'))! } : {}),
+      ...(args.until ? { until: parseIsoTime(text(args, 'end'))! } : {}),
     }),
     {
       values: {

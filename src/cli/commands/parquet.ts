@@ -5,7 +5,7 @@ import type { ColumnType, QueryColumn } from '../../model/queries/sql-column.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import type { Context } from '../core/command.ts'
 import { askJson } from '../core/request-json.ts'
 
@@ -62,7 +62,7 @@ export async function writeParquet(
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
   writing(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
-  await context.io.out(`${path} has ${count(rows.length, 'row')}.\n`)
+  await context.io.out(`${path} has ${pluralize(rows.length, 'row')}.\n`)
   return EXIT.done
 }
 

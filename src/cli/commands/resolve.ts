@@ -1,7 +1,7 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { printable } from '../../text/format/table.ts'
-import { withNames } from '../../text/net/annotate.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { annotateAddresses } from '../../text/net/annotate.ts'
 import type { Context } from '../core/command.ts'
 import { written } from '../core/io.ts'
 import { askJson } from '../core/request-json.ts'
@@ -58,12 +58,12 @@ class Names {
       this.since = performance.now()
     }
     const asked = new Set<string>()
-    withNames(text, (address) => void (this.known.has(address) || asked.add(address)))
+    annotateAddresses(text, (address) => void (this.known.has(address) || asked.add(address)))
     const addresses = [...asked]
     for (let i = 0; i < addresses.length && this.status === EXIT.done; i += AT_ONCE)
       await this.learn(addresses.slice(i, i + AT_ONCE))
     return Buffer.from(
-      withNames(text, (address) => this.known.get(address) || undefined),
+      annotateAddresses(text, (address) => this.known.get(address) || undefined),
       'latin1',
     )
   }
@@ -94,6 +94,6 @@ class Names {
 /** `leaf01:vlan10`, or `leaf01:vlan10 and 3 more`, in bytes as the text has them. */
 function ownerText([first, ...more]: readonly Owner[]): string {
   if (!first) return ''
-  const name = printable(`${first.hostname}:${first.interface}`)
+  const name = toPrintable(`${first.hostname}:${first.interface}`)
   return Buffer.from(more.length > 0 ? `${name} and ${more.length} more` : name).toString('latin1')
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { Refusal } from '../../model/messages/exit.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { sentenceOf } from '../../platform/log.ts'
-import { momentOf, parseSpan } from '../../text/parse/time.ts'
+import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { Administering } from '../core/command.ts'
 
 const checkMeant = (word: unknown) => (word === 'mlag' ? 'clag' : word)
@@ -36,7 +36,7 @@ export const keptCommands: readonly Administering[] = [
     examples: ['netq config ts add moment before-upgrade', 'netq config ts add moment outage 2h'],
     changes: true,
     request({ name, time }) {
-      const at = typeof time === 'string' ? { time: momentOf(time, Date.now()) } : {}
+      const at = typeof time === 'string' ? { time: parseTime(time, Date.now()) } : {}
       return { path: '/v1/moments/add', body: { name, ...at } }
     },
   },
@@ -79,7 +79,14 @@ export const keptCommands: readonly Administering[] = [
     changes: true,
     request: ({ name, check, tests, hostname, text, span }) => ({
       path: '/v1/suppressions/add',
-      body: { name, check: checkMeant(check), tests, hostname, about: text, forMs: parseSpan(String(span)) },
+      body: {
+        name,
+        check: checkMeant(check),
+        tests,
+        hostname,
+        about: text,
+        forMs: parseDuration(String(span)),
+      },
     }),
   },
   {
@@ -112,7 +119,7 @@ export const keptCommands: readonly Administering[] = [
       body: {
         name,
         check: checkMeant(check),
-        every: parseSpan(String(span)),
+        every: parseDuration(String(span)),
         args: { include, exclude, tests, hostnames },
       },
     }),

@@ -1,5 +1,5 @@
-import { coloured } from '../../text/format/color.ts'
-import { Fitter } from '../../text/format/wrap.ts'
+import { colorize } from '../../text/format/color.ts'
+import { TextWrapper } from '../../text/format/wrap.ts'
 
 /**
  * Where a command writes. Text is written as it is, but for a terminal, which it is made to fit: a line ends
@@ -50,11 +50,11 @@ export function written(stream: NodeJS.WriteStream, text: string | Uint8Array): 
 /** Text made to fit this terminal, in colours where it has some and NO_COLOR does not refuse them. */
 export function terminal(stream: NodeJS.WriteStream, write: (text: string) => Promise<void>): Io['out'] {
   // 0 where the terminal does not tell how wide it is.
-  const fitter = new Fitter(stream.columns)
+  const fitter = new TextWrapper(stream.columns)
   const decoder = new TextDecoder()
   return async (text, goesOn = false) => {
     const decoded = typeof text === 'string' ? text : decoder.decode(text, { stream: goesOn })
     const fit = fitter.push(decoded) + (goesOn ? '' : fitter.end())
-    if (fit !== '') await write(stream.hasColors() ? coloured(fit) : fit)
+    if (fit !== '') await write(stream.hasColors() ? colorize(fit) : fit)
   }
 }

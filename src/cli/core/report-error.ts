@@ -1,10 +1,10 @@
 import type { Arguments } from '../../tables/core/table.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import type { Refused } from '../../text/parse/problem.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import type { ParsedProblem } from '../../text/parse/problem.ts'
 import type { Io } from './io.ts'
 
 /** Of a plan that was not confirmed. */
-export const notSure: Refused = {
+export const notSure: ParsedProblem = {
   code: 'not-confirmed',
   facts: {},
   sentence: 'Nothing was changed. To do it, add the word: yes',
@@ -19,13 +19,13 @@ export const notSure: Refused = {
 export async function refuse(
   io: Io,
   args: Arguments,
-  refused: Refused,
+  refused: ParsedProblem,
   exit: number,
   by = '',
 ): Promise<number> {
   const words = () => io.err(`${by}${refused.sentence}\n`)
   // Where the standard output cannot be written, that is why, or the reason is lost with it.
-  if (args.json) await io.out(`${jsonText({ ...refused, exit })}\n`).catch(words)
+  if (args.json) await io.out(`${toSafeJson({ ...refused, exit })}\n`).catch(words)
   else await words()
   return exit
 }

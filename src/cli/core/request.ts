@@ -3,8 +3,8 @@ import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../../model/protocol/local-api.
 import { formatDemoCommand } from '../../platform/installation.ts'
 import { pathsUnder } from '../../platform/paths.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { ended } from '../../text/format/punctuate.ts'
-import { type Refused, refusedIn } from '../../text/parse/problem.ts'
+import { ensurePeriod } from '../../text/format/punctuate.ts'
+import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { Command, Context } from './command.ts'
 import { Said } from './dedupe-output.ts'
 import { type Answer, BrokenOff, NoAnswer, post } from './http-client.ts'
@@ -84,7 +84,7 @@ async function askOnce(command: RemoteCommand, args: Arguments, context: Context
       return refuse(
         io,
         args,
-        { ...refusal, sentence: ended(refusal.sentence) },
+        { ...refusal, sentence: ensurePeriod(refusal.sentence) },
         answer.exit ?? (answer.status < 500 ? EXIT.no : EXIT.failed),
       )
     failures.push({ place, why: refusal.sentence, idle: false })
@@ -226,14 +226,14 @@ function summaryOf(command: RemoteCommand, failures: readonly Failure[], context
   return lines.join('\n')
 }
 
-async function refusalOf(answer: Answer): Promise<Refused> {
+async function refusalOf(answer: Answer): Promise<ParsedProblem> {
   const parts: Buffer[] = []
   try {
     for await (const part of answer.body) parts.push(part)
   } catch {
     // What has come of the sentence is better than nothing.
   }
-  const refused = refusedIn(Buffer.concat(parts).toString())
+  const refused = parseProblem(Buffer.concat(parts).toString())
   const nothing = `The answer was refused with status ${answer.status}, without a reason.`
   return { ...refused, sentence: refused.sentence || nothing }
 }

@@ -1,8 +1,8 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import { coloured } from '../../text/format/color.ts'
-import { ago } from '../../text/format/duration.ts'
-import { fitted } from '../../text/format/wrap.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { colorize } from '../../text/format/color.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { wrapText } from '../../text/format/wrap.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { Io } from './io.ts'
 
 /** An answer that has not come within this is said to be late, in milliseconds. */
@@ -107,14 +107,14 @@ function screenOf({ title, good, last, begun }: Seen, terminal: NodeJS.WriteStre
   const { columns, rows } = terminal
   const now = performance.now()
   const failed = last.status === EXIT.failed
-  const late = begun > 0 && now - begun > LATE_MS ? `no answer yet for ${ago(now - begun)}` : undefined
+  const late = begun > 0 && now - begun > LATE_MS ? `no answer yet for ${formatAge(now - begun)}` : undefined
   const why = late ?? (failed ? last.text.trim() : undefined)
   const old =
-    good && why !== undefined ? `OLD: this was answered ${ago(now - good.at)} ago; now: ${why}\n` : ''
+    good && why !== undefined ? `OLD: this was answered ${formatAge(now - good.at)} ago; now: ${why}\n` : ''
   const shown = good ? old + good.text : last.text || `${why ?? ''}\n`
-  const head = `${title}    ${isoSecond(Date.now())}    Ctrl-C ends\n\n`
-  const text = fitted(head + shown, columns).trimEnd()
-  const lines = (terminal.hasColors() ? coloured(text) : text).split('\n')
+  const head = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C ends\n\n`
+  const text = wrapText(head + shown, columns).trimEnd()
+  const lines = (terminal.hasColors() ? colorize(text) : text).split('\n')
   const left = lines.length - rows
   const visible = left > 0 ? [...lines.slice(0, rows - 1), `... and ${left + 1} lines more`] : lines
   return `${HOME}${visible.map((line) => `${line}${CLEAR_LINE}`).join('\n')}${CLEAR_BELOW}`

@@ -1,7 +1,7 @@
 import type { Names, ShowRequest } from '../../model/protocol/local-api.ts'
 import { MOMENT, NAMES } from '../../model/queries/specs.ts'
 import { pathsUnder } from '../../platform/paths.ts'
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { type Command, grammarOf, valueIn } from '../core/command.ts'
 import { namesOf, type Place, type Places, placeNamed } from '../core/targets.ts'
 import { begunBy } from './match.ts'
@@ -71,7 +71,7 @@ export async function complete(
   const starting = (candidates: readonly string[], start: string) =>
     [...new Set(candidates)].filter(
       // What cannot be printed cannot be typed either, and would drive the terminal.
-      (candidate) => candidate.startsWith(start) && printable(candidate) === candidate,
+      (candidate) => candidate.startsWith(start) && toPrintable(candidate) === candidate,
     )
   if (naming) return starting(namesOf(places), typed === '=' ? '' : typed)
   if (typed.startsWith('-')) return starting([...(places.named ? ['--on'] : []), '--help', '--watch'], typed)

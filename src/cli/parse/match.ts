@@ -1,7 +1,7 @@
 import { match, type Outcome, type Reading } from '../../grammar/match.ts'
 import { kindOf } from '../../grammar/values.ts'
 import type { Arguments } from '../../tables/core/table.ts'
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { type Command, grammarOf, type IsTaken, mayBe, takenBy, usageLinesOf } from '../core/command.ts'
 import { distance, fuller, meantBy, nearest } from './suggest.ts'
 
@@ -201,7 +201,7 @@ function unknown(commands: readonly Command[], words: readonly string[]): Proble
   const shown = usage.slice(0, shownLines)
   if (usage.length > shownLines) {
     const more = ['netq', ...words.slice(0, understood), '--help'].join(' ')
-    shown.push(`... and ${usage.length - shownLines} more: ${printable(more)}`)
+    shown.push(`... and ${usage.length - shownLines} more: ${toPrintable(more)}`)
   }
   return {
     problem: explain(
@@ -263,7 +263,7 @@ const meaning = (...meant: readonly (string | undefined)[]) => {
 
 /** Words as they stand in a sentence. */
 export function quoted(words: readonly string[]): string {
-  const text = printable(words.join(' '))
+  const text = toPrintable(words.join(' '))
   return `\`${text.length > 200 ? `${text.slice(0, 200)}...` : text}\``
 }
 

@@ -15,7 +15,7 @@ import {
   readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
-import { amount } from '../../text/format/units.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 import { usedBytes } from '../maintenance/size-retention.ts'
 import { HistoryFile } from '../storage/history-db.ts'
 import { type Coverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
@@ -84,8 +84,8 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
       ({ name }) => !increment || !previous?.manifest.files.some((old) => old.name === name),
     )
     log.info(
-      `backed up the history ${increment ? 'incrementally' : 'in full'}: wrote ${amount(sumBytes(written), 'B')} ` +
-        `of ${amount(sumBytes(files), 'B')} in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`,
+      `backed up the history ${increment ? 'incrementally' : 'in full'}: wrote ${formatSiUnits(sumBytes(written), 'B')} ` +
+        `of ${formatSiUnits(sumBytes(files), 'B')} in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`,
     )
     return backup
   } finally {
@@ -229,7 +229,7 @@ async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, byte
   const spareBytes = await readSpareBytes()
   if (spareBytes >= bytes) return
   throw new Error(
-    `it needs ${amount(bytes, 'B')} on the disk of ${root}, which has ${amount(Math.max(0, spareBytes), 'B')} ` +
+    `it needs ${formatSiUnits(bytes, 'B')} on the disk of ${root}, which has ${formatSiUnits(Math.max(0, spareBytes), 'B')} ` +
       'to spare. The previous history backup is unchanged; free space there, or mount a larger disk',
   )
 }

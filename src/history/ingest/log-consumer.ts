@@ -7,7 +7,7 @@ import type { Opened, OwnRedis } from '../../store/client/local-connection.ts'
 import { Portion } from '../../store/client/page-size.ts'
 import { readStream, type StreamPart } from '../../store/client/stream.ts'
 import { LocalReader } from '../../store/read/reader.ts'
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { OtherStore } from '../maintenance/recover.ts'
 import type { HistoryFile, HotEntry } from '../storage/history-db.ts'
 import { type Marks, OPEN } from '../storage/metadata.ts'
@@ -78,7 +78,7 @@ export class Follower {
     if (timeless) {
       this.file.addGap(timeless)
       this.log.warning(
-        `what happened in ${ago(timeless.until - timeless.from)} has no times: ${timeless.why}`,
+        `what happened in ${formatAge(timeless.until - timeless.from)} has no times: ${timeless.why}`,
       )
     }
     const { part, isAll } = await this.read(opened, marks.cursor)
@@ -173,7 +173,8 @@ export class Follower {
         store: digestStore(opened.keys),
       })
     })
-    if (before) this.log.warning(`what happened in ${ago(begin - before.until)} is not known here: ${why}`)
+    if (before)
+      this.log.warning(`what happened in ${formatAge(begin - before.until)} is not known here: ${why}`)
     else this.log.info('the past is kept from now on')
     return 0
   }

@@ -1,5 +1,5 @@
 import type { Log } from '../../platform/log.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { DamagedPiece, isWhole } from '../storage/chunk.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
 import { MOST_DAMAGES, OPEN } from '../storage/metadata.ts'
@@ -51,7 +51,7 @@ export function cutOut(file: HistoryFile, id: number, log: Log): void {
     if (from < until) file.setDamages([...damages, { host, table, from, until }])
   })
   log.error(
-    `the past of the table ${table} of ${host} is damaged from ${isoSecond(ms)} on: that part is left out ` +
+    `the past of the table ${table} of ${host} is damaged from ${formatIsoSeconds(ms)} on: that part is left out ` +
       'until another server gives it. Check the disk of this server',
   )
 }

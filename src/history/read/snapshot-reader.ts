@@ -11,7 +11,7 @@ import type { Scheduled } from '../../model/settings/validation.ts'
 import { HeldRows } from '../../store/read/row-buffer.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { shownAs, shownNames } from '../../tables/index.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CLUSTER, type PastAgent, type PastCluster } from '../ingest/agent-snapshots.ts'
 import { DamagedPiece, type Piece, type State, type Turn, turn } from '../storage/chunk.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
@@ -118,7 +118,7 @@ interface Forgotten {
 /** What the past of a moment lacks, though it reaches back to it. */
 export function forgottenAt(file: HistoryFile, at: number): Forgotten {
   const sentence = (what: string, since: number, why: string) =>
-    `nothing from before ${isoSecond(since)} is kept of ${what}, ${why}`
+    `nothing from before ${formatIsoSeconds(since)} is kept of ${what}, ${why}`
   const isLater = ({ since }: { readonly since: number }) => since > at
   return {
     tables: new Map(

@@ -5,7 +5,7 @@ import { storedIn } from '../../model/protocol/batch.ts'
 import type { Manager } from '../../platform/daemon/sd-notify.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import { isDamage, openAnother } from '../maintenance/recover.ts'
 import { isFromBytes, type Piece, packed, type State } from './chunk.ts'
 import { probeFormatVersion } from './sqlite.ts'
@@ -88,7 +88,7 @@ async function migrateFromVersion1(
   )
   if (corrupt > 0)
     log.warning(
-      `${count(corrupt, 'corrupt chunk')} of the history could not be converted; ` +
+      `${pluralize(corrupt, 'corrupt chunk')} of the history could not be converted; ` +
         'the scrub reports each one and fetches it from another server',
     )
 }

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Gap } from '../../model/queries/store-reader.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { KNOWN } from '../ingest/compactor.ts'
 import { forgetBefore } from '../maintenance/size-retention.ts'
 import { DamagedPiece, type Piece, packed, unpacked } from '../storage/chunk.ts'
@@ -97,7 +97,9 @@ export class Backfill {
       this.failures = 0
       const what = only ? ` of the table ${only.table} of ${only.host}` : ''
       if (!next)
-        this.log.info(`${server} gave the past${what} from ${isoSecond(from)} to ${isoSecond(until)}`)
+        this.log.info(
+          `${server} gave the past${what} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
+        )
     } catch (error) {
       // One of this server's own is no fault of the other.
       if (error instanceof DamagedPiece && error.id !== undefined) throw error

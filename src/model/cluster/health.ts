@@ -1,4 +1,4 @@
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 import type { Said } from '../messages/catalog.ts'
 
 /** How the servers are as a whole, as `netq config ts check` says it and prints it as JSON. */
@@ -25,7 +25,7 @@ export function unknownCheck(reason: Said): Checked {
 
 /** The one line for people, or the JSON. */
 export function checkOutput(checked: Checked, json: boolean): string {
-  if (json) return `${jsonText(checked, 4)}\n`
+  if (json) return `${toSafeJson(checked, 4)}\n`
   const { state, reasons } = checked
   return `${state}: ${reasons.map(({ sentence }) => sentence).join('; ')}\n`
 }

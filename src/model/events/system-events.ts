@@ -1,7 +1,7 @@
-import { changed, clipped, teller, told } from '../../tables/core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../../tables/core/event-builder.ts'
 import type { Change, Happening, Row } from '../../tables/core/table.ts'
-import { ago } from '../../text/format/duration.ts'
-import { writeGapText } from '../../text/format/write-gap.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { causeOf } from '../messages/failover-causes.ts'
 import { codeIn, gradeOf } from '../messages/server-status.ts'
 import { happeningOfValidation, VALIDATION } from './validation-events.ts'
@@ -48,7 +48,7 @@ export const LIMIT = 'limit reached'
 export function happeningOfAgent(change: KeyedChange): Happening | undefined {
   if (change.key.startsWith(UNREADABLE)) return happeningOfReading(change)
   if (change.key === LIMIT) return happeningOfLimit(change)
-  const name = clipped(change.key)
+  const name = truncatePrintable(change.key)
   const tell = teller('Agent', `AGENT: ${name}`, name)
   const was = told(change.before, 'status')
   if (was !== undefined && !change.after)
@@ -63,7 +63,7 @@ export function happeningOfAgent(change: KeyedChange): Happening | undefined {
 }
 
 function happeningOfLimit({ hostname, before, after }: KeyedChange): Happening | undefined {
-  const tell = teller('Agent', `AGENT: ${clipped(hostname)}`, 'limit')
+  const tell = teller('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
   const was = told(before, 'state') === 'limited'
   const is = told(after, 'state') === 'limited'
   if (was === is) return undefined
@@ -73,8 +73,8 @@ function happeningOfLimit({ hostname, before, after }: KeyedChange): Happening |
 }
 
 function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happening | undefined {
-  const table = clipped(key.slice(UNREADABLE.length))
-  const tell = teller('Agent', `AGENT: ${clipped(hostname)}`, table)
+  const table = truncatePrintable(key.slice(UNREADABLE.length))
+  const tell = teller('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
   const was = told(before, 'state') === 'unreadable'
   const is = told(after, 'state') === 'unreadable'
   if (was === is) return undefined
@@ -106,7 +106,7 @@ function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happ
  */
 export function happeningOfCluster(change: KeyedChange): Happening | undefined {
   if (change.key.startsWith(VALIDATION)) return happeningOfValidation(change.key, change)
-  const key = clipped(change.key)
+  const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
   const tell = () => {
     switch (kind) {
@@ -165,7 +165,7 @@ function gapTold(after: Row | undefined): string {
   const gap = after?.gapMs
   if (typeof gap !== 'number' || gap < 0) return ''
   // A row of before it was told apart is an upper bound.
-  const text = writeGapText({ gap, exact: after?.exact === true, stopped: false })
+  const text = formatWriteGap({ gap, exact: after?.exact === true, stopped: false })
   return after?.stopped === true
     ? `; writes had stopped before, for ${text}`
     : `; no write was taken for ${text}`
@@ -244,7 +244,7 @@ function writesTold({ before, after }: Change): Told | undefined {
 function lengthOf(before: Row, after: Row): string | undefined {
   const [begin, end] = [before.since, after.since]
   if (typeof begin !== 'number' || typeof end !== 'number' || begin <= 0 || end < begin) return undefined
-  return end - begin < 1000 ? `${Math.round(end - begin)} ms` : ago(end - begin)
+  return end - begin < 1000 ? `${Math.round(end - begin)} ms` : formatAge(end - begin)
 }
 
 function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefined {

@@ -1,4 +1,4 @@
-import { clipped, teller, told } from '../../tables/core/event-builder.ts'
+import { teller, told, truncatePrintable } from '../../tables/core/event-builder.ts'
 import type { Change, Happening, Row } from '../../tables/core/table.ts'
 import type { Scheduled, ValidationResult } from '../settings/validation.ts'
 
@@ -16,7 +16,7 @@ export function resultIn(key: string, row: string): Scheduled & { readonly resul
  * be judged neither begins a failure nor ends one.
  */
 export function happeningOfValidation(key: string, { before, after }: Change): Happening | undefined {
-  const name = clipped(key.slice(VALIDATION.length))
+  const name = truncatePrintable(key.slice(VALIDATION.length))
   const [was, is] = [isTold(before), isTold(after)]
   if (was === is) return undefined
   const tell = teller('Validation', `VALIDATION: ${name}`, name)

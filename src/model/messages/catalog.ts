@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 
 /**
  * What can be said about one matter, as values: a code, and the facts that belong to it. The sentence is made
@@ -85,8 +85,8 @@ export function vocabulary<K extends Kinds>(kinds: K): Vocabulary<K> {
 }
 
 /** The kinds of facts. Texts and names are shown on terminals as they are. */
-export const text = z.string().max(2000).transform(printable)
-export const name = z.string().max(100).transform(printable)
+export const text = z.string().max(2000).transform(toPrintable)
+export const name = z.string().max(100).transform(toPrintable)
 export const names = z.array(name).max(10).readonly()
 export const amount = z.number()
 /** A fact that may be absent. */

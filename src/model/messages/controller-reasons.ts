@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { count } from '../../text/format/plural.ts'
-import { clause } from '../../text/format/punctuate.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { stripPeriod } from '../../text/format/punctuate.ts'
 import { amount, kind, name, names, plain, text, type Value, vocabulary } from './catalog.ts'
 import { unreachable } from './unreachable.ts'
 
@@ -187,7 +187,7 @@ export const reasons = vocabulary({
   'sentinel-knows': kind(
     { server: name, sentinels: amount, replicas: amount, strangers: names },
     (f) =>
-      `the Sentinel of ${f.server} sees ${count(f.sentinels, 'other Sentinel')} and ${count(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and knows ${f.strangers.join(' and ')} of before` : ''}`,
+      `the Sentinel of ${f.server} sees ${pluralize(f.sentinels, 'other Sentinel')} and ${pluralize(f.replicas, 'replica')}${f.strangers.length > 0 ? `, and knows ${f.strangers.join(' and ')} of before` : ''}`,
   ),
   'sentinel-quorum': kind(server, (f) => `the Sentinel of ${f.server} has no quorum yet`),
 
@@ -210,7 +210,7 @@ export const reasons = vocabulary({
   'aside-failed': kind(
     { server: name, problem: text },
     (f) =>
-      `${f.server} could not put aside what it holds: ${clause(f.problem)}. Nothing was changed: run the command again`,
+      `${f.server} could not put aside what it holds: ${stripPeriod(f.problem)}. Nothing was changed: run the command again`,
   ),
   'waiting-for-aside': kind(
     { servers: names },

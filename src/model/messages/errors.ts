@@ -1,6 +1,6 @@
-import { count } from '../../text/format/plural.ts'
-import { clause } from '../../text/format/punctuate.ts'
-import { NAMED_MOMENTS } from '../../text/parse/time.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { stripPeriod } from '../../text/format/punctuate.ts'
+import { TIME_OR_SNAPSHOT_EXAMPLES } from '../../text/parse/time.ts'
 import { ASK_AGAIN } from '../protocol/local-api.ts'
 import { amount, kind, list, name, names, optional, plain, text, type Value, vocabulary } from './catalog.ts'
 import { Refusal } from './exit.ts'
@@ -89,7 +89,7 @@ const wrong = {
   ),
   'no-time': kind(
     { word: text },
-    (f) => `"${f.word}" is no time, so nothing was looked up. A time is ${NAMED_MOMENTS}`,
+    (f) => `"${f.word}" is no time, so nothing was looked up. A time is ${TIME_OR_SNAPSHOT_EXAMPLES}`,
   ),
   'times-to-come': kind(
     { now: text },
@@ -141,7 +141,7 @@ const wrong = {
   'many-samples': kind(
     { samples: amount, interfaces: amount },
     (f) =>
-      `that is about ${f.samples} samples of ${count(f.interfaces, 'interface')}, more than can be added up at once: name a host or an interface, or a shorter time`,
+      `that is about ${f.samples} samples of ${pluralize(f.interfaces, 'interface')}, more than can be added up at once: name a host or an interface, or a shorter time`,
   ),
 }
 
@@ -329,7 +329,7 @@ const missing = {
     { why: text },
     (f) => `The master takes no writes now: ${f.why}. Nothing was changed; look with: netq config ts check`,
   ),
-  'not-restored': kind({ problem: text }, (f) => `${clause(f.problem)}. Nothing was changed`),
+  'not-restored': kind({ problem: text }, (f) => `${stripPeriod(f.problem)}. Nothing was changed`),
   failed: kind({ problem: text }, (f) => f.problem),
   'no-past': plain(
     'This server keeps no past: netq-history has not run here yet. To start it: sudo systemctl start netq-history',

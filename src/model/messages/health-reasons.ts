@@ -1,9 +1,9 @@
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { amount, kind, name, optional, plain, text, type Value, vocabulary } from './catalog.ts'
 import { reasons } from './controller-reasons.ts'
 import { statuses } from './server-status.ts'
 
-const lasting = (seconds: number) => ago(Math.round(seconds * 1000))
+const lasting = (seconds: number) => formatAge(Math.round(seconds * 1000))
 /** A server by its address; without one it is that which says so. */
 const server = { server: optional(name) }
 const called = (f: { readonly server?: string | undefined }) => f.server ?? 'this server'

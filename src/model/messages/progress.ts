@@ -1,8 +1,8 @@
-import { ago } from '../../text/format/duration.ts'
-import { count } from '../../text/format/plural.ts'
-import { clause, ended } from '../../text/format/punctuate.ts'
-import { amount as decimalAmount } from '../../text/format/units.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { ensurePeriod, stripPeriod } from '../../text/format/punctuate.ts'
+import { formatSiUnits as decimalAmount } from '../../text/format/units.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { obstacles } from './blockers.ts'
 import {
   amount,
@@ -60,9 +60,9 @@ export const steps = vocabulary({
   'goes-on-or-back': plain(
     'It goes on by itself; look with: netq config ts show server; take it back with: netq config ts cancel',
   ),
-  declined: kind({ why: refusals.schema }, (f) => ended(refusals.words(f.why))),
+  declined: kind({ why: refusals.schema }, (f) => ensurePeriod(refusals.words(f.why))),
   /** A fault, in the words of whatever failed. */
-  failed: kind({ problem: text }, (f) => ended(f.problem)),
+  failed: kind({ problem: text }, (f) => ensurePeriod(f.problem)),
   'not-known': plain('It is not known whether anything was changed; look with: netq config ts show server'),
 
   // add server: a list for servers that are in no cluster.
@@ -218,7 +218,7 @@ export const steps = vocabulary({
   ),
   'untold-there': kind(
     { on: name, problem: text },
-    (f) => `${f.on} was not told: ${clause(f.problem)}. Run the same command there.`,
+    (f) => `${f.on} was not told: ${stripPeriod(f.problem)}. Run the same command there.`,
   ),
 
   // add server ... dry-run.
@@ -283,12 +283,12 @@ export const steps = vocabulary({
   ),
   'not-taken-back': kind(
     { problem: text },
-    (f) => `It was not taken back: ${clause(f.problem)}. Nothing was changed.`,
+    (f) => `It was not taken back: ${stripPeriod(f.problem)}. Nothing was changed.`,
   ),
   'taking-back-unconfirmed': kind(
     { server: name, problem: text },
     (f) =>
-      `${f.server} has not confirmed that it is taken back: ${clause(f.problem)}. Look with: netq config ts show server`,
+      `${f.server} has not confirmed that it is taken back: ${stripPeriod(f.problem)}. Look with: netq config ts show server`,
   ),
   'waiting-for-refusal': kind({ seconds }, (f) => `  waiting for the master${soFar(f)}`),
   'waiting-for-origin': kind(
@@ -395,12 +395,12 @@ export const steps = vocabulary({
   whole: kind(
     { ageSeconds: amount, agents: amount, batches: amount, of: optional(name) },
     (f) =>
-      `It is whole: the state of ${ago(f.ageSeconds * 1000)} ago, with ${count(f.agents, 'agent')} and ${count(f.batches, 'batch', 'batches')}${f.of === undefined ? '' : `, of ${f.of}`}.`,
+      `It is whole: the state of ${formatAge(f.ageSeconds * 1000)} ago, with ${pluralize(f.agents, 'agent')} and ${pluralize(f.batches, 'batch', 'batches')}${f.of === undefined ? '' : `, of ${f.of}`}.`,
   ),
   replaces: kind(
     { batches: amount, servers: names },
     (f) =>
-      `It takes the place of what is stored, which has ${count(f.batches, 'batch', 'batches')} and is put aside in var/lib/cts/archive on ${f.servers.join(', ')}.`,
+      `It takes the place of what is stored, which has ${pluralize(f.batches, 'batch', 'batches')} and is put aside in var/lib/cts/archive on ${f.servers.join(', ')}.`,
   ),
   'agents-wait': plain(
     'Agents wait for that, send what they still hold, and then their whole state; what they hold no more is noted as a gap.',
@@ -411,7 +411,7 @@ export const steps = vocabulary({
   'history-found': kind(
     { path: text, from: amount, until: amount },
     (f) =>
-      `History from ${isoSecond(f.from * 1000)} to ${isoSecond(f.until * 1000)} is in ${f.path}. It fills the time ranges that this cluster has no history for.`,
+      `History from ${formatIsoSeconds(f.from * 1000)} to ${formatIsoSeconds(f.until * 1000)} is in ${f.path}. It fills the time ranges that this cluster has no history for.`,
   ),
   'history-not-found': kind(
     { path: text },
@@ -423,7 +423,7 @@ export const steps = vocabulary({
   ),
   'history-skipped': kind(
     { problem: text },
-    (f) => `Warning: an incomplete history backup is left out: ${ended(f.problem)}`,
+    (f) => `Warning: an incomplete history backup is left out: ${ensurePeriod(f.problem)}`,
   ),
   'history-imported': kind(
     { server: name },
@@ -441,7 +441,7 @@ export const steps = vocabulary({
   ),
   brought: kind(
     { keys: amount, server: name },
-    (f) => `  ${count(f.keys, 'key is', 'keys are')} brought to ${f.server}`,
+    (f) => `  ${pluralize(f.keys, 'key is', 'keys are')} brought to ${f.server}`,
   ),
   restored: kind(
     { name: text, servers: names },

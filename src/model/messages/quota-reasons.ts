@@ -1,4 +1,4 @@
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import { amount, kind, type Value, vocabulary } from './catalog.ts'
 
 /**
@@ -6,32 +6,32 @@ import { amount, kind, type Value, vocabulary } from './catalog.ts'
  * its agent, which tries again.
  */
 export const limitations = vocabulary({
-  rows: kind({ limit: amount }, (f) => `it has ${count(f.limit, 'row')}, and no host may have more`),
-  tables: kind({ limit: amount }, (f) => `it has ${count(f.limit, 'table')}, and no host may have more`),
+  rows: kind({ limit: amount }, (f) => `it has ${pluralize(f.limit, 'row')}, and no host may have more`),
+  tables: kind({ limit: amount }, (f) => `it has ${pluralize(f.limit, 'table')}, and no host may have more`),
   bytes: kind(
     { limit: amount },
     (f) => `its rows take ${Math.round(f.limit / 2 ** 20)} MiB, and no host may have more`,
   ),
   changes: kind(
     { limit: amount },
-    (f) => `no host may send more than ${count(f.limit, 'change')} a second for long`,
+    (f) => `no host may send more than ${pluralize(f.limit, 'change')} a second for long`,
   ),
   pace: kind(
     { limit: amount },
     (f) =>
-      `the log is short of room, and no host may add more than ${count(f.limit, 'byte')} a second to it for long`,
+      `the log is short of room, and no host may add more than ${pluralize(f.limit, 'byte')} a second to it for long`,
   ),
   readings: kind(
     { limit: amount },
-    (f) => `full readings of more than ${count(f.limit, 'row')} are taken one after the other`,
+    (f) => `full readings of more than ${pluralize(f.limit, 'row')} are taken one after the other`,
   ),
   hosts: kind(
     { limit: amount },
-    (f) => `${count(f.limit, 'host is', 'hosts are')} known, and no more are taken`,
+    (f) => `${pluralize(f.limit, 'host is', 'hosts are')} known, and no more are taken`,
   ),
   arrivals: kind(
     { limit: amount },
-    (f) => `no more than ${count(f.limit, 'new host is', 'new hosts are')} taken a minute`,
+    (f) => `no more than ${pluralize(f.limit, 'new host is', 'new hosts are')} taken a minute`,
   ),
 })
 

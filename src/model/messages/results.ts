@@ -1,7 +1,7 @@
 import { z } from 'zod'
-import { count } from '../../text/format/plural.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CHOICES, howLetIn } from '../settings/enrollment.ts'
 import { LIMITS, type LimitName, limitNames, unitOf } from '../settings/limits.ts'
 import { amount, kind, name, plain, text, type Value, vocabulary } from './catalog.ts'
@@ -49,7 +49,8 @@ export const done = vocabulary({
   'look-at-clear-text': plain('To look: netq config ts show clear-text'),
   'moment-named': kind(
     { name: text, time: amount },
-    (f) => `${f.name} is ${isoSecond(f.time)} now, wherever a time is asked for: netq diff ${f.name} now`,
+    (f) =>
+      `${f.name} is ${formatIsoSeconds(f.time)} now, wherever a time is asked for: netq diff ${f.name} now`,
   ),
   'moment-deleted': kind(named, (f) => `The name ${f.name} is deleted; the past stays as it is.`),
   'suppression-added': kind(
@@ -69,7 +70,7 @@ export const done = vocabulary({
   'blueprint-added': kind(
     { cables: amount },
     (f) =>
-      `The blueprint has ${count(f.cables, 'cable')}. To compare them with what is there: netq check topology`,
+      `The blueprint has ${pluralize(f.cables, 'cable')}. To compare them with what is there: netq check topology`,
   ),
   'blueprint-deleted': plain('There is no blueprint any more.'),
   'validation-deleted': kind(named, (f) => `The validation ${f.name} is deleted.`),
@@ -114,7 +115,7 @@ export function doneText(
 ) {
   const lines =
     asked?.json === true
-      ? [...said.map((one) => jsonText(done.json(one))), exitLine(exit)]
+      ? [...said.map((one) => toSafeJson(done.json(one))), exitLine(exit)]
       : said.map(done.words)
   return lines.map((line) => `${line}\n`).join('')
 }

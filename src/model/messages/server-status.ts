@@ -1,4 +1,4 @@
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { amount, kind, name, optional, plain, text, type Value, vocabulary } from './catalog.ts'
 import { unreachable } from './unreachable.ts'
 
@@ -30,7 +30,7 @@ export const statuses = vocabulary({
   stale: plain('stale'),
   'not-heard': kind(
     { by: name, seconds: optional(amount) },
-    (f) => `not heard by ${f.by}${f.seconds === undefined ? '' : ` for ${ago(f.seconds * 1000)}`}`,
+    (f) => `not heard by ${f.by}${f.seconds === undefined ? '' : ` for ${formatAge(f.seconds * 1000)}`}`,
   ),
   'no-writes': plain('no writes'),
   'no-writes-disk': plain('no writes: disk full or failing'),

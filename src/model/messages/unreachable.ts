@@ -1,4 +1,4 @@
-import { namedBy } from '../../text/net/fingerprint.ts'
+import { shortenFingerprint } from '../../text/net/fingerprint.ts'
 import { amount, kind, name, names, plain, text, type Value, vocabulary } from './catalog.ts'
 
 /** Why a server has no report of another one. */
@@ -15,7 +15,7 @@ export const unreachable = vocabulary({
   'other-certificate': kind(
     { server: name, pinned: name, shown: name },
     (f) =>
-      `the certificate of ${f.server} is not the known one (${f.pinned}) but ${f.shown}; if it was reinstalled, compare this with what netq config ts show server ${f.server} says on it, and run on another server: netq config ts trust server ${f.server} fingerprint ${namedBy(f.shown)}`,
+      `the certificate of ${f.server} is not the known one (${f.pinned}) but ${f.shown}; if it was reinstalled, compare this with what netq config ts show server ${f.server} says on it, and run on another server: netq config ts trust server ${f.server} fingerprint ${shortenFingerprint(f.shown)}`,
   ),
   'not-a-member': kind(
     { server: name, order: names },

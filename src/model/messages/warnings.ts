@@ -1,12 +1,12 @@
 import { z } from 'zod'
-import { ago } from '../../text/format/duration.ts'
-import { count } from '../../text/format/plural.ts'
-import { clipped, printable } from '../../text/format/table.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import { amount, flag, kind, list, name, optional, plain, text, type Value, vocabulary } from './catalog.ts'
 import { limitations } from './quota-reasons.ts'
 
 /** A duration as it reads; facts have it in seconds. */
-const lasting = (seconds: number) => ago(Math.round(seconds * 1000))
+const lasting = (seconds: number) => formatAge(Math.round(seconds * 1000))
 
 /** A moment as it reads in a sentence; UTC, as on every screen. */
 const moment = z.string().max(40)
@@ -24,7 +24,7 @@ interface Some<T> {
   readonly more: number
 }
 function named<T>({ hosts, more }: Some<T>, words: (one: T) => string): string {
-  const each = hosts.map((one) => `${printable(one.hostname)} (${words(one)})`)
+  const each = hosts.map((one) => `${toPrintable(one.hostname)} (${words(one)})`)
   return [...each, ...(more > 0 ? [`and ${more} more`] : [])].join(', ')
 }
 const silent = { silentSeconds: optional(amount) }
@@ -96,7 +96,7 @@ export const notes = vocabulary({
       'what was different after it is shown as changed then.',
   ),
   /** Tables and hosts of which less is kept than of the others. */
-  forgotten: kind({ why: text }, (f) => `FORGOTTEN: ${printable(f.why)}.`),
+  forgotten: kind({ why: text }, (f) => `FORGOTTEN: ${toPrintable(f.why)}.`),
   'more-forgotten': kind({ more: amount }, (f) => `FORGOTTEN: and so of ${f.more} more: netq show past`),
   'changes-cut': kind(
     { time: moment },
@@ -121,19 +121,19 @@ export const notes = vocabulary({
   // What operators have said of failures.
   suppressed: kind(
     { name: text, failures: amount },
-    (f) => `SUPPRESSED: ${count(f.failures, 'failure')} by ${printable(f.name)}: not counted.`,
+    (f) => `SUPPRESSED: ${pluralize(f.failures, 'failure')} by ${toPrintable(f.name)}: not counted.`,
   ),
   'suppression-over': kind(
     { name: text, failures: amount },
     (f) =>
-      `SUPPRESSED: ${printable(f.name)} is over for ${count(f.failures, 'failure')} that changed since it was made. ` +
-      `To delete it: netq config ts del suppression ${printable(f.name)}`,
+      `SUPPRESSED: ${toPrintable(f.name)} is over for ${pluralize(f.failures, 'failure')} that changed since it was made. ` +
+      `To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
   'suppression-ended': kind(
     { name: text },
     (f) =>
-      `SUPPRESSED: nothing by ${printable(f.name)}: what it was made for does not fail any more. ` +
-      `To delete it: netq config ts del suppression ${printable(f.name)}`,
+      `SUPPRESSED: nothing by ${toPrintable(f.name)}: what it was made for does not fail any more. ` +
+      `To delete it: netq config ts del suppression ${toPrintable(f.name)}`,
   ),
 
   // The agents.
@@ -162,25 +162,25 @@ export const notes = vocabulary({
     const rows = f.hosts.some(({ read }) => read)
       ? 'its rows (marked ?) are from before, and newer ones are missing.'
       : 'its rows are missing, or (marked ?) from before.'
-    return `UNREADABLE: ${printable(f.table)} of ${named(f, forHowLong)}: ${f.why}; ${rows}`
+    return `UNREADABLE: ${toPrintable(f.table)} of ${named(f, forHowLong)}: ${f.why}; ${rows}`
   }),
   'more-unreadable': kind(
     { tables: amount },
     (f) => `UNREADABLE: and ${f.tables} more tables; json names all of them.`,
   ),
   'no-rows': kind(some({ rows: amount }), (f) => {
-    const each = f.hosts.map((one) => `${count(one.rows, 'row')} of ${printable(one.hostname)}`)
+    const each = f.hosts.map((one) => `${pluralize(one.rows, 'row')} of ${toPrintable(one.hostname)}`)
     const more = f.more > 0 ? [`and those of ${f.more} more hosts`] : []
     return `UNREADABLE: ${[...each, ...more].join(', ')}: what was sent as a row is none, and is not shown.`
   }),
   'no-room': kind(some({}), (f) => {
-    const names = f.hosts.map(({ hostname }) => printable(hostname))
+    const names = f.hosts.map(({ hostname }) => toPrintable(hostname))
     const hosts = [...names, ...(f.more > 0 ? [`${f.more} more hosts`] : [])].join(', ')
     return `INCOMPLETE: ${hosts}: more rows than one answer has room for: not all are shown. Ask for one host alone.`
   }),
   'left-out': kind(some({ table: name, rows: amount }), (f) => {
     const each = (one: { readonly table: string; readonly rows: number }) =>
-      `${one.rows} more of ${printable(one.table)}`
+      `${one.rows} more of ${toPrintable(one.table)}`
     return `INCOMPLETE: on ${named(f, each)}: not collected; the limit is \`rows_per_table\` in netq.yml there.`
   }),
   /** Another agent asks for the name of a host that is known. */
@@ -190,8 +190,8 @@ export const notes = vocabulary({
       const from = f.address === undefined ? '' : `at ${f.address} as it says, `
       const by = f.fingerprint === undefined ? 'without a secret' : `with the fingerprint ${f.fingerprint}`
       return (
-        `ASKING: another agent calls itself ${printable(f.hostname)}, ${from}${by}, for ${lasting(f.seconds)}; nothing of it ` +
-        `is taken. If that node was reinstalled: netq config ts accept agent ${printable(f.hostname)}`
+        `ASKING: another agent calls itself ${toPrintable(f.hostname)}, ${from}${by}, for ${lasting(f.seconds)}; nothing of it ` +
+        `is taken. If that node was reinstalled: netq config ts accept agent ${toPrintable(f.hostname)}`
       )
     },
   ),
@@ -202,19 +202,19 @@ export const notes = vocabulary({
   'new-hosts-wait': kind(
     { hosts: amount },
     (f) =>
-      `ASKING: ${count(f.hosts, 'new host waits', 'new hosts wait')} to be let in: netq config ts show enrolment`,
+      `ASKING: ${pluralize(f.hosts, 'new host waits', 'new hosts wait')} to be let in: netq config ts show enrolment`,
   ),
   limited: kind(
     { hostname: name, seconds: amount, why: limitations.schema },
     (f) =>
-      `LIMITED: nothing more is taken of ${printable(f.hostname)} for ${lasting(f.seconds)}: ` +
+      `LIMITED: nothing more is taken of ${toPrintable(f.hostname)} for ${lasting(f.seconds)}: ` +
       `${limitations.words(f.why)}; its agent keeps what changes. The limits: netq config ts show limits`,
   ),
   'more-limited': kind({ hosts: amount }, (f) => `LIMITED: and ${f.hosts} more`),
   'hellos-late': kind(
     { hellos: amount, seconds: amount },
     (f) =>
-      `LIMITED: ${count(f.hellos, 'hello')} of new hosts had to come later, the last ` +
+      `LIMITED: ${pluralize(f.hellos, 'hello')} of new hosts had to come later, the last ` +
       `${lasting(f.seconds)} ago. The limits hosts and new-hosts: netq config ts show limits`,
   ),
 
@@ -225,7 +225,7 @@ export const notes = vocabulary({
   ),
   'unknown-host': kind(
     { hostname: text },
-    (f) => `UNKNOWN: no agent called ${clipped(f.hostname)} has ever reported to these servers.`,
+    (f) => `UNKNOWN: no agent called ${truncatePrintable(f.hostname)} has ever reported to these servers.`,
   ),
   /** A server that was replaced, or left alone when HA was turned off, has nothing and is in order. */
   'no-agents': plain(
@@ -234,7 +234,7 @@ export const notes = vocabulary({
   ),
   'unknown-state': kind(
     { state: text, states: list },
-    (f) => `UNKNOWN: there is no state ${clipped(f.state)}; the states are ${f.states.join(', ')}.`,
+    (f) => `UNKNOWN: there is no state ${truncatePrintable(f.state)}; the states are ${f.states.join(', ')}.`,
   ),
   /** `instead`: what there is, unless that is a long list. */
   'unknown-value': kind({ what: text, value: text, instead: list, more: amount }, (f) => {
@@ -242,13 +242,14 @@ export const notes = vocabulary({
     const instead =
       f.instead.length === 0
         ? ''
-        : `; there are: ${f.instead.map((value) => clipped(value)).join(', ')}${more}`
-    return `UNKNOWN: none of these hosts has the ${f.what} ${clipped(f.value)}${instead}.`
+        : `; there are: ${f.instead.map((value) => truncatePrintable(value)).join(', ')}${more}`
+    return `UNKNOWN: none of these hosts has the ${f.what} ${truncatePrintable(f.value)}${instead}.`
   }),
 
   'no-validation': kind(
     { name: text, instead: list },
-    (f) => `UNKNOWN: there is no validation ${clipped(f.name)}; there are: ${f.instead.join(', ')}.`,
+    (f) =>
+      `UNKNOWN: there is no validation ${truncatePrintable(f.name)}; there are: ${f.instead.join(', ')}.`,
   ),
 
   'no-blueprint': plain(
@@ -262,7 +263,7 @@ export const notes = vocabulary({
   'read-as-netql': kind({ sql: text }, (f) => `NETQL: this was read as the SQL \`${f.sql}\`.`),
   'query-cut': kind(
     { rows: amount },
-    (f) => `INCOMPLETE: one answer has room for ${count(f.rows, 'row')} of these only. Ask for less.`,
+    (f) => `INCOMPLETE: one answer has room for ${pluralize(f.rows, 'row')} of these only. Ask for less.`,
   ),
 
   // Interface statistics.
@@ -274,7 +275,7 @@ export const notes = vocabulary({
   'statistics-off': kind(
     { hostname: optional(text) },
     (f) =>
-      `OFF: ${f.hostname === undefined ? 'no agent collects' : `${clipped(f.hostname)} does not collect`} interface statistics now. ` +
+      `OFF: ${f.hostname === undefined ? 'no agent collects' : `${truncatePrintable(f.hostname)} does not collect`} interface statistics now. ` +
       'To turn them on, type on the node: netq config add stats, and: netq config restart agent',
   ),
 })

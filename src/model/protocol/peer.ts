@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { FINGERPRINT } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import { type Event, SEVERITIES, type SentRecord } from '../events/notifications.ts'
 import { name, text as sentence } from '../messages/catalog.ts'
 import { TOKEN_NAME, TOKEN_OUTCOMES, type TokenEdit } from '../settings/api-token.ts'
@@ -171,7 +171,7 @@ export const questions = {
   /** Build f0105f5 sends no epoch. */
   failover: z.object({ epoch: counter.default(0) }),
   cancel: z.object({ id }),
-  trust: z.object({ server: ip, fingerprint: z.string().regex(FINGERPRINT) }),
+  trust: z.object({ server: ip, fingerprint: z.string().regex(FINGERPRINT_PATTERN) }),
   takeOver: z.object({ offset: z.int().min(0) }),
   renewSentinel: z.object({ master: ip, epoch: counter }),
   /** Bytes of what is staged are written as the characters of the same numbers. */

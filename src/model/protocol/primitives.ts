@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 
 /** What the schemas of the wires are made of, and how a text is read by one. */
 
@@ -43,5 +43,5 @@ export function checked<T>(schema: z.ZodType<T>, value: unknown, what: string): 
   if (result.success) return result.data
   const [first] = result.error.issues
   const where = first?.path.join('.') || 'all of it'
-  throw new Error(printable(`${what} (${where}: ${first?.message})`).slice(0, 300))
+  throw new Error(toPrintable(`${what} (${where}: ${first?.message})`).slice(0, 300))
 }

@@ -1,5 +1,5 @@
-import { globMatcher } from '../../text/parse/glob.ts'
-import { matchesWhole, patternProblem } from '../../text/parse/regex.ts'
+import { compileGlob } from '../../text/parse/glob.ts'
+import { isFullMatch, validateRegex } from '../../text/parse/regex.ts'
 
 /** Failures that checks are not to count for a while, as the store keeps it. */
 export interface Suppression {
@@ -27,8 +27,8 @@ export interface Suppression {
 export function aboutMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
   const [, column, pattern = about] = /^(\w+)=(.*)$/s.exec(about) ?? []
   const [, expression] = /^\/(.+)\/$/s.exec(pattern) ?? []
-  const problem = expression && patternProblem(expression)
+  const problem = expression && validateRegex(expression)
   if (problem) throw new Error(`${pattern} ${problem}`)
-  const fits = expression ? (text: string) => matchesWhole(expression, text) : globMatcher(pattern)
+  const fits = expression ? (text: string) => isFullMatch(expression, text) : compileGlob(pattern)
   return (all) => (column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? ''))
 }

@@ -1,4 +1,4 @@
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import type { Event, Notification, Severity } from './types.ts'
 import { SEVERITIES } from './types.ts'
 
@@ -17,7 +17,7 @@ export function isoTime(time: number): string {
 
 /** On one line, whatever a switch wrote into its names. */
 export function oneLine(text: string): string {
-  return printable(text.replace(/[\0-\x1f\x7f\u2028\u2029]+/g, ' '))
+  return toPrintable(text.replace(/[\0-\x1f\x7f\u2028\u2029]+/g, ' '))
 }
 
 /** At most so many UTF-16 units, without half a character at the end; what was cut off is told by `...`. */

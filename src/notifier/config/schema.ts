@@ -2,8 +2,8 @@ import type { z } from 'zod'
 import { wholeFile } from '../../config/sections.ts'
 import { section } from '../../config/yml-file.ts'
 import { RULE_KEYS, type RuleKey } from '../../model/events/notifications.ts'
-import { patternProblem } from '../../text/parse/regex.ts'
-import { parseIso } from '../../text/parse/time.ts'
+import { validateRegex } from '../../text/parse/regex.ts'
+import { parseIsoTime } from '../../text/parse/time.ts'
 import { integrationSchema } from '../channels/index.ts'
 import { proxySetting } from '../channels/proxy.ts'
 import { syslogServerSchema } from '../channels/syslog/target.ts'
@@ -63,7 +63,7 @@ function ruleSchema(zod: typeof z) {
       .string(sentence)
       .max(1000, `\`${key}\` has more than 1000 characters`)
       .superRefine((pattern, context) => {
-        const problem = patternProblem(pattern)
+        const problem = validateRegex(pattern)
         if (problem) context.addIssue({ code: 'custom', message: `\`${key}\` ${problem}` })
         else if (key === 'severity' && /^[a-z]+$/i.test(pattern) && !isSeverity(pattern)) {
           const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}, or a regular expression for several`
@@ -93,7 +93,7 @@ function label({ string }: typeof z, what: string) {
 function untilSchema({ string }: typeof z) {
   const sentence = '`until` must be a time such as 2026-11-23T18:00:00Z'
   return string(sentence).transform((text, context): number => {
-    const time = parseIso(text)
+    const time = parseIsoTime(text)
     if (time === undefined) context.addIssue({ code: 'custom', message: sentence })
     return time ?? 0
   })

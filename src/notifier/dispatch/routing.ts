@@ -1,5 +1,5 @@
 import type { RuleKey } from '../../model/events/notifications.ts'
-import { matchesWhole } from '../../text/parse/regex.ts'
+import { isFullMatch } from '../../text/parse/regex.ts'
 import { isSevereEnough } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
 import type { Filter, NotifierSettings } from '../config/parse.ts'
@@ -138,7 +138,7 @@ function misses(rule: Rule, event: Event): string[] {
     }
     // Host names are kept in lower case; build f0105f5 told of them as they were, and filters may be of then.
     const pattern = key === 'hostname' ? `(?i)${wanted}` : wanted
-    return matchesWhole(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} is not ${wanted}`]
+    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} is not ${wanted}`]
   })
 }
 

@@ -1,6 +1,6 @@
 import { type IncomingMessage, request } from 'node:http'
-import { amount } from '../../text/format/units.ts'
-import { refusedIn } from '../../text/parse/problem.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
+import { parseProblem } from '../../text/parse/problem.ts'
 import { textWithin } from './body.ts'
 
 /** How long a daemon of this server may take, in milliseconds: cts-auth asks the other servers first. */
@@ -58,8 +58,8 @@ async function answerIn<T>(
   { bytes, as }: { bytes: number; as: Expected<T>['as'] },
 ): Promise<T> {
   const text = await textWithin(reply, bytes)
-  if (text === undefined) throw new Error(`${socketPath} answered more than ${amount(bytes, 'B')}`)
-  if (reply.statusCode !== 200) throw new Error(refusedIn(text).sentence || `status ${reply.statusCode}`)
+  if (text === undefined) throw new Error(`${socketPath} answered more than ${formatSiUnits(bytes, 'B')}`)
+  if (reply.statusCode !== 200) throw new Error(parseProblem(text).sentence || `status ${reply.statusCode}`)
   let value: unknown
   try {
     value = JSON.parse(text)

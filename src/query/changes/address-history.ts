@@ -8,8 +8,8 @@ import type { QuestionLine, Row, Table } from '../../tables/core/table.ts'
 import { mac } from '../../tables/l2/mac.ts'
 import { address } from '../../tables/l3/address.ts'
 import { neighbor } from '../../tables/l3/neighbor.ts'
-import { ago } from '../../text/format/duration.ts'
-import { canonicalIp } from '../../text/net/ip.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
 import { type Asked, answerOf, fitting, type KnownSpan, type Question } from '../core/handler.ts'
 import { numberOrNull, oneOf, seconds, text, textOrNull } from '../core/json-schema.ts'
 import { type Place, type Sighting, storyOf, WHAT, wordsOf } from './address-timeline.ts'
@@ -71,7 +71,7 @@ function historyOf(
         count: story.length,
         isCut,
         heads: ['When', 'What'],
-        cells: () => story.map((one) => [ago(now - one.time), wordsOf(one)]),
+        cells: () => story.map((one) => [formatAge(now - one.time), wordsOf(one)]),
         records: () => story.map((one) => ({ ...one, time: one.time / 1000, sentence: wordsOf(one) })),
       }
       return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
@@ -121,6 +121,6 @@ export const macHistoryQuestion = historyOf(ownLines['mac-history'], [mac], (arg
 
 /** On which interfaces an IP address was, and by which MAC address others knew it. */
 export const addressHistoryQuestion = historyOf(ownLines['address-history'], [address, neighbor], (args) => {
-  const ip = canonicalIp(word(args, 'ip') ?? '')
+  const ip = normalizeIp(word(args, 'ip') ?? '')
   return [`${ip}/`, `${ip} `]
 })

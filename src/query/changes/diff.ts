@@ -6,9 +6,9 @@ import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { copyNotes } from '../../store/read/staleness.ts'
 import { shownAs, shownNames, tablesAsked } from '../../tables/index.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { textTable } from '../../text/format/table.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { Missing } from '../core/collection-warnings.ts'
 import {
   type AnswerValue,
@@ -68,7 +68,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   const before = past.at(range.from, now)
   const known = past.between(range, now)
   const fits = fitting(asked.hostname)
-  const hosts = known.hosts.filter(fits).sort(byNature)
+  const hosts = known.hosts.filter(fits).sort(naturalCompare)
   const tables = tablesAsked(asked.args)
   const counts = new Map<string, Counts>()
   const missing = new Missing()
@@ -103,7 +103,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
     ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),
     ...ofThen
       .filter(({ code }) => !HARMLESS.includes(code))
-      .map((note) => notes.of('of-earlier', { time: isoSecond(range.from), note: notes.words(note) })),
+      .map((note) => notes.of('of-earlier', { time: formatIsoSeconds(range.from), note: notes.words(note) })),
     ...(await agentsNotes(known, tables, fits)),
     ...missing.notes,
   ]
@@ -160,7 +160,7 @@ function screenOf(counts: readonly Counts[], found: readonly Changed[], isCut: b
     summary,
   ])
   return [
-    textTable(['Table', 'Added', 'Removed', 'Changed'], numbers),
-    `${isCut ? `The first ${found.length} of them:\n` : ''}${textTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
+    formatTable(['Table', 'Added', 'Removed', 'Changed'], numbers),
+    `${isCut ? `The first ${found.length} of them:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
   ].join('\n')
 }

@@ -5,7 +5,7 @@ import { OBSERVED } from '../../model/events/system-events.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { type Asked, answerOf, type Question } from '../core/handler.ts'
 import { flag, oneOf, seconds, text } from '../core/json-schema.ts'
 import { foundBetween } from './range.ts'
@@ -40,7 +40,7 @@ export const eventsQuestion: Question = {
       isCut,
       heads: ['When', 'Severity', 'Type', 'Message'],
       cells: () =>
-        found.map(({ time, severity, type, message }) => [ago(now - time), severity, type, message]),
+        found.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
       records: () => found.map((event) => ({ ...event, time: event.time / 1000 })),
     }
     return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)

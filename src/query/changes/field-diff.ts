@@ -1,6 +1,6 @@
 import { cellOf } from '../../tables/core/columns.ts'
 import type { Row } from '../../tables/core/table.ts'
-import { without } from '../../text/parse/difference.ts'
+import { subtractList } from '../../text/parse/difference.ts'
 
 /** What stands where there is nothing. */
 const NONE = 'none'
@@ -11,7 +11,7 @@ const NONE = 'none'
  */
 export function difference(before: string, after: string): string {
   const [was, is] = [partsOf(before), partsOf(after)]
-  const [come, gone] = [without(is, was), without(was, is)]
+  const [come, gone] = [subtractList(is, was), subtractList(was, is)]
   if (![before, after].some(hasParts) || come.length + gone.length === 0)
     return `${before || NONE} -> ${after || NONE}`
   const isOne = come.length === 1 && gone.length === 1

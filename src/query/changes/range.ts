@@ -6,8 +6,8 @@ import { ageNotes } from '../../store/read/staleness.ts'
 import { storedRow } from '../../store/read/stored-row.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { shownAs, tableNamed } from '../../tables/index.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { agentNotes } from '../core/agent-warnings.ts'
 import {
   forgottenNotes,
@@ -90,7 +90,7 @@ export async function foundBetween<T>(
   const fits = fitting(asked.hostname)
   const servers = observed.length > 0 ? known.file.namesOfServers() : []
   // Anybody can call a host like a server.
-  const hosts = [...new Set([...known.hosts, ...servers])].filter(fits).sort(byNature)
+  const hosts = [...new Set([...known.hosts, ...servers])].filter(fits).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...observed]
   const { found, count, since } = await newestOf(
     known.file,
@@ -135,8 +135,8 @@ export function knownLately(
 
 /** Of which while an answer is, and by whose past. */
 export const timesOf = ({ from, to, server }: Span & Pick<KnownSpan, 'server'>) => ({
-  from: isoSecond(from),
-  until: isoSecond(to),
+  from: formatIsoSeconds(from),
+  until: formatIsoSeconds(to),
   server,
 })
 

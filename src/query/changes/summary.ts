@@ -1,8 +1,8 @@
 import { cellOf } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
-import { ago } from '../../text/format/duration.ts'
-import { clipped } from '../../text/format/table.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { text } from '../core/json-schema.ts'
 import { differences } from './field-diff.ts'
 import type { Changed } from './range.ts'
@@ -26,7 +26,7 @@ function sayingOf(table: Table, row: Row): string {
     .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
     .map((field) => cellOf(row[field]))
     .filter((one) => one !== '' && one !== 'default')
-  return clipped(texts.join(', '), SHORT)
+  return truncatePrintable(texts.join(', '), SHORT)
 }
 
 /** Changes that say the same, on the screen. */
@@ -67,7 +67,7 @@ export const HEADS = ['When', 'Hostname', 'Table', 'What', 'Change']
 
 /** Changes of whatever table and host, as the screens have them. */
 export function cellsOf(found: readonly Changed[], now: number): string[][] {
-  const when = ({ changed }: Changed) => ago(now - changed)
+  const when = ({ changed }: Changed) => formatAge(now - changed)
   return together(found, when).map(({ first, what, summary: change }) => [
     when(first),
     first.hostname,

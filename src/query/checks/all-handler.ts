@@ -1,7 +1,7 @@
 import { notesJson } from '../../model/messages/warnings.ts'
 import { checkLines, checkNameOf } from '../../model/queries/check-specs.ts'
-import { textTable } from '../../text/format/table.ts'
-import { without } from '../../text/parse/difference.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { subtractList } from '../../text/parse/difference.ts'
 import type { Asked, Question } from '../core/handler.ts'
 import { number, oneOf, text } from '../core/json-schema.ts'
 import { against, comparedSchema } from './compare.ts'
@@ -46,7 +46,7 @@ export const allQuestion: Question = {
     const absent = rows.filter(
       ({ judged, unknown }, i) => judged + unknown === 0 && mayLack(all[i]!, hasPorts),
     )
-    const counted = absent.some(({ check }) => check === 'agents') ? rows : without(rows, absent)
+    const counted = absent.some(({ check }) => check === 'agents') ? rows : subtractList(rows, absent)
     const verdict =
       (['failed', 'unknown'] as const).find((one) => counted.some((row) => row.verdict === one)) ?? 'passed'
     const besides =
@@ -71,7 +71,7 @@ export const allQuestion: Question = {
         : {
             text:
               compared?.text ??
-              `${textTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${besides}What is behind a line: netq check <name>\n`,
+              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${besides}What is behind a line: netq check <name>\n`,
           }),
       notes,
       exit: compared?.exit ?? EXIT_OF[verdict],

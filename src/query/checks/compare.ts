@@ -4,8 +4,8 @@ import type { Note } from '../../model/messages/warnings.ts'
 import { checkNameOf } from '../../model/queries/check-specs.ts'
 import { link } from '../../tables/link/link.ts'
 import { lldp } from '../../tables/link/lldp.ts'
-import { textTable } from '../../text/format/table.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { Asked, Sources } from '../core/handler.ts'
 import { oneOf, text } from '../core/json-schema.ts'
 import { earlierAsked } from '../core/time-range.ts'
@@ -137,11 +137,11 @@ function screenOf(compared: readonly Compared[], then: number, nothing: boolean)
     const { length } = compared.filter((one) => one.fate === fate)
     return length === 0 && fate === SELDOM ? [] : `${length} ${fate}`
   })
-  const summary = `Compared with ${isoSecond(then)}: ${counts.join(', ')}.\n`
+  const summary = `Compared with ${formatIsoSeconds(then)}: ${counts.join(', ')}.\n`
   if (nothing) return `${summary}There was nothing to judge.\n`
   if (compared.length === 0) return summary
   const cells = compared.map((one) => Object.values(comparedRecord(one)).slice(0, 5))
-  return `${summary}\n${textTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
+  return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
 }
 
 const comparedRecord = ({ fate, check, found: { hostname, about, reason, test } }: Compared) => ({

@@ -2,8 +2,8 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
-import { ago } from '../../text/format/duration.ts'
-import { textTable } from '../../text/format/table.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatTable } from '../../text/format/table.ts'
 import { cellsOf, HEADS, summaryFields, summaryRecord } from '../changes/summary.ts'
 import type { Asked, Content, Question } from '../core/handler.ts'
 import { number, oneOf, type Records, seconds, secondsOrNull, text, textOrNull } from '../core/json-schema.ts'
@@ -82,7 +82,7 @@ function screenOf({ check, result, explained, at }: Checked): string {
     ...(explained ? [whatChanged(explained, at)] : []),
     ...(suppressed.length > 0 ? [`Suppressed:\n${tableOf(check, suppressed, suppressedBy)}`] : []),
     ...(unknown.length > 0 ? [`Not judged:\n${tableOf(check, unknown, changed)}`] : []),
-    textTable(
+    formatTable(
       ['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'],
       tests.map(({ number, name, verdict: one, ...counted }) => [
         ...[String(number), name, one],
@@ -100,7 +100,7 @@ interface Last<One extends Found = Found> {
 
 const changedAgo = (at: number): Last => ({
   head: 'Last Changed',
-  cell: ({ since }) => (since === undefined ? '-' : ago(at - since)),
+  cell: ({ since }) => (since === undefined ? '-' : formatAge(at - since)),
 })
 
 const suppressedBy: Last<SuppressedFailure> = { head: 'Suppressed By', cell: ({ by }) => by }
@@ -108,7 +108,7 @@ const suppressedBy: Last<SuppressedFailure> = { head: 'Suppressed By', cell: ({ 
 function failingFor({ begun, reach }: Explanation, at: number): Last {
   const cell = (found: Found) => {
     const beginning = begun.get(found)
-    return beginning ? ago(at - beginning.changed) : `over ${ago(at - reach)}`
+    return beginning ? formatAge(at - beginning.changed) : `over ${formatAge(at - reach)}`
   }
   return { head: 'Failing For', cell }
 }
@@ -116,12 +116,12 @@ function failingFor({ begun, reach }: Explanation, at: number): Last {
 function whatChanged({ begun, changes }: Explanation, at: number): string {
   if (begun.size === 0) return 'When that began is not known, and so neither what changed before.\n'
   if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
-  return `What changed on both ends in the minute before:\n${textTable(HEADS, cellsOf(changes, at))}`
+  return `What changed on both ends in the minute before:\n${formatTable(HEADS, cellsOf(changes, at))}`
 }
 
 function tableOf<One extends Found>({ columns }: Check, found: readonly One[], last: Last<One>): string {
   const told = columns.filter(([, key]) => found.some(({ about }) => about[key] !== undefined))
-  return textTable(
+  return formatTable(
     ['Hostname', ...told.map(([head]) => head), 'Reason', last.head],
     found.map((one) => [
       one.hostname,

@@ -1,6 +1,6 @@
 import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { checkNameOf } from '../../model/queries/check-specs.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import type { Asked, Content } from '../core/handler.ts'
 import type { Found, Result } from './engine/evaluate.ts'
 import type { Evidence } from './engine/snapshot.ts'
@@ -48,7 +48,7 @@ function screenOf(judged: Judged, tableOf: (found: readonly Found[]) => string):
   ]
   const things = more(judged).map(([label, , counted]) => [label, result.counts[counted]] as const)
   const tests = result.tests.map(({ name, verdict, failed, unknown }): [string, string] => {
-    const counts = `0 warnings, ${count(failed, 'error')}`
+    const counts = `0 warnings, ${pluralize(failed, 'error')}`
     return [
       `${name} Test`,
       verdict === 'failed' ? counts : unknown > 0 ? `unknown, ${unknown} unverified` : verdict,

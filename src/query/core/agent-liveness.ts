@@ -1,7 +1,7 @@
 import { silentAfter } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { isStale } from '../../store/read/staleness.ts'
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 
 /** Who was heard within so many marks of the master, which come every second, is there. */
 const MARKS = 5
@@ -38,16 +38,16 @@ function statusAt(agent: AgentRecord, health: StoreHealth, at: number): Freshnes
   const { seen, info } = agent
   const { writableSince } = health
   const rottenAfter = silentAfter(info.heartbeatMs)
-  if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${ago(at - seen)} ago` }
+  if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${formatAge(at - seen)} ago` }
   // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
   // every agent rotten until its next mark.
   if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heard just now' }
-  const silent = seen > 0 ? `not heard for ${ago(at - seen)}` : 'never heard'
+  const silent = seen > 0 ? `not heard for ${formatAge(at - seen)}` : 'never heard'
   const couldHear = at - Math.max(seen, writableSince)
   if (couldHear >= rottenAfter) return { status: 'Rotten', reason: silent }
   return {
     status: 'Waiting',
-    reason: `${silent}, but the servers could take data only for ${ago(couldHear)}`,
+    reason: `${silent}, but the servers could take data only for ${formatAge(couldHear)}`,
   }
 }
 

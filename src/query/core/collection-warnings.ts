@@ -1,6 +1,6 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord, OnMissing, StoreHealth } from '../../model/queries/store-reader.ts'
-import { clipped } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import { statusOf } from './agent-liveness.ts'
 import { firstFew } from './agent-warnings.ts'
 import { corrected } from './clock-skew.ts'
@@ -33,7 +33,7 @@ export function unreadableOf(agents: readonly AgentRecord[], table?: string): Un
         table: name,
         since: corrected(since, agent),
         ...(read === undefined ? {} : { read: corrected(read, agent) }),
-        why: forgotten ? why : clipped(why),
+        why: forgotten ? why : truncatePrintable(why),
         forgotten,
       })),
     )

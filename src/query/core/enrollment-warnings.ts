@@ -1,7 +1,7 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { ASKS_NOW_MS, type Asking } from '../../model/settings/enrollment.ts'
-import { agentFingerprint } from '../../text/net/agent-fingerprint.ts'
+import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
 import { type Schema, seconds, textOrNull } from './json-schema.ts'
 
 /** Notes before the rest is only counted. */
@@ -19,7 +19,7 @@ export function askingNotes(asking: readonly Asking[], agents: readonly AgentRec
     notes.of('name-asked-for', {
       ...{ hostname, seconds: (now - since) / 1000 },
       ...(address === undefined ? {} : { address }),
-      ...(digest === undefined ? {} : { fingerprint: agentFingerprint(digest) }),
+      ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
     }),
   )
   if (ofKnown.length > NAMED) found.push(notes.of('more-names-asked-for', { agents: ofKnown.length - NAMED }))
@@ -34,7 +34,7 @@ export function askingRecord({ since, asked, digest, address }: Asking): Record<
     since: since / 1000,
     lastAsked: asked / 1000,
     address: address ?? null,
-    fingerprint: digest === undefined ? null : agentFingerprint(digest),
+    fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
   }
 }
 

@@ -9,9 +9,9 @@ import type { Suppression } from '../../model/settings/suppression.ts'
 import type { Database } from '../../stats/influx/store.ts'
 import { isStale } from '../../store/read/staleness.ts'
 import type { QuestionLine } from '../../tables/core/table.ts'
-import { textTable } from '../../text/format/table.ts'
-import type { Cable } from '../../text/net/cable.ts'
-import { hostMatcher } from '../../text/net/hostname.ts'
+import { formatTable } from '../../text/format/table.ts'
+import type { ExpectedCable } from '../../text/net/cable.ts'
+import { createHostMatcher } from '../../text/net/hostname.ts'
 import { type UnreadableTable, unreadableRecord } from './collection-warnings.ts'
 import type { Records } from './json-schema.ts'
 import type { Listing } from './result-table.ts'
@@ -47,7 +47,7 @@ export interface Sources {
   /** The moments that have a name. Rejects while the store does not answer. */
   moments(): Promise<readonly Moment[]>
   /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
-  blueprint(): Promise<readonly Cable[] | undefined>
+  blueprint(): Promise<readonly ExpectedCable[] | undefined>
   /** The checks that operators have written. Rejects while the store does not answer. */
   ownChecks(): Promise<readonly OwnCheck[]>
   /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
@@ -105,7 +105,7 @@ export interface Answer extends Besides {
 }
 
 export const fitting = (pattern: string | undefined) =>
-  pattern === undefined ? () => true : hostMatcher(pattern)
+  pattern === undefined ? () => true : createHostMatcher(pattern)
 
 /** Nothing found on a host and no such host are different answers. */
 export function unknownHost(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
@@ -140,7 +140,7 @@ export function answerOf(
 function listingText(listing: Listing, args: Asked['args']): string {
   if (args.count === true) return `Count of matching ${listing.name} records: ${listing.count}\n`
   if (listing.count === 0) return `No matching ${listing.name} records found\n`
-  return `Matching ${listing.name} records:\n${textTable(listing.heads, listing.cells())}`
+  return `Matching ${listing.name} records:\n${formatTable(listing.heads, listing.cells())}`
 }
 
 /**

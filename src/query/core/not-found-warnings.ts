@@ -2,7 +2,7 @@ import { type Note, notes } from '../../model/messages/warnings.ts'
 import { nameAsked, namedBy, word } from '../../tables/core/filters.ts'
 import type { Arguments, Show, StoredRow, Table } from '../../tables/core/table.ts'
 import { STATES } from '../../tables/link/link.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 
 /** Names in a note before the rest is only counted. */
 const NAMED = 8
@@ -44,7 +44,7 @@ export async function unknownNotes(
 
 /** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
 export function unknownValue(what: string, value: string, known: ReadonlySet<string>): Note {
-  const sorted = known.size > 10 * NAMED ? [] : [...known].sort(byNature)
+  const sorted = known.size > 10 * NAMED ? [] : [...known].sort(naturalCompare)
   const more = Math.max(0, sorted.length - NAMED)
   return notes.of('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })
 }

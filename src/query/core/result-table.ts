@@ -2,7 +2,7 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { hostname, lastChanged } from '../../tables/core/columns.ts'
 import { type Column, keyOf, type Show, type StoredRow, type Table } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
-import { naturalKey, order } from '../../text/format/natural-sort.ts'
+import { compareStrings, toNaturalSortKey } from '../../text/format/natural-sort.ts'
 import { isCurrent } from './collection-warnings.ts'
 import { flag, type Records, seconds, text, value } from './json-schema.ts'
 
@@ -59,8 +59,8 @@ export function tableListing(
 
 function inNaturalOrder(table: Table, rows: readonly StoredRow[]): StoredRow[] {
   return rows
-    .map((stored) => ({ stored, key: naturalKey(keyOf(table, stored.row)) }))
-    .sort((a, b) => order(a.key, b.key))
+    .map((stored) => ({ stored, key: toNaturalSortKey(keyOf(table, stored.row)) }))
+    .sort((a, b) => compareStrings(a.key, b.key))
     .map(({ stored }) => stored)
 }
 

@@ -9,8 +9,8 @@ import { notes } from '../../model/messages/warnings.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import { limitsOf } from '../../model/settings/limits.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
-import { printable } from '../../text/format/table.ts'
-import { isoSecond, momentOf } from '../../text/parse/time.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { formatIsoSeconds, parseTime } from '../../text/parse/time.ts'
 import type { Asked, KeptFile, KnownSpan, PastKept } from './handler.ts'
 
 /** The moment of `around <text-time>`, ms since the epoch; undefined: it is asked of now. */
@@ -23,13 +23,13 @@ export function momentAsked({ args }: Asked, now: number): number | undefined {
 export function earlierAsked({ args }: Asked, at: number): number {
   const then = timeOf(args['text-endtime'], at)
   if (then < at) return then
-  throw new Declined(refusals.of('not-earlier', { time: isoSecond(then), at: isoSecond(at) }))
+  throw new Declined(refusals.of('not-earlier', { time: formatIsoSeconds(then), at: formatIsoSeconds(at) }))
 }
 
 function timeOf(word: unknown, now: number): number {
-  const time = momentOf(String(word), now)
+  const time = parseTime(String(word), now)
   if (time !== undefined) return time
-  throw new Declined(refusals.of('no-time', { word: printable(String(word)) }))
+  throw new Declined(refusals.of('no-time', { word: toPrintable(String(word)) }))
 }
 
 /**
@@ -45,7 +45,7 @@ export function rangeAsked(
   if (args.around === true || words.every((word) => word === undefined)) return undefined
   const times = words.map((word) => timeOf(word, now))
   const [from, to] = [Math.min(...times), Math.max(...times)]
-  if (from > now) throw new Declined(refusals.of('times-to-come', { now: isoSecond(now) }))
+  if (from > now) throw new Declined(refusals.of('times-to-come', { now: formatIsoSeconds(now) }))
   if (from === to) throw new Declined(refusals.of('same-times'))
   return { from, to }
 }

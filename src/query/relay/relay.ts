@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { KnownServers } from '../../http/known-servers.ts'
-import { PinnedHttps } from '../../http/pinned-client.ts'
-import { type Reply, refusal } from '../../http/reply.ts'
+import { PinnedHttpsClient } from '../../http/pinned-client.ts'
+import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { DOOR_SUBJECT } from '../../model/cluster/connections.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { inBothForms } from '../../model/protocol/legacy-queries.ts'
@@ -9,8 +9,8 @@ import { EXIT_HEADER, NOTE_HEADER, SHOW_PORT, type ShowRequest } from '../../mod
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import { textWithin } from '../../platform/net/body.ts'
 import { signerOn } from '../../platform/net/tls-connect.ts'
-import { clause } from '../../text/format/punctuate.ts'
-import { refusedIn } from '../../text/parse/problem.ts'
+import { stripPeriod } from '../../text/format/punctuate.ts'
+import { parseProblem } from '../../text/parse/problem.ts'
 
 /** A server that has not taken the connection by then is passed over; milliseconds. */
 const CONNECT_MS = 1000
@@ -42,7 +42,7 @@ export class Relay {
   private readonly servers: () => readonly string[]
   private readonly known: KnownServers
   private readonly log: Log
-  private readonly https: PinnedHttps
+  private readonly https: PinnedHttpsClient
   /** Who answered last. */
   private first: string | undefined
 
@@ -51,13 +51,13 @@ export class Relay {
    * @param vrf the VRF in which they are; the default one if left out
    */
   constructor(servers: () => readonly string[], known: KnownServers, log: Log, vrf?: string) {
-    this.https = new PinnedHttps({ vrf, connectMs: CONNECT_MS, kept: 0 })
+    this.https = new PinnedHttpsClient({ vrf, connectMs: CONNECT_MS, maxKeepAliveSockets: 0 })
     this.servers = servers
     this.known = known
     this.log = log
   }
 
-  async show(asked: ShowRequest): Promise<Reply> {
+  async show(asked: ShowRequest): Promise<HttpReply> {
     const [body, until] = [JSON.stringify(inBothForms(asked)), performance.now() + ANSWER_MS]
     const failures: string[] = []
     const servers = this.servers()
@@ -67,8 +67,11 @@ export class Relay {
         const reply = await this.ask(server, { body, until: Math.max(until, performance.now() + EACH_MS) })
         this.first = server
         if (failures.length === 0) return reply
-        const said = reply.note === undefined ? [] : [reply.note]
-        return { ...reply, note: [...failures, `This is the answer of ${server}.`, ...said].join('\n') }
+        const said = reply.warningText === undefined ? [] : [reply.warningText]
+        return {
+          ...reply,
+          warningText: [...failures, `This is the answer of ${server}.`, ...said].join('\n'),
+        }
       } catch (error) {
         const why = sentenceOf(error)
         this.log.warning(`${server} does not answer: ${why}`)
@@ -76,10 +79,10 @@ export class Relay {
       }
     }
     const why = ['No telemetry server answers:', ...failures.map((line) => `  ${line}`)].join('\n')
-    return refusal(problemOf(503, 'unanswered', why))
+    return toProblemReply(problemOf(503, 'unanswered', why))
   }
 
-  private async ask(server: string, question: Question): Promise<Reply> {
+  private async ask(server: string, question: Question): Promise<HttpReply> {
     const response = await this.responseOf(server, question)
     const { statusCode: status = 500, headers } = response
     const [note, exit] = [headers[NOTE_HEADER], headers[EXIT_HEADER]]
@@ -89,30 +92,31 @@ export class Relay {
     }
     if (status < 400)
       return { ...more, status, type: headers['content-type'] ?? 'text/plain', body: response }
-    const { code, facts, sentence } = refusedIn((await textWithin(response, REASON_BYTES)) ?? '')
+    const { code, facts, sentence } = parseProblem((await textWithin(response, REASON_BYTES)) ?? '')
     const why = sentence || `status ${status}`
-    if (status >= 500) throw new Error(clause(why))
-    return refusal(problemOf(status, code, why, facts), more)
+    if (status >= 500) throw new Error(stripPeriod(why))
+    return toProblemReply(problemOf(status, code, why, facts), more)
   }
 
   private async responseOf(server: string, { body, until }: Question): Promise<IncomingMessage> {
     let timer: NodeJS.Timeout | undefined
     const within = (ms: number, what: string) => {
       clearTimeout(timer)
-      timer = setTimeout(() => giveUp(new Error(what)), ms)
+      timer = setTimeout(() => abort(new Error(what)), ms)
     }
-    const { response, giveUp } = this.https.ask({
+    const { response, abort } = this.https.request({
       host: server,
       port: SHOW_PORT,
       path: '/v1/show',
       body,
-      judge: (own, socket) => this.known.check(server, signerOn(socket, DOOR_SUBJECT) ?? own, own),
+      verifyCertificate: (own, socket) =>
+        this.known.verify(server, signerOn(socket, DOOR_SUBJECT) ?? own, own),
       onConnected: () => within(Math.max(0, until - performance.now()), 'it did not begin to answer in time'),
-      onAtWork: () => within(AT_WORK_MS, 'it did not answer in time'),
+      onProcessing: () => within(AT_WORK_MS, 'it did not answer in time'),
     })
     try {
       const head = await response
-      head.setTimeout(STALL_MS, () => giveUp(new Error('the answer stopped coming')))
+      head.setTimeout(STALL_MS, () => abort(new Error('the answer stopped coming')))
       return head
     } catch (error) {
       const refused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'

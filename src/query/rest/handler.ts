@@ -1,17 +1,17 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { BadParameters } from '../../grammar/parameters.ts'
-import { type Reply, refusal, send, unanswered } from '../../http/reply.ts'
-import { Gates } from '../../http/request-queue.ts'
-import type { Unread } from '../../http/response-budget.ts'
-import { Rate } from '../../http/token-bucket.ts'
+import { type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
+import { QueryQueues } from '../../http/request-queue.ts'
+import type { ResponseBudget } from '../../http/response-budget.ts'
+import { TokenBucket } from '../../http/token-bucket.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 import { openApi, STREAM } from './openapi.ts'
 import { API, askedBy, restCommands } from './routes.ts'
 import type { Followed } from './watch.ts'
@@ -28,12 +28,12 @@ const REFUSED_EVERY_MS = 60_000
 
 export interface RestParts {
   /** What it rejects with is answered as 503, with its message as the sentence. */
-  show(request: ShowRequest): Promise<Reply>
+  show(request: ShowRequest): Promise<HttpReply>
   /** Whose token this is, on this connection; undefined: nobody's. Rejects if that cannot be known now. */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   readonly log: Log
   /** The same for all through whom this process is asked. */
-  readonly unread: Unread
+  readonly unread: ResponseBudget
   /** Undefined: no answer is followed here. */
   readonly followed?: Followed
 }
@@ -54,21 +54,21 @@ export function restListener(parts: RestParts): RequestListener {
 }
 
 class Refused extends Error {
-  readonly reply: Reply
+  readonly reply: HttpReply
 
   constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
     super(detail)
-    this.reply = refusal(problemOf(status, code, detail), { headers })
+    this.reply = toProblemReply(problemOf(status, code, detail), { headers })
   }
 }
 
 class Door {
   private readonly parts: RestParts
-  private readonly gates = new Gates(QUESTIONS)
-  private readonly rate = new Rate(BURST, PER_SECOND)
+  private readonly gates = new QueryQueues(QUESTIONS)
+  private readonly rate = new TokenBucket(BURST, PER_SECOND)
   private refused = Number.NEGATIVE_INFINITY
   /** Asked for without a token: it is made once. */
-  private document: Reply | undefined
+  private document: HttpReply | undefined
 
   constructor(parts: RestParts) {
     this.parts = parts
@@ -80,14 +80,14 @@ class Door {
       await this.answer(call, response)
     } catch (error) {
       if (response.headersSent) throw error
-      await send(response, notKept(this.refusalOf(error)))
+      await sendReply(response, notKept(this.refusalOf(error)))
     }
   }
 
-  private refusalOf(error: unknown): Reply {
+  private refusalOf(error: unknown): HttpReply {
     if (error instanceof Refused) return error.reply
-    if (error instanceof BadParameters) return refusal(problemOf(400, 'bad-parameter', error.message))
-    return unanswered(error, this.parts.log)
+    if (error instanceof BadParameters) return toProblemReply(problemOf(400, 'bad-parameter', error.message))
+    return toErrorReply(error, this.parts.log)
   }
 
   private async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -103,7 +103,7 @@ class Door {
       return this.parts.unread.send(response, this.document)
     }
     const { name, token } = await this.allowed(call)
-    if (!this.rate.takes(name, performance.now()))
+    if (!this.rate.tryTake(name, performance.now()))
       throw new Refused(
         429,
         'too-many',
@@ -118,7 +118,7 @@ class Door {
       if (call.socket.destroyed) return json({})
       return notKept(await ask())
     }
-    return this.gates.of(request).pass(name, make, async (reply) => {
+    return this.gates.of(request).run(name, make, async (reply) => {
       if (!followed || reply.status !== 200) return this.parts.unread.send(response, reply)
       const isAllowed = async () => (await this.parts.token(token, call.socket)) !== undefined
       followed.begin({ who: name, response, ask, isAllowed }, reply)
@@ -172,11 +172,11 @@ function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
 }
 
 /** What changes from one second to the next is in no cache. */
-const notKept = (reply: Reply): Reply => ({
+const notKept = (reply: HttpReply): HttpReply => ({
   ...reply,
   headers: { 'cache-control': 'no-store', ...reply.headers },
 })
 
-function json(value: object): Reply {
-  return { status: 200, type: 'application/json', body: `${jsonText(value, 2)}\n` }
+function json(value: object): HttpReply {
+  return { status: 200, type: 'application/json', body: `${toSafeJson(value, 2)}\n` }
 }

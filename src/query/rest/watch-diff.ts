@@ -1,4 +1,4 @@
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 
 type Answered = Readonly<Record<string, unknown>>
 
@@ -11,7 +11,7 @@ export function changeOf(before: Answered, after: Answered): Answered {
   return Object.fromEntries(
     [...names].flatMap((name) => {
       const [was, is] = [before[name], after[name]]
-      if (jsonText(was ?? null) === jsonText(is ?? null)) return []
+      if (toSafeJson(was ?? null) === toSafeJson(is ?? null)) return []
       if (!Array.isArray(was ?? []) || !Array.isArray(is ?? [])) return [[name, is ?? null]]
       const [old, now] = [textsOf(was), textsOf(is)]
       return [[name, { gone: beyond(old, now), new: beyond(now, old) }]]
@@ -19,7 +19,7 @@ export function changeOf(before: Answered, after: Answered): Answered {
   )
 }
 
-const textsOf = (list: unknown) => ((list ?? []) as unknown[]).map((one) => jsonText(one))
+const textsOf = (list: unknown) => ((list ?? []) as unknown[]).map((one) => toSafeJson(one))
 
 /** Those of a list that another has not, or not as often. */
 function beyond(all: readonly string[], others: readonly string[]): unknown[] {

@@ -1,11 +1,11 @@
 import type { ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
-import { type Reply, refusal } from '../../http/reply.ts'
-import { TooMany } from '../../http/request-queue.ts'
+import { type HttpReply, toProblemReply } from '../../http/reply.ts'
+import { OverloadedError } from '../../http/request-queue.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { sentenceOf } from '../../platform/log.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 import { changeOf } from './watch-diff.ts'
 
 /** Answers that are followed at a time: by all, and by one. */
@@ -26,7 +26,7 @@ export interface Follower {
   readonly who: string
   readonly response: ServerResponse
   /** The answer of now, in JSON. */
-  ask(): Promise<Reply>
+  ask(): Promise<HttpReply>
   /** Whether it may still be told. Rejects if that cannot be known now. */
   isAllowed(): Promise<boolean>
 }
@@ -50,12 +50,13 @@ export class Followed {
   private isLooking = false
 
   /** Throws TooMany or Declined. @param reply the first answer */
-  begin(follower: Follower, { body }: Reply): void {
+  begin(follower: Follower, { body }: HttpReply): void {
     const { who, response } = follower
     if (typeof body !== 'string' || body.length > LONGEST) throw new Declined(refusals.of('long-to-follow'))
     const its = [...this.all].filter((one) => one.who === who).length
-    if (its >= MOST.each) throw new TooMany(`You follow ${its} answers already.`, AGAIN_S)
-    if (this.all.size >= MOST.all) throw new TooMany(`${MOST.all} answers are followed already.`, AGAIN_S)
+    if (its >= MOST.each) throw new OverloadedError(`You follow ${its} answers already.`, AGAIN_S)
+    if (this.all.size >= MOST.all)
+      throw new OverloadedError(`${MOST.all} answers are followed already.`, AGAIN_S)
     const one: Following = { ...follower, body, told: 0 }
     this.all.add(one)
     response.on('close', () => this.all.delete(one))
@@ -95,16 +96,16 @@ async function news(one: Following): Promise<void> {
 }
 
 /** Undefined: it may not be told any more. */
-async function askedAgain(one: Following): Promise<Reply | undefined> {
+async function askedAgain(one: Following): Promise<HttpReply | undefined> {
   try {
     return (await one.isAllowed()) ? await one.ask() : undefined
   } catch (error) {
-    return refusal(problemOf(503, 'unavailable', sentenceOf(error)))
+    return toProblemReply(problemOf(503, 'unavailable', sentenceOf(error)))
   }
 }
 
 /** Without an event it is a comment, which nobody is told of. */
 function tell(one: Following, event?: 'answer' | 'change' | 'problem', data?: object): void {
-  one.response.write(event ? `event: ${event}\ndata: ${jsonText(data)}\n\n` : ':\n\n')
+  one.response.write(event ? `event: ${event}\ndata: ${toSafeJson(data)}\n\n` : ':\n\n')
   one.told = performance.now()
 }

@@ -1,4 +1,4 @@
-import { type Reply, refusal } from '../../http/reply.ts'
+import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { problemFor } from '../../model/messages/error-http.ts'
 import { Declined } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
@@ -36,7 +36,7 @@ export class LocalCopy {
   }
 
   /** Rejects with a sentence while the store does not answer. */
-  async show(asked: ShowRequest): Promise<Reply> {
+  async show(asked: ShowRequest): Promise<HttpReply> {
     const now = Date.now()
     try {
       const request = await this.own.inTimes(asked)
@@ -46,13 +46,13 @@ export class LocalCopy {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
         body,
-        ...(type === 'text' && notes.length > 0 ? { note: notesText(notes) } : {}),
-        ...(exit !== 0 ? { exit } : notes.some(isUnknown) ? { exit: EXIT.no } : {}),
+        ...(type === 'text' && notes.length > 0 ? { warningText: notesText(notes) } : {}),
+        ...(exit !== 0 ? { exitStatus: exit } : notes.some(isUnknown) ? { exitStatus: EXIT.no } : {}),
       }
     } catch (error) {
       if (!(error instanceof Declined)) throw error
       const judges = questions.get(asked.question)?.judges === true
-      return refusal(problemFor(error), judges ? { exit: EXIT.failed } : {})
+      return toProblemReply(problemFor(error), judges ? { exitStatus: EXIT.failed } : {})
     }
   }
 

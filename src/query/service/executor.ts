@@ -17,8 +17,8 @@ import { tokenIn } from '../../store/settings/api-tokens.ts'
 import { blueprintIn, operatorsChecksIn } from '../../store/settings/checks.ts'
 import { momentIn, momentsIn } from '../../store/settings/named-snapshots.ts'
 import { suppressionsIn } from '../../store/settings/suppressions.ts'
-import { ended } from '../../text/format/punctuate.ts'
-import { isMomentName } from '../../text/parse/time.ts'
+import { ensurePeriod } from '../../text/format/punctuate.ts'
+import { isSnapshotName } from '../../text/parse/time.ts'
 import type { Answer, Sources } from '../core/handler.ts'
 import { Past } from '../core/time-range.ts'
 import { answer } from './registry.ts'
@@ -92,7 +92,7 @@ export class OwnSources {
     const times: Record<string, string> = {}
     for (const name of ['text-time', 'text-endtime']) {
       const word = args[name]
-      if (typeof word !== 'string' || !isMomentName(word)) continue
+      if (typeof word !== 'string' || !isSnapshotName(word)) continue
       const moment = await this.read((opened) => momentIn(opened, word))
       if (moment) times[name] = new Date(moment.time).toISOString()
     }
@@ -120,7 +120,7 @@ async function readable<T>(reading: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof NotConnected)) throw error
     throw new Error(
-      `the Redis of this server cannot be asked: ${ended(error.message)} What is done about it: netq config ts show server config`,
+      `the Redis of this server cannot be asked: ${ensurePeriod(error.message)} What is done about it: netq config ts show server config`,
     )
   }
 }

@@ -1,5 +1,5 @@
 import type { RequestListener } from 'node:http'
-import { SecureDoor, type SecureDoorParts } from '../../http/https-server.ts'
+import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts'
 import { SHOW_PORT } from '../../model/protocol/local-api.ts'
 
 /** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
@@ -14,9 +14,9 @@ export const byPath =
  * @param rest of the REST API
  */
 export function networkDoor(
-  { paths, address, log }: Pick<SecureDoorParts, 'paths' | 'address' | 'log'>,
+  { paths, address, log }: Pick<HttpsServerOptions, 'paths' | 'address' | 'log'>,
   listener: RequestListener,
   rest: RequestListener,
-): SecureDoor {
-  return new SecureDoor({ paths, address, log, port: SHOW_PORT, listener: byPath(listener, rest) })
+): HttpsServer {
+  return new HttpsServer({ paths, address, log, port: SHOW_PORT, listener: byPath(listener, rest) })
 }

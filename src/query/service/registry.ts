@@ -2,8 +2,8 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import type { ownLines } from '../../model/queries/specs.ts'
 import { tables } from '../../tables/index.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import { printable } from '../../text/format/table.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { addressHistoryQuestion, macHistoryQuestion } from '../changes/address-history.ts'
 import { changesQuestion } from '../changes/changes.ts'
 import { diffQuestion } from '../changes/diff.ts'
@@ -62,7 +62,7 @@ export const questions: ReadonlyMap<string, Question> = new Map(
 export async function answer(request: ShowRequest, from: Sources, at: number): Promise<Answer> {
   const question = questions.get(request.question)
   if (!question)
-    throw new Declined(refusals.of('unknown-question', { question: printable(request.question) }))
+    throw new Declined(refusals.of('unknown-question', { question: toPrintable(request.question) }))
   const value = await question.answer(request, from, at)
   if ('text' in value) {
     const { text, ...besides } = value
@@ -71,5 +71,5 @@ export async function answer(request: ShowRequest, from: Sources, at: number): P
   const { json, ...besides } = value
   // Somebody who has typed `json` reads it. Half of a large answer would be indentation.
   const isRead = request.args.json === true && request.inOneLine !== true
-  return { type: 'json', body: `${jsonText(json, isRead ? 4 : undefined)}\n`, ...besides }
+  return { type: 'json', body: `${toSafeJson(json, isRead ? 4 : undefined)}\n`, ...besides }
 }

@@ -1,8 +1,8 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import { whoAsks } from '../../http/connection-limiter.ts'
-import { type Reply, refusal, replyTo, unanswered } from '../../http/reply.ts'
-import { Gates } from '../../http/request-queue.ts'
-import type { Unread } from '../../http/response-budget.ts'
+import { getClientId } from '../../http/connection-limiter.ts'
+import { type HttpReply, negotiateReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
+import { QueryQueues } from '../../http/request-queue.ts'
+import type { ResponseBudget } from '../../http/response-budget.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { questionOfFormer } from '../../model/protocol/legacy-queries.ts'
 import { LONGEST_WORD, type ShowRequest } from '../../model/protocol/local-api.ts'
@@ -23,7 +23,7 @@ const QUESTION_BYTES = 64 * 1024
  * a node, where netqd should be small, fastify would be 13 MB of its 76 (measured).
  */
 export function showListener(parts: ShowParts): RequestListener {
-  const gates = new Gates(QUESTIONS)
+  const gates = new QueryQueues(QUESTIONS)
   return (call, response) => {
     respond(call, response, gates, parts).catch((error: unknown) => {
       // The one who asked has hung up, or half of the answer cannot be had: nobody is left to be told.
@@ -35,19 +35,19 @@ export function showListener(parts: ShowParts): RequestListener {
 
 export interface ShowParts {
   /** What it rejects with is answered as 503, with its message as the sentence. */
-  show(request: ShowRequest): Promise<Reply>
+  show(request: ShowRequest): Promise<HttpReply>
   readonly log: Log
   /** The same for all through whom this process is asked. */
-  readonly unread: Unread
+  readonly unread: ResponseBudget
 }
 
 async function respond(
   call: IncomingMessage,
   response: ServerResponse,
-  gates: Gates,
+  gates: QueryQueues,
   parts: ShowParts,
 ): Promise<void> {
-  const tell = (reply: Reply) => parts.unread.send(response, replyTo(call, reply))
+  const tell = (reply: HttpReply) => parts.unread.send(response, negotiateReply(call, reply))
   const asked = await questionIn(call)
   if ('status' in asked) return tell(asked)
   // A large answer takes seconds to make: who asked is to know that this is at work, and not to ask another
@@ -57,22 +57,22 @@ async function respond(
     return parts.show(asked)
   }
   try {
-    await gates.of(asked).pass(whoAsks(call.socket), make, tell)
+    await gates.of(asked).run(getClientId(call.socket), make, tell)
   } catch (error) {
     if (response.headersSent) throw error
-    await tell(unanswered(error, parts.log))
+    await tell(toErrorReply(error, parts.log))
   }
 }
 
 /** What is asked, or the answer to what is no question. */
-async function questionIn(call: IncomingMessage): Promise<ShowRequest | Reply> {
-  if (call.method !== 'POST') return refusal(problemOf(405, 'only-post', 'netqd takes only POST.'))
+async function questionIn(call: IncomingMessage): Promise<ShowRequest | HttpReply> {
+  if (call.method !== 'POST') return toProblemReply(problemOf(405, 'only-post', 'netqd takes only POST.'))
   if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
   if (call.url !== '/v1/show')
-    return refusal(problemOf(404, 'no-question', 'There is nothing here but /v1/show.'))
+    return toProblemReply(problemOf(404, 'no-question', 'There is nothing here but /v1/show.'))
   const text = await textWithin(call, QUESTION_BYTES)
-  if (text === undefined) return refusal(problemOf(413, 'too-large', 'The question is too long.'))
-  return requestIn(text) ?? refusal(problemOf(400, 'malformed', 'The question is not well formed.'))
+  if (text === undefined) return toProblemReply(problemOf(413, 'too-large', 'The question is too long.'))
+  return requestIn(text) ?? toProblemReply(problemOf(400, 'malformed', 'The question is not well formed.'))
 }
 
 /** The question in a text; undefined if it is none: everybody on the network may ask anything. */

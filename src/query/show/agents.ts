@@ -2,8 +2,8 @@ import { ownLines } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { type Asking, FORGOTTEN_MS } from '../../model/settings/enrollment.ts'
 import { copyNotes } from '../../store/read/staleness.ts'
-import { ago } from '../../text/format/duration.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { statusOf } from '../core/agent-liveness.ts'
 import { agentNotes } from '../core/agent-warnings.ts'
 import { corrected } from '../core/clock-skew.ts'
@@ -62,7 +62,7 @@ export const agentsQuestion: Question = {
     const fits = fitting(asked.hostname)
     const all = await Promise.all([store.agents(fits), store.asking(fits), store.health()])
     const [known, asking, health] = all
-    const agents = known.sort((a, b) => byNature(a.hostname, b.hostname))
+    const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const notes = [
       ...copyNotes(health, at),
       ...hostNotes(agents, asked.hostname, health),
@@ -110,12 +110,12 @@ function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[]
     age(start(agent.info.systemStart, agent), heard),
     age(start(agent.info.agentStart, agent), heard),
     age(agent.initialized, heard),
-    agent.seen > 0 ? ago(now - agent.seen) : '-',
+    agent.seen > 0 ? formatAge(now - agent.seen) : '-',
   ]
 }
 
 /** Nobody counts the seconds of days, and with them three such columns do not fit a terminal. */
-const uptime = (ms: number) => ago(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
+const uptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
 function agentRecord(
   agent: AgentRecord,

@@ -3,8 +3,8 @@ import { namedBy, word } from '../../tables/core/filters.ts'
 import { tableOf } from '../../tables/index.ts'
 import { mac } from '../../tables/l2/mac.ts'
 import { link } from '../../tables/link/link.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { hostMatcher } from '../../text/net/hostname.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { createHostMatcher } from '../../text/net/hostname.ts'
 import type { Asked, Question, Sources } from '../core/handler.ts'
 import { continuations } from '../sql/completion.ts'
 import { views } from '../sql/views.ts'
@@ -28,7 +28,7 @@ export const namesQuestion: Question = {
 async function names({ args, hostname }: Asked, { store: reader, moments }: Sources): Promise<string[]> {
   const [prefix = '', argument] = [word(args, 'prefix'), word(args, 'argument')]
   const beginning = (name: string) => name.startsWith(prefix)
-  const firstOf = (all: readonly string[]) => [...new Set(all)].sort(byNature).slice(0, MOST)
+  const firstOf = (all: readonly string[]) => [...new Set(all)].sort(naturalCompare).slice(0, MOST)
   if (argument === undefined) {
     const agents = await reader.agents(beginning)
     return firstOf(agents.map((agent) => agent.hostname))
@@ -41,7 +41,7 @@ async function names({ args, hostname }: Asked, { store: reader, moments }: Sour
   const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
   const named = namedBy(table, argument)
   if (!named) return []
-  const hosts = await reader.agents(hostname === undefined ? undefined : hostMatcher(hostname))
+  const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))
   const hostnames = hosts.slice(0, HOSTS).map((agent) => agent.hostname)
   // An interface or a VRF without rows in this table is one all the same.
   const also = ['interface', 'vrf'].includes(named.field) && table !== link ? [link] : []

@@ -10,12 +10,12 @@ import { type Usage, usageIn } from '../../stats/rates.ts'
 import { copyNotes, isStale } from '../../store/read/staleness.ts'
 import { nameAsked } from '../../tables/core/filters.ts'
 import { link } from '../../tables/link/link.ts'
-import { ago } from '../../text/format/duration.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { textTable } from '../../text/format/table.ts'
-import { amount } from '../../text/format/units.ts'
-import { hostMatcher } from '../../text/net/hostname.ts'
-import { isPattern } from '../../text/parse/glob.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
+import { createHostMatcher } from '../../text/net/hostname.ts'
+import { isGlobPattern } from '../../text/parse/glob.ts'
 import { type AnswerValue, type Asked, type Question, type Sources, unknownHost } from '../core/handler.ts'
 import { number, numberOrNull, seconds, text } from '../core/json-schema.ts'
 import { unknownNotes } from '../core/not-found-warnings.ts'
@@ -31,13 +31,13 @@ type Column = readonly [head: string, cell: (usage: Usage) => string]
 const total = (counter: Counter) => (usage: Usage) => String(usage.totals[counter])
 const rate = (counter: Counter) => (usage: Usage) => {
   const bits = perSecond(usage, usage.totals[counter] * 8)
-  return bits === null ? '-' : amount(bits, 'bit/s')
+  return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
 }
 const name: readonly Column[] = [
   ['Hostname', ({ hostname }) => hostname],
   ['Interface', (usage) => usage.interface],
 ]
-const over: Column = ['Over', ({ from, to }) => ago(to - from)]
+const over: Column = ['Over', ({ from, to }) => formatAge(to - from)]
 const traffic: readonly Column[] = [
   ...name,
   ['RX Rate', rate('rx_bytes')],
@@ -93,19 +93,19 @@ async function showInterfaceStats(
   now: number,
 ): Promise<AnswerValue> {
   const range = rangeOf(args, now)
-  const fits = hostMatcher(hostname ?? '*')
+  const fits = createHostMatcher(hostname ?? '*')
   const [agents, health, end] = await Promise.all([reader.agents(fits), reader.health(), reader.statsEnd()])
   const port = args.interface
   const asked = {
     ...(agents.length === 1 ? { hostname: agents[0]!.hostname } : {}),
-    ...(typeof port === 'string' && !isPattern(port) ? { interface: port } : {}),
+    ...(typeof port === 'string' && !isGlobPattern(port) ? { interface: port } : {}),
   }
   const { found, upTo } = await read(statistics, range, asked)
   const portFits = nameAsked(args, 'interface')
   const hostnames = new Set(agents.map(({ hostname }) => hostname))
   const usages = found
     .filter((usage) => hostnames.has(usage.hostname) && portFits(usage.interface))
-    .sort((a, b) => byNature(a.hostname, b.hostname) || byNature(a.interface, b.interface))
+    .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
   // An interface is there without samples too, if the table of links has it.
   const links = async () => (await reader.rows([link.name], [...hostnames])).flat()
   const unknown =
@@ -121,7 +121,7 @@ async function showInterfaceStats(
   const columns = args.errors === true ? troubles : traffic
   const heads = columns.map(([head]) => head)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
-  return { text: `Matching interface-stats records:\n${textTable(heads, cells)}`, notes: known }
+  return { text: `Matching interface-stats records:\n${formatTable(heads, cells)}`, notes: known }
 }
 
 function rangeOf(args: Asked['args'], now: number): { from: number; to: number } {

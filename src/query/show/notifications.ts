@@ -1,7 +1,7 @@
 import { SEVERITIES, type SentRecord } from '../../model/events/notifications.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { copyNotes } from '../../store/read/staleness.ts'
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { answerOf, fitting, type Question } from '../core/handler.ts'
 import { flag, number, oneOf, seconds, text } from '../core/json-schema.ts'
 import type { Listing } from '../core/result-table.ts'
@@ -52,7 +52,7 @@ function notificationsListing(
     heads,
     cells: () =>
       wanted.map(({ time, integration, filter, outcome, tries, problem, event }) => [
-        ago(now - time),
+        formatAge(now - time),
         integration,
         filter,
         problem === undefined ? outcome : `${outcome}: ${problem}`,

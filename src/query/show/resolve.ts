@@ -5,9 +5,9 @@ import { nameAsked, vlanArgument, word } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { address } from '../../tables/l3/address.ts'
 import { link } from '../../tables/link/link.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { canonicalIp } from '../../text/net/ip.ts'
-import { has } from '../../text/parse/ranges.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { normalizeIp } from '../../text/net/ip.ts'
+import { isInRanges } from '../../text/parse/ranges.ts'
 import { agentNotes } from '../core/agent-warnings.ts'
 import { Missing } from '../core/collection-warnings.ts'
 import { answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
@@ -25,7 +25,7 @@ export const ownersQuestion: Question = {
   },
   async answer(asked, { store }, at) {
     const [agents, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
-    const hostnames = agents.map(({ hostname }) => hostname).sort(byNature)
+    const hostnames = agents.map(({ hostname }) => hostname).sort(naturalCompare)
     const inVrf = nameAsked(asked.args, 'vrf')
     const missing = new Missing()
     const [addresses = [], links = []] = await store.rows([address.name, link.name], hostnames, missing.tell)
@@ -35,7 +35,7 @@ export const ownersQuestion: Question = {
     const asking = vlan === undefined ? ofVrf : ofVrf.filter(inVlan(vlan, links))
     const owners = Map.groupBy(asking, addressOf)
     const found = [...new Set((word(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
-      (owners.get(canonicalIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
+      (owners.get(normalizeIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
         ...{ address: one, hostname, interface: String(row.interface), vrf: String(row.vrf) },
       })),
     )
@@ -62,7 +62,7 @@ export const ownersQuestion: Question = {
 function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) => boolean {
   const placeOf = ({ hostname, row }: StoredRow, field = 'interface') => `${hostname} ${row[field]}`
   const having = links.filter(
-    ({ row }) => row.pvid === vlan || (Array.isArray(row.vlans) && has(row.vlans, vlan)),
+    ({ row }) => row.pvid === vlan || (Array.isArray(row.vlans) && isInRanges(row.vlans, vlan)),
   )
   const places = new Set(having.map((one) => placeOf(one)))
   for (const one of links)

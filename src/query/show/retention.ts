@@ -4,9 +4,9 @@ import { ownLines } from '../../model/queries/specs.ts'
 import { GB, pastBytes, pastDays } from '../../model/settings/limits.ts'
 import { ageNotes } from '../../store/read/staleness.ts'
 import { shownAs, shownNames } from '../../tables/index.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { binaryAmount } from '../../text/format/units.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { formatBytes } from '../../text/format/units.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { answerOf, fitting, type Question, unknownHost } from '../core/handler.ts'
 import { number, numberOrNull, seconds, text } from '../core/json-schema.ts'
 
@@ -51,8 +51,8 @@ export const retentionQuestion: Question = {
         tables.map(({ table, days, gigabytes, since, bytes, bytesPerDay }) => [
           table,
           `${days}d${gigabytes === null ? '' : `, ${gigabytes} GB`}`,
-          ...[isoSecond(since * 1000), binaryAmount(bytes)],
-          bytesPerDay === null ? '-' : binaryAmount(bytesPerDay),
+          ...[formatIsoSeconds(since * 1000), formatBytes(bytes)],
+          bytesPerDay === null ? '-' : formatBytes(bytesPerDay),
         ]),
       records: () => tables,
     }
@@ -84,19 +84,19 @@ export const pastQuestion: Question = {
         since: Math.max(begin, since.get(hostname) ?? 0),
         bytes: size,
       }))
-      .sort((a, b) => b.bytes - a.bytes || byNature(a.hostname, b.hostname))
+      .sort((a, b) => b.bytes - a.bytes || naturalCompare(a.hostname, b.hostname))
     const known = [
       notes.of('past-kept', {
-        time: isoSecond(begin),
+        time: formatIsoSeconds(begin),
         days,
-        size: binaryAmount(bytes),
-        growth: now - begin < SHORT_MS ? '' : binaryAmount((bytes * DAY_MS) / (now - begin)),
-        most: binaryAmount(most),
+        size: formatBytes(bytes),
+        growth: now - begin < SHORT_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
+        most: formatBytes(most),
       }),
       ...file
         .unknown()
         .map(({ from, until, why }) =>
-          notes.of('changes-unknown', { from: isoSecond(from), until: isoSecond(until), why }),
+          notes.of('changes-unknown', { from: formatIsoSeconds(from), until: formatIsoSeconds(until), why }),
         ),
       ...ageNotes(await past.at(now, now).health(), now),
       ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
@@ -105,7 +105,7 @@ export const pastQuestion: Question = {
       name: 'past',
       count: hosts.length,
       heads: ['Hostname', 'Kept Since', 'Size'],
-      cells: () => hosts.map((one) => [one.hostname, isoSecond(one.since), binaryAmount(one.bytes)]),
+      cells: () => hosts.map((one) => [one.hostname, formatIsoSeconds(one.since), formatBytes(one.bytes)]),
       records: () => hosts.map((one) => ({ ...one, since: one.since / 1000 })),
     }
     return answerOf(listing, asked, known, { ...NOTHING, markerTime: now }, now)

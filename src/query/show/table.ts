@@ -6,8 +6,8 @@ import { copyNotes } from '../../store/read/staleness.ts'
 import { keyOf, type Show, type StoredRow, type Table, viewOf } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { link } from '../../tables/link/link.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { printable } from '../../text/format/table.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { type Asks, changeFields, changesAnswer } from '../changes/table-changes.ts'
 import { agentNotes } from '../core/agent-warnings.ts'
 import { leftOutNotes, Missing, unreadableNotes, unreadableOf } from '../core/collection-warnings.ts'
@@ -35,7 +35,7 @@ export function questionAbout(table: Table, show: Show): Question {
       }
       const { store } = from
       const [known, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
-      const agents = known.sort((a, b) => byNature(a.hostname, b.hostname))
+      const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
       const unreadable = unreadableOf(agents, shownAs(table.name))
       const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
       const notes = [
@@ -59,7 +59,7 @@ function filterOf(show: Show, { args }: Asked): Filter {
   try {
     return show.filter?.(args) ?? (() => true)
   } catch (error) {
-    throw new Declined(refusals.of('bad-argument', { problem: printable(sentenceOf(error)) }))
+    throw new Declined(refusals.of('bad-argument', { problem: toPrintable(sentenceOf(error)) }))
   }
 }
 

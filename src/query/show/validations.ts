@@ -5,9 +5,9 @@ import { ownLines } from '../../model/queries/specs.ts'
 import type { Scheduled } from '../../model/settings/validation.ts'
 import { ageNotes, copyNotes } from '../../store/read/staleness.ts'
 import { nameAsked, word } from '../../tables/core/filters.ts'
-import { ago } from '../../text/format/duration.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { globMatcher } from '../../text/parse/glob.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { compileGlob } from '../../text/parse/glob.ts'
 import { MOST, notKept, sinceYesterday, timesOf, WITHIN_MS } from '../changes/range.ts'
 import { VERDICTS } from '../checks/handler.ts'
 import { answerOf, type Question } from '../core/handler.ts'
@@ -36,7 +36,7 @@ export const validationQuestion: Question = {
     const name = word(asked.args, 'name')
     const isWanted = nameAsked(asked.args, 'name')
     const wanted = all.filter((one) => isWanted(one.name))
-    const sorted = [...wanted].sort((a, b) => byNature(a.name, b.name))
+    const sorted = [...wanted].sort((a, b) => naturalCompare(a.name, b.name))
     const unknown = wanted.length > 0 ? [] : unknownName(name, all)
     const listing = { name: 'validation', count: wanted.length, ...rowsOf(sorted, at) }
     return answerOf(listing, asked, [...copyNotes(health, at), ...unknown], health, at)
@@ -79,8 +79,8 @@ export const validationHistoryQuestion: Question = {
 
 /** What to say where nothing is called so. */
 function unknownName(name: string | undefined, all: readonly Scheduled[]): Note[] {
-  const instead = all.map((one) => one.name).sort(byNature)
-  return name === undefined || instead.some(globMatcher(name))
+  const instead = all.map((one) => one.name).sort(naturalCompare)
+  return name === undefined || instead.some(compileGlob(name))
     ? []
     : [notes.of('no-validation', { name, instead })]
 }
@@ -93,10 +93,10 @@ function rowsOf(all: readonly Scheduled[], at: number): Pick<Listing, 'heads' | 
         if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'it was not made yet']
         const { verdict, judged, failed, unknown, since, what = '-' } = result
         return [
-          ...[name, check, verdict, `${ago(at - result.at)} ago`],
+          ...[name, check, verdict, `${formatAge(at - result.at)} ago`],
           ...[judged, failed, unknown].map(String),
           // Since it was made last nobody has looked.
-          ...[since === undefined ? '-' : ago(result.at - since), what],
+          ...[since === undefined ? '-' : formatAge(result.at - since), what],
         ]
       }),
     records: () =>

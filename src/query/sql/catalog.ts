@@ -3,7 +3,7 @@ import { ownLines } from '../../model/queries/specs.ts'
 import { cellOf } from '../../tables/core/columns.ts'
 import { word } from '../../tables/core/filters.ts'
 import type { Value } from '../../tables/core/table.ts'
-import { printable } from '../../text/format/table.ts'
+import { toPrintable } from '../../text/format/table.ts'
 import { answerOf, type Question } from '../core/handler.ts'
 import { flag, type Schema, text } from '../core/json-schema.ts'
 import type { Listing } from '../core/result-table.ts'
@@ -47,7 +47,7 @@ export const queryFieldsQuestion: Question = {
   async answer(asked, _, now) {
     const name = word(asked.args, 'table') ?? ''
     const view = views.find((one) => one.name === nameHere(name))
-    if (!view) throw new Declined(refusals.of('no-table', { table: printable(name) }))
+    if (!view) throw new Declined(refusals.of('no-table', { table: toPrintable(name) }))
     const all = Object.entries(view.fields).map(([field, type]) => ({
       field,
       type,

@@ -1,5 +1,5 @@
 import { constants, DatabaseSync, type StatementSync } from 'node:sqlite'
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 import { DECLARED, type Value } from './types.ts'
 import type { Fields } from './views.ts'
 
@@ -54,7 +54,7 @@ const ALLOWED: ReadonlySet<number> = new Set([
  * @param next the next line that is sent; undefined: there is none any more
  */
 export function answerQuery(next: () => string | undefined, tell: (line: string) => void): void {
-  const say = (said: Said) => tell(`${jsonText(said)}\n`)
+  const say = (said: Said) => tell(`${toSafeJson(said)}\n`)
   const first = next()
   if (first === undefined) return
   try {

@@ -4,7 +4,7 @@ import { ownLines } from '../../model/queries/specs.ts'
 import type { QueryColumn } from '../../model/queries/sql-column.ts'
 import { cellOf } from '../../tables/core/columns.ts'
 import { word } from '../../tables/core/filters.ts'
-import { clipped, printable } from '../../text/format/table.ts'
+import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import { answerOf, type Question } from '../core/handler.ts'
 import { oneOf, text } from '../core/json-schema.ts'
 import type { Listing } from '../core/result-table.ts'
@@ -42,7 +42,9 @@ export const queryQuestion: Question = {
     const found = await answered(typed).catch((error: unknown) => {
       const sql = sqlOf(typed)
       if (!namesUnknown(error) || sql === typed) throw error
-      readAs.push(allNotes.of('read-as-netql', { sql: clipped(printable(sql.replace(/\s+/g, ' ')), 500) }))
+      readAs.push(
+        allNotes.of('read-as-netql', { sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500) }),
+      )
       return answered(sql)
     })
     const { health, unreadable, isCut } = about!
@@ -103,5 +105,5 @@ function distinctNames(columns: readonly string[]): string[] {
 function csvOf({ columns, rows }: Found): string {
   const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const lines = [columns, ...rows.map((row) => row.map(cellOf))]
-  return lines.map((cells) => `${cells.map((cell) => cellIn(printable(cell))).join(',')}\n`).join('')
+  return lines.map((cells) => `${cells.map((cell) => cellIn(toPrintable(cell))).join(',')}\n`).join('')
 }

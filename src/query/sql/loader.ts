@@ -5,7 +5,7 @@ import { ageNotes, copyNotes } from '../../store/read/staleness.ts'
 import { storedRow } from '../../store/read/stored-row.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
-import { isoMillisecond } from '../../text/parse/time.ts'
+import { formatIsoMillis } from '../../text/parse/time.ts'
 import { changedIn, knownLately } from '../changes/range.ts'
 import { dbState } from '../changes/table-changes.ts'
 import { statusOf } from '../core/agent-liveness.ts'
@@ -134,7 +134,7 @@ export class Loading {
 
 /** A time as SQL computes with it; null: there was none, or what a host has sent is none. */
 function timeOf(ms: number): string | null {
-  return ms > 0 && ms < 8.64e15 ? isoMillisecond(ms) : null
+  return ms > 0 && ms < 8.64e15 ? formatIsoMillis(ms) : null
 }
 
 function rowWith(fields: readonly string[]): (stored: StoredRow) => unknown[] {

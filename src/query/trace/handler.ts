@@ -4,7 +4,7 @@ import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { copyNotes } from '../../store/read/staleness.ts'
 import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
-import { canonicalIp, isRouted, parsePrefix } from '../../text/net/ip.ts'
+import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { Evidence } from '../checks/engine/snapshot.ts'
 import { type Asked, fitting, hostNotes, type Question } from '../core/handler.ts'
 import {
@@ -61,10 +61,10 @@ export const traceQuestion: Question = {
 
 function wayOf({ args }: Asked): Way {
   const [from, vrf, mac] = [word(args, 'source') ?? '', word(args, 'vrf'), macArgument(args)]
-  const ip = canonicalIp(word(args, 'ip') ?? '')
+  const ip = normalizeIp(word(args, 'ip') ?? '')
   const address = parsePrefix(ip)
   if (mac === undefined && !address) throw new Declined(refusals.of('no-ip', { word: ip }))
-  if (address && !isRouted(address)) throw new Declined(refusals.of('not-routed', { ip }))
+  if (address && !isRoutable(address)) throw new Declined(refusals.of('not-routed', { ip }))
   const to = mac === undefined ? { ip } : { mac, vlan: vlanArgument(args)! }
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
 }

@@ -1,7 +1,7 @@
 import { mac } from '../../tables/l2/mac.ts'
 import { vxlan } from '../../tables/l2/vxlan.ts'
 import { link } from '../../tables/link/link.ts'
-import { has } from '../../text/parse/ranges.ts'
+import { isInRanges } from '../../text/parse/ranges.ts'
 import { dropped, drops, gaps, open, remarked, remarks } from './dispositions.ts'
 import { entering, here, noted, type Path, seenAt, type Trail, through, type Ways } from './path.ts'
 import type { Link, Network, Port } from './snapshot.ts'
@@ -111,7 +111,7 @@ export class Bridging {
     const { hostname } = here(trail)
     const port = this.network.links(hostname).get(name)
     const isAware = this.network.isAware(hostname, port?.master)
-    if (port && vlan !== null && isAware && !has(port.vlans, vlan))
+    if (port && vlan !== null && isAware && !isInRanges(port.vlans, vlan))
       yield dropped(trail, drops.of('vlan-missing', { hostname, interface: name, vlan }))
     // The VLAN of untagged frames is untagged on its way out, too.
     else yield* this.leave(name, vlan === port?.pvid ? null : vlan, frame, trail)
@@ -137,7 +137,7 @@ export class Bridging {
         port.name !== from &&
         port.isUp &&
         !this.network.isBlocked(hostname, port.name) &&
-        (vlan === null || !isAware || has(port.vlans, vlan)),
+        (vlan === null || !isAware || isInRanges(port.vlans, vlan)),
     )
     const next = remarked(trail, remarks.of('flooded', facts))
     const reached: Reached[] = []
@@ -234,7 +234,7 @@ export class Bridging {
     else if (master?.type === 'bridge') {
       const isAware = this.network.isAware(hostname, master.name)
       const vlan = isAware ? (tag ?? port.pvid) : tag
-      if (isAware && (vlan === null || !has(port.vlans, vlan)))
+      if (isAware && (vlan === null || !isInRanges(port.vlans, vlan)))
         yield dropped(trail, drops.of('vlan-missing', { ...place, ...(vlan === null ? {} : { vlan }) }))
       else yield* this.bridged(master, vlan, port.name, frame, trail)
     } else if (tag !== null) yield dropped(trail, drops.of('vlan-missing', { ...place, vlan: tag }))

@@ -1,4 +1,4 @@
-import { textTable } from '../../text/format/table.ts'
+import { formatTable } from '../../text/format/table.ts'
 import { type Hop, here, mtuOf, type Path } from './path.ts'
 import type { Traced } from './trace.ts'
 
@@ -104,7 +104,7 @@ function detailed(paths: readonly Path[]): string {
     end.verdict === 'delivered' ? [] : [`Path ${i + 1} is ${WORDS[end.verdict]}: ${end.why.sentence}\n`],
   )
   return [
-    textTable(['Id', 'Hop', ...told.map(([head]) => head)], rows),
+    formatTable(['Id', 'Hop', ...told.map(([head]) => head)], rows),
     ...(ends.length > 0 ? ['\n', ...ends] : []),
   ].join('')
 }

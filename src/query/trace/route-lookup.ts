@@ -1,6 +1,6 @@
 import type { Row } from '../../tables/core/table.ts'
 import { type Nexthop, nexthopIn, prefixInKey } from '../../tables/l3/route.ts'
-import { covers, firstIn, type Prefix, parsePrefix } from '../../text/net/ip.ts'
+import { containsPrefix, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 /** The route that the kernel takes to an address. */
 export interface Route {
@@ -16,14 +16,14 @@ export interface Route {
  * lowest metric. A VRF in which there is nothing, not even a route to nowhere, leaves it to the default one:
  * so the rules are that the kernel makes with the first VRF.
  */
-export function routeTo(rows: readonly Row[], vrf: string, ip: Prefix): Route | undefined {
+export function routeTo(rows: readonly Row[], vrf: string, ip: IpPrefix): Route | undefined {
   const separator = ip.version === 4 ? '.' : ':'
   const fitting = rows.flatMap((row) => {
     const text = String(row.prefix)
     if (row.vrf !== vrf || !text.includes(separator)) return []
     // One for packets of certain sources alone, `::/0 from fd00::/64`, is no prefix.
     const prefix = parsePrefix(text)
-    if (!prefix || !covers(prefix, ip)) return []
+    if (!prefix || !containsPrefix(prefix, ip)) return []
     const ways = waysOf(row)
     return ways ? [{ row, length: prefix.length, ways }] : []
   })
@@ -52,19 +52,19 @@ export function leadingTo(ips: Iterable<string>): (key: string) => boolean {
 }
 
 /** Whether a prefix has one of these addresses: the first that does not come before all of its own. */
-function isIn(prefix: Prefix | undefined, sorted: readonly Prefix[]): boolean {
+function isIn(prefix: IpPrefix | undefined, sorted: readonly IpPrefix[]): boolean {
   if (!prefix) return false
-  const lowest = { ...prefix, bits: firstIn(prefix) }
+  const lowest = { ...prefix, bits: toNetworkAddress(prefix) }
   let [from, to] = [0, sorted.length]
   while (from < to) {
     const middle = (from + to) >> 1
     if (inOrder(sorted[middle]!, lowest) < 0) from = middle + 1
     else to = middle
   }
-  return from < sorted.length && covers(prefix, sorted[from]!)
+  return from < sorted.length && containsPrefix(prefix, sorted[from]!)
 }
 
-function inOrder(a: Prefix, b: Prefix): number {
+function inOrder(a: IpPrefix, b: IpPrefix): number {
   if (a.version !== b.version) return a.version - b.version
   return a.bits < b.bits ? -1 : a.bits > b.bits ? 1 : 0
 }

@@ -1,9 +1,9 @@
 import { mac } from '../../tables/l2/mac.ts'
 import { address } from '../../tables/l3/address.ts'
 import { link } from '../../tables/link/link.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
-import { canonicalIp, parsePrefix } from '../../text/net/ip.ts'
-import { has } from '../../text/parse/ranges.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { isInRanges } from '../../text/parse/ranges.ts'
 import { fewOf } from '../checks/engine/consistency.ts'
 import { type Gap, gaps, open, remarked, remarks } from './dispositions.ts'
 import { type Path, startAt, type Trail } from './path.ts'
@@ -26,7 +26,7 @@ export function senderOf(network: Network, from: string, version: 4 | 6 | undefi
   const { hostnames, ips } = network.withMac(from.toLowerCase())
   const fitting = ips.filter((ip) => parsePrefix(ip)?.version === (version ?? 4) && !isLinkLocal(ip))
   const isNode = fitting.length === 0 || (version === undefined && hostnames.length === 1)
-  const senders = [...(isNode ? hostnames : fitting)].sort(byNature)
+  const senders = [...(isNode ? hostnames : fitting)].sort(naturalCompare)
   if (senders.length === 1) return senders[0]!
   const several = gaps.of('several-sources', { mac: from, senders: fewOf(senders) })
   return open(startAt(from), senders.length > 1 ? several : gaps.of('no-source', { ip: from }))
@@ -47,7 +47,7 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
     if (!isThere) return unknown(gaps.of('no-vrf', { hostname, vrf }))
     return [{ trail: startAt(hostname), hostname, vrf: vrf ?? 'default' }]
   }
-  const ip = canonicalIp(from)
+  const ip = normalizeIp(from)
   const vrfOf = (port: { hostname: string; interface: string }) =>
     network.gap(port.hostname, link) ? undefined : network.links(port.hostname).get(port.interface)?.vrf
   const starts = (
@@ -102,7 +102,7 @@ export function addressOf(network: Network, { hostname, vrf }: Start, out: strin
   })
   const on = (name: string | null) => rows.filter((row) => row.interface === name)
   const [those = rows] = [on(out), on('lo')].filter((some) => some.length > 0)
-  const [lowest] = those.map((row) => String(row.address)).sort(byNature)
+  const [lowest] = those.map((row) => String(row.address)).sort(naturalCompare)
   return lowest?.split('/')[0]
 }
 
@@ -124,7 +124,7 @@ export function interfacesIn(
   if (own) return [{ out: own, tag: null }]
   const bridges = links.filter(({ type }) => type === 'bridge')
   const aware = bridges.filter(({ name }) =>
-    links.some((port) => (port.name === name || port.master === name) && has(port.vlans, vlan)),
+    links.some((port) => (port.name === name || port.master === name) && isInRanges(port.vlans, vlan)),
   )
   if (aware.length > 0) return aware.map((out) => ({ out, tag: vlan }))
   const knowing = network.gap(hostname, mac)

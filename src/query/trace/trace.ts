@@ -1,5 +1,5 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import { canonicalIp, parsePrefix } from '../../text/net/ip.ts'
+import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { LONGEST_MS, MOST_MS, workedMs } from './budget.ts'
 import { gaps, open, remarked, remarks } from './dispositions.ts'
 import { Walk } from './l3-forwarding.ts'
@@ -85,7 +85,7 @@ function* pathsOf(network: Network, { from, to, vrf, hostnames }: Way): Ways {
   const walk = new Walk(network)
   for (const start of starts) {
     if (hostnames && !hostnames.includes(start.hostname)) continue
-    if ('ip' in to) yield* walk.routed(start.vrf, canonicalIp(to.ip), start.trail)
+    if ('ip' in to) yield* walk.routed(start.vrf, normalizeIp(to.ip), start.trail)
     else yield* bridgedFrom(network, walk, start, to)
   }
 }

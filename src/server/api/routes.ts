@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { validateServers } from '../../config/servers.ts'
-import { withoutSchemas } from '../../http/fastify-options.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import { type Checked, checkOutput } from '../../model/cluster/health.ts'
 import { exitOf, problemForOperator, wellFormed } from '../../model/messages/error-http.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
@@ -28,7 +28,7 @@ import { questions } from '../../model/protocol/peer.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestBackup } from '../../store/history-backup.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
 import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
 import { backupsJson, backupsText } from '../backup/render.ts'
 import { historyJson, historyText, masterChanges } from '../control/observe/failover-history.ts'
@@ -71,14 +71,14 @@ export interface ApiParts extends Shown {
 
 /** What `netq config ts ...` asks of cts-auth, on its unix socket. */
 export function configurationApi(parts: ApiParts): FastifyInstance {
-  const server = fastify({ ...withoutSchemas, bodyLimit: 64 * 1024, forceCloseConnections: true })
+  const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
   const decline = (reply: FastifyReply, error: unknown) => {
     const problem = problemForOperator(error)
     const exit = exitOf(problem)
     if (exit !== undefined) reply.header(EXIT_HEADER, exit)
     return reply.code(problem.status).type(PROBLEM_TYPE).send(problem)
   }
-  server.setReplySerializer((answer) => jsonText(answer))
+  server.setReplySerializer((answer) => toSafeJson(answer))
   server.setErrorHandler(async (error, _call, reply) => decline(reply, error))
   server.setNotFoundHandler(async ({ method, url }, reply) =>
     decline(reply, new Declined(refusals.of('no-question', { method, path: url }))),
@@ -201,7 +201,7 @@ function streamed(
   const json = asked?.json === true
   const stream = new PassThrough()
   const line = (text: string) => stream.writable && stream.write(`${text}\n`)
-  const say: Say = (step) => line(json ? jsonText(steps.json(step)) : steps.words(step))
+  const say: Say = (step) => line(json ? toSafeJson(steps.json(step)) : steps.words(step))
   run(say, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
       if (error instanceof Declined) {

@@ -8,8 +8,8 @@ import { lockFolder } from '../../platform/lock.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { openAsReader } from '../../store/client/local-connection.ts'
-import { count } from '../../text/format/plural.ts'
-import { amount } from '../../text/format/units.ts'
+import { pluralize } from '../../text/format/plural.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 import { type BackupFile, backupName, backupsOf, type Role } from './files.ts'
 import { makeRoom, outdated } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
@@ -73,14 +73,14 @@ async function make(parts: BackupParts, store: Redis, role: Role): Promise<Backu
     ...{ paths, store, prefix: secrets.prefix, target: fresh },
     async reserveSpace(needs) {
       const removed = await makeRoom(needs, backupsOf(paths))
-      if (removed.length > 0) log.warning(`removed ${count(removed.length, 'old backup')} to make room`)
+      if (removed.length > 0) log.warning(`removed ${pluralize(removed.length, 'old backup')} to make room`)
     },
   })
   publish(paths, fresh, name, log)
   const bytes = statSync(join(paths.backup, name)).size
   for (const { path } of outdated(backupsOf(paths), settings, Date.now())) rmSync(path, { force: true })
   log.info(
-    `made ${name}: ${amount(bytes, 'B')} of ${amount(uncompressedBytes, 'B')}, ${count(agents, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${method}`,
+    `made ${name}: ${formatSiUnits(bytes, 'B')} of ${formatSiUnits(uncompressedBytes, 'B')}, ${pluralize(agents, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${method}`,
   )
   return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
 }

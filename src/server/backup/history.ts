@@ -20,7 +20,7 @@ import {
   readCompleteBackup,
   sumBytes,
 } from '../../store/history-backup.ts'
-import { amount } from '../../text/format/units.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 import { roomIn } from './disk-space.ts'
 
 /** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
@@ -95,8 +95,8 @@ export async function stageHistory(
   const spareBytes = await roomIn(directory)
   if (spareBytes < neededBytes) {
     throw new Error(
-      `Restoring the history needs ${amount(neededBytes, 'B')} on the disk of ${directory}, which has ` +
-        `${amount(Math.max(0, spareBytes), 'B')} to spare. Free space there`,
+      `Restoring the history needs ${formatSiUnits(neededBytes, 'B')} on the disk of ${directory}, which has ` +
+        `${formatSiUnits(Math.max(0, spareBytes), 'B')} to spare. Free space there`,
     )
   }
   for (const [index, backup] of backups.entries()) {

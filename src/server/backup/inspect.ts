@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { FORMAT, keysUnder } from '../../store/client/keys.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 
 /** What is in a store, as far as two copies of it can be compared by it. */
 export interface Contents {
@@ -84,7 +84,7 @@ export function differenceOf(copy: Contents, before: Contents, after: Contents):
   if (!within(copy.marker, before.marker, after.marker))
     return `its mark is ${copy.marker}, not that of the store`
   if (!within(copy.applied, before.applied, after.applied))
-    return `it has ${count(copy.applied, 'batch', 'batches')}, and the store had ${before.applied} to ${after.applied}`
+    return `it has ${pluralize(copy.applied, 'batch', 'batches')}, and the store had ${before.applied} to ${after.applied}`
   for (const [host, mark] of before.marks) {
     if (!within(copy.marks.get(host) ?? -1, mark, after.marks.get(host) ?? mark))
       return `it has ${copy.marks.get(host) ?? 'none'} as the last batch of ${host}, and the store had ${mark}`

@@ -1,8 +1,8 @@
 import { type HistoryBackup, sumBytes } from '../../store/history-backup.ts'
-import { ago } from '../../text/format/duration.ts'
-import { textTable } from '../../text/format/table.ts'
-import { amount } from '../../text/format/units.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatAge } from '../../text/format/duration.ts'
+import { formatTable } from '../../text/format/table.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { BackupFile } from './files.ts'
 
 export interface BackupsShown {
@@ -18,23 +18,23 @@ export interface BackupsShown {
 export function backupsText({ made, aside, history, restored }: BackupsShown, now: number): string {
   const line = (why: string) => (file: BackupFile) => [
     file.path,
-    `${ago(now - file.time)} ago`,
+    `${formatAge(now - file.time)} ago`,
     file.role,
-    amount(file.bytes, 'B'),
+    formatSiUnits(file.bytes, 'B'),
     why,
   ]
   const lines = [...made.map(line('backup')), ...aside.map(line('before a restore'))]
-  const table = textTable(['File', 'Made', 'On The', 'Size', 'Why'], lines)
+  const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], lines)
   const none = 'There are no backups on this server. To make one: netq config ts backup\n'
-  const last = restored ? `\nRestored ${ago(now - restored.time)} ago: ${restored.name}\n` : ''
+  const last = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
   return (lines.length > 0 ? table + formatHistoryBackup(history, now) : none) + last
 }
 
 function formatHistoryBackup(history: HistoryBackup | undefined, now: number): string {
   if (!history) return '\nHistory: not backed up\n'
   const { createdMs, beginMs, untilMs, files } = history.manifest
-  const range = `${isoSecond(beginMs)} to ${isoSecond(untilMs)}`
-  return `\nHistory: ${range}, ${amount(sumBytes(files), 'B')}, backed up ${ago(now - createdMs)} ago in ${history.directory}\n`
+  const range = `${formatIsoSeconds(beginMs)} to ${formatIsoSeconds(untilMs)}`
+  return `\nHistory: ${range}, ${formatSiUnits(sumBytes(files), 'B')}, backed up ${formatAge(now - createdMs)} ago in ${history.directory}\n`
 }
 
 /** The JSON of the same: times are seconds since the epoch. */

@@ -1,6 +1,6 @@
 import { rmSync, statSync } from 'node:fs'
 import type { BackupSettings } from '../../config/netq-yml.ts'
-import { amount } from '../../text/format/units.ts'
+import { formatSiUnits } from '../../text/format/units.ts'
 import { roomIn } from './disk-space.ts'
 import type { BackupFile } from './files.ts'
 
@@ -44,7 +44,7 @@ export async function makeRoom(
     }
     if (free + freed < needed) {
       throw new Error(
-        `there is no room for a backup: it takes up to ${amount(needed, 'B')} on the disk of ${folder}, which has ${amount(Math.max(0, free), 'B')} to spare. Nothing was changed; make room there`,
+        `there is no room for a backup: it takes up to ${formatSiUnits(needed, 'B')} on the disk of ${folder}, which has ${formatSiUnits(Math.max(0, free), 'B')} to spare. Nothing was changed; make room there`,
       )
     }
   }

@@ -1,10 +1,10 @@
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
-import { LOOK_FOR_SLOW_MS, sharePlaces } from '../../http/connection-limiter.ts'
-import { withoutSchemas } from '../../http/fastify-options.ts'
+import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { PastFigures } from '../../model/protocol/history-stats.ts'
 import { MARK_STALE_MS } from '../../store/client/replica-lag.ts'
-import { jsonText } from '../../text/format/safe-json.ts'
-import { parseSpan, SPANS } from '../../text/parse/time.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
 import { EXPOSITION_TYPE, exposition } from './exposition.ts'
 import { metricsOf } from './metrics.ts'
 import { type Check, healthOf, lookOfNow, verdictOn } from './probes.ts'
@@ -42,15 +42,15 @@ export interface HealthParts {
  */
 export function healthServer(parts: HealthParts): FastifyInstance {
   const server = fastify({
-    ...withoutSchemas,
+    ...FASTIFY_NO_SCHEMA_OPTIONS,
     bodyLimit: 1024,
     exposeHeadRoutes: false,
     forceCloseConnections: true,
     requestTimeout: REQUEST_MS,
-    http: { connectionsCheckingInterval: LOOK_FOR_SLOW_MS },
+    http: { connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS },
   })
-  sharePlaces(server.server, PLACES)
-  server.setReplySerializer((answer) => jsonText(answer))
+  limitConnections(server.server, PLACES)
+  server.setReplySerializer((answer) => toSafeJson(answer))
   server.setErrorHandler(async (error, _call, reply) => {
     const { statusCode = 500 } = error as { statusCode?: number }
     const reason = statusCode < 500 ? 'the request is not well formed' : 'this server could not answer'
@@ -90,7 +90,9 @@ async function answer(
 ): Promise<FastifyReply> {
   const maxLagMs = check === 'replica' ? lagAsked(call.query) : MARK_STALE_MS
   if (maxLagMs === undefined) {
-    return reply.code(400).send({ reason: `lag is a number of seconds, or ${SPANS}: /replica?lag=10` })
+    return reply
+      .code(400)
+      .send({ reason: `lag is a number of seconds, or ${DURATION_EXAMPLES}: /replica?lag=10` })
   }
   const situation = parts.situation()
   const { ok, why } = verdictOn(check, situation, maxLagMs)
@@ -111,7 +113,7 @@ function lagAsked(query: unknown): number | undefined {
   const { lag } = query as { lag?: unknown }
   if (lag === undefined) return MARK_STALE_MS
   if (typeof lag !== 'string') return undefined
-  return /^\d{1,9}(\.\d{1,3})?$/.test(lag) ? Number(lag) * 1000 : parseSpan(lag)
+  return /^\d{1,9}(\.\d{1,3})?$/.test(lag) ? Number(lag) * 1000 : parseDuration(lag)
 }
 
 async function sinceOf(situation: Situation, store: HealthParts['store']): Promise<number | undefined> {

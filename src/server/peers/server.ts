@@ -1,8 +1,8 @@
 import type { Server } from 'node:https'
 import { type FastifyInstance, fastify } from 'fastify'
 import type { z } from 'zod'
-import { LOOK_FOR_SLOW_MS, sharePlaces } from '../../http/connection-limiter.ts'
-import { withoutSchemas } from '../../http/fastify-options.ts'
+import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
+import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { ServerReport } from '../../model/cluster/report.ts'
 import { problemFor, wellFormed } from '../../model/messages/error-http.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
@@ -84,14 +84,14 @@ export function peerServer(
   handlers: PeerHandlers,
 ): FastifyInstance<Server> {
   const server = fastify({
-    ...withoutSchemas,
+    ...FASTIFY_NO_SCHEMA_OPTIONS,
     https: {
       key: identity.key,
       cert: identity.certificate,
       requestCert: true,
       rejectUnauthorized: false,
       handshakeTimeout: HANDSHAKE_MS,
-      connectionsCheckingInterval: LOOK_FOR_SLOW_MS,
+      connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
     },
     bodyLimit: 64 * 1024,
     requestTimeout: REQUEST_MS,
@@ -99,7 +99,7 @@ export function peerServer(
     forceCloseConnections: true,
   })
   const known = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
-  sharePlaces(server.server, { ...PLACES, known })
+  limitConnections(server.server, { ...PLACES, isTrusted: known })
   const mustBeMember = (ip: string) => {
     if (!state.desired?.order.includes(ip)) throw new Declined(refusals.of('no-other-server', { server: ip }))
   }

@@ -1,14 +1,14 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { z } from 'zod'
-import { bodyOf, PinnedHttps } from '../../http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
 import type { ClusterList } from '../../model/cluster/report.ts'
 import { unreachable } from '../../model/messages/unreachable.ts'
 import { ANSWER_BYTES, LISTS, PEER_PORT } from '../../model/protocol/peer.ts'
 import { lists } from '../../model/protocol/peer-report.ts'
 import { parsed } from '../../model/protocol/primitives.ts'
-import { printable } from '../../text/format/table.ts'
-import { refusedIn } from '../../text/parse/problem.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { parseProblem } from '../../text/parse/problem.ts'
 import type { Identity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type Candidates, NoReport, trust } from './pinning.ts'
@@ -50,7 +50,7 @@ export interface Question<T> {
  */
 export class PeerWire {
   private readonly state: ClusterState
-  private readonly https: PinnedHttps
+  private readonly https: PinnedHttpsClient
   private readonly candidates: Candidates
   private readonly onLost: () => void
 
@@ -65,11 +65,11 @@ export class PeerWire {
     this.candidates = candidates
     this.onLost = onLost
     this.state = state
-    this.https = new PinnedHttps({
+    this.https = new PinnedHttpsClient({
       identity,
       localAddress: address,
       connectMs: CONNECT_MS,
-      kept: CONNECTIONS,
+      maxKeepAliveSockets: CONNECTIONS,
     })
   }
 
@@ -85,20 +85,20 @@ export class PeerWire {
     ip: string,
     { path, body, ms = ANSWER_MS, bytes = ANSWER_BYTES, answer, what, judge, onLists }: Question<T>,
   ): Promise<T> {
-    const { response, giveUp } = this.https.ask({
+    const { response, abort } = this.https.request({
       host: ip,
       port: PEER_PORT,
       path,
       body: body && JSON.stringify(body),
-      judge: judge ?? ((fingerprint) => trust(this.state, ip, fingerprint, this.candidates)),
+      verifyCertificate: judge ?? ((fingerprint) => trust(this.state, ip, fingerprint, this.candidates)),
     })
-    const late = () => giveUp(new NoReport(unreachable.of('no-answer', { server: ip, ms })))
+    const late = () => abort(new NoReport(unreachable.of('no-answer', { server: ip, ms })))
     const timer = setTimeout(late, ms)
     try {
       const answered = await response
       // At the end of the answer it is gone from it: it is kept for the next question.
       const { socket, headers } = answered
-      const text = await bodyOf(answered, bytes, `${ip} answered`)
+      const text = await readResponseBody(answered, bytes, `${ip} answered`)
       const newest = headers[LISTS]
       if (typeof newest === 'string') onLists?.(parsed(lists, newest, `${ip} told lists that are none`))
       if (answered.statusCode !== 200) throw refusalOf(ip, answered, text)
@@ -129,11 +129,11 @@ const SAID: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | und
 
 /** What a peer says of why it does not answer; it is shown on terminals. */
 function refusalOf(ip: string, { statusCode }: IncomingMessage, text: string): Error {
-  const { code, facts, sentence: said } = refusedIn(text)
+  const { code, facts, sentence: said } = parseProblem(text)
   // It does not know the question: what it refuses has a code.
   if (statusCode === 404 && code === 'said')
     return new Error(`${ip} runs an older version of netq: upgrade it first`)
-  const sentence = printable(said).slice(0, REASON_LENGTH) || `${ip} answered with status ${statusCode}`
+  const sentence = toPrintable(said).slice(0, REASON_LENGTH) || `${ip} answered with status ${statusCode}`
   if (statusCode !== 403) return new Error(sentence)
   const reason = unreachable.schema.safeParse({ code, facts }).data
   return new TakenForStranger(reason ?? unreachable.of('said', { sentence }))

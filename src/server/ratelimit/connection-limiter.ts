@@ -3,7 +3,7 @@ import { type Connections, PROGRAMS, type Program } from '../../model/cluster/co
 import type { Log } from '../../platform/log.ts'
 import { NotConnected } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import type { LocalConnections } from '../redis/admin-connections.ts'
 import { type Client, type Excess, excessOf, strangersIn } from '../redis/client-list.ts'
 import { MOST_CONNECTIONS } from '../redis/redis-conf.ts'
@@ -132,7 +132,7 @@ export class CrowdWatch {
 
   private evicted(program: Program, ended: number): void {
     this.log.warning(
-      `${PROGRAMS[program]} here has ended ${count(ended, 'connection')}: all of them took more memory than they may`,
+      `${PROGRAMS[program]} here has ended ${pluralize(ended, 'connection')}: all of them took more memory than they may`,
     )
   }
 
@@ -142,7 +142,7 @@ export class CrowdWatch {
     watched.namedAt = performance.now()
     const [most] = excess.toSorted((a, b) => b.holds - a.holds)
     this.log.warning(
-      `${most!.ip} holds ${most!.holds} of ${count(connections, 'connection')} of ${PROGRAMS[program]} here, and others need room: ${count(most!.ended.length, 'connection')} of it are ended, and what it opens more`,
+      `${most!.ip} holds ${most!.holds} of ${pluralize(connections, 'connection')} of ${PROGRAMS[program]} here, and others need room: ${pluralize(most!.ended.length, 'connection')} of it are ended, and what it opens more`,
     )
   }
 
@@ -150,7 +150,7 @@ export class CrowdWatch {
     const watched = this.watched[program]
     if (watched.endedNow === 0 || performance.now() - watched.namedAt < NAME_AGAIN_MS) return
     this.log.info(
-      `${PROGRAMS[program]} here has room again; ${count(watched.endedNow, 'connection')} were ended in all`,
+      `${PROGRAMS[program]} here has room again; ${pluralize(watched.endedNow, 'connection')} were ended in all`,
     )
     watched.endedNow = 0
   }

@@ -3,7 +3,7 @@ import { MOST_HELD, type Policed, type Program } from '../../model/cluster/conne
 import { servicesAccount, userNamed } from '../../platform/accounts.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 import { LATE_S, MOST, portsOfAll, rules } from './nft-rules.ts'
 
 /** Between two looks at how soon Redis and the Sentinel answer, and at whom the rules hold back; in ms. */
@@ -106,7 +106,7 @@ export class StorePolicing {
     if (first === undefined || performance.now() - this.toldAt < TELL_AGAIN_MS) return
     this.toldAt = performance.now()
     const { name, most } = first
-    const who = more.length === 0 ? `${name} sends` : `${name} and ${count(more.length, 'other')} send`
+    const who = more.length === 0 ? `${name} sends` : `${name} and ${pluralize(more.length, 'other')} send`
     this.log.warning(`${who} Redis or a Sentinel more than ${most} a second: slowed down to that`)
   }
 

@@ -15,7 +15,7 @@ import {
   readManifestText,
 } from '../../store/aof/format.ts'
 import { holesIn } from '../../store/aof/repair.ts'
-import { count } from '../../text/format/plural.ts'
+import { pluralize } from '../../text/format/plural.ts'
 
 /**
  * Whether the append only file of a stopped Redis cannot be loaded. redis-check-aof says so; of a Redis that
@@ -59,7 +59,7 @@ export async function prepareData({ paths, log }: { paths: Paths; log: Log }): P
     ]
     const { stdout } = await promisify(execFile)(command, rest)
     log.warning(
-      `Redis' append only file had ${count(Number(stdout), 'zero')} in it, which a full disk leaves and Redis does not load: they were taken out, nothing is missing`,
+      `Redis' append only file had ${pluralize(Number(stdout), 'zero')} in it, which a full disk leaves and Redis does not load: they were taken out, nothing is missing`,
     )
     return
   }

@@ -1,7 +1,7 @@
 import { isIPv4 } from 'node:net'
 import { checked } from '../../model/protocol/primitives.ts'
 import { type FunctionAnswer, functionAnswer } from '../../model/protocol/store.ts'
-import { FINGERPRINT } from '../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { Dialled } from './dial.ts'
 
 /** What the store said last: the agent's mark, and where the cluster's servers are. */
@@ -45,7 +45,7 @@ export async function standingAt({ redis, secure }: Dialled): Promise<Standing> 
 function certificatesIn(said: string): ReadonlyMap<string, string> {
   const words = said.split(' ')
   const pairs = words.flatMap((word, i) =>
-    FINGERPRINT.test(word) ? [[words[i - 1] ?? '', word] as const] : [],
+    FINGERPRINT_PATTERN.test(word) ? [[words[i - 1] ?? '', word] as const] : [],
   )
   return new Map(pairs.filter(([address]) => isIPv4(address)))
 }

@@ -15,7 +15,7 @@ import type {
 import type { Asking } from '../../model/settings/enrollment.ts'
 import type { Scheduled } from '../../model/settings/validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStore } from '../client/keys.ts'
 import type { Opened, OwnRedis } from '../client/local-connection.ts'
 import { scanned } from '../client/scan.ts'
@@ -218,7 +218,7 @@ export function askingIn(list: Readonly<Record<string, string>>): Asking[] {
       ...(address && address !== '-' ? { address } : {}),
     }
   })
-  return all.sort((a, b) => byNature(a.hostname, b.hostname))
+  return all.sort((a, b) => naturalCompare(a.hostname, b.hostname))
 }
 
 function agentRecord(hostname: string, hash: Record<string, string>): AgentRecord {

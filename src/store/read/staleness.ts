@@ -1,6 +1,6 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
-import { isoSecond } from '../../text/parse/time.ts'
+import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MARK_STALE_MS } from '../client/replica-lag.ts'
 
 type Copy = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
@@ -19,11 +19,15 @@ export function copyNotes(copy: Copy, now: number): Note[] {
 }
 
 function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
-  const known = notes.of('as-of', { time: isoSecond(at), server })
+  const known = notes.of('as-of', { time: formatIsoSeconds(at), server })
   if (!gap) return [known]
   return [
     known,
-    notes.of('past-unknown', { from: isoSecond(gap.from), until: isoSecond(gap.until), why: gap.why }),
+    notes.of('past-unknown', {
+      from: formatIsoSeconds(gap.from),
+      until: formatIsoSeconds(gap.until),
+      why: gap.why,
+    }),
   ]
 }
 

@@ -1,5 +1,5 @@
 import type { OwnCheck } from '../../model/settings/custom-check.ts'
-import type { Cable } from '../../text/net/cable.ts'
+import type { ExpectedCable } from '../../text/net/cable.ts'
 import type { Opened } from '../client/local-connection.ts'
 
 /** Under which names there is what checks judge by: the blueprint, and the checks of each server's folder. */
@@ -7,9 +7,9 @@ export const BLUEPRINT = 'blueprint'
 export const checksOf = (server: string) => `own ${server}`
 
 /** How the cables should be; undefined: nobody has said it. Rejects if Redis does not answer. */
-export async function blueprintIn({ redis, keys }: Opened): Promise<Cable[] | undefined> {
+export async function blueprintIn({ redis, keys }: Opened): Promise<ExpectedCable[] | undefined> {
   const text = await redis.hget(keys.checks, BLUEPRINT)
-  return text === null ? undefined : (JSON.parse(text) as Cable[])
+  return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
 }
 
 /**

@@ -1,4 +1,4 @@
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import type { Column, Value } from './table.ts'
 
 export const hostname: Column = { head: 'Hostname', cell: (stored) => stored.hostname }
@@ -6,7 +6,7 @@ export const hostname: Column = { head: 'Hostname', cell: (stored) => stored.hos
 /** The age of the change. */
 export const lastChanged: Column = {
   head: 'Last Changed',
-  cell: ({ agentTime }, now) => ago(now - agentTime),
+  cell: ({ agentTime }, now) => formatAge(now - agentTime),
 }
 
 /** A column that shows a field as it is; `absent` stands where the row has no value. */

@@ -1,4 +1,4 @@
-import { order } from '../../text/format/natural-sort.ts'
+import { compareStrings } from '../../text/format/natural-sort.ts'
 import type { Row } from './table.ts'
 
 /**
@@ -11,5 +11,5 @@ export function distinct(keys: readonly string[], rows: readonly Row[]): Row[] {
     const key = JSON.stringify(keys.map((field) => row[field]))
     if (!byKey.has(key)) byKey.set(key, row)
   }
-  return [...byKey].sort(([a], [b]) => order(a, b)).map(([, row]) => row)
+  return [...byKey].sort(([a], [b]) => compareStrings(a, b)).map(([, row]) => row)
 }

@@ -1,7 +1,7 @@
-import { clipped } from '../../text/format/table.ts'
+import { truncatePrintable } from '../../text/format/table.ts'
 import type { EventType, Happening, Row } from './table.ts'
 
-export { clipped }
+export { truncatePrintable }
 
 /**
  * A field as it may stand in a message: one line without control characters, at most 120 of them. Undefined
@@ -12,7 +12,7 @@ export function told(row: Row | undefined, field: string): string | undefined {
   const value: unknown = row?.[field]
   if (typeof value === 'number') return String(value)
   if (typeof value !== 'string' || value === '') return undefined
-  return clipped(value)
+  return truncatePrintable(value)
 }
 
 /**

@@ -1,5 +1,5 @@
-import { canonicalIp, covers, hasHostBits, type Prefix, parsePrefix } from '../../text/net/ip.ts'
-import { globMatcher } from '../../text/parse/glob.ts'
+import { containsPrefix, hasHostBits, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
+import { compileGlob } from '../../text/parse/glob.ts'
 import type { Arguments, Table } from './table.ts'
 
 /** What each show of a table takes in its usage line: how it was at a moment, or what changed in a while. */
@@ -18,7 +18,7 @@ const LONGEST_NAME = 1000
 export function nameAsked(args: Arguments, argument: string): (name: unknown) => boolean {
   const pattern = word(args, argument)
   if (pattern === undefined) return () => true
-  const fits = globMatcher(pattern)
+  const fits = compileGlob(pattern)
   return (name) => name === pattern || (typeof name === 'string' && name.length <= LONGEST_NAME && fits(name))
 }
 
@@ -73,10 +73,10 @@ export function isAsked(asked: string | number | undefined, value: unknown): boo
  * The argument `<ip>` or `<ip/prefixlen>`, or undefined if neither was given.
  * Throws an Error with one sentence if it is not an address or prefix of this version.
  */
-export function prefixArgument(args: Arguments, version: 4 | 6): Prefix | undefined {
+export function prefixArgument(args: Arguments, version: 4 | 6): IpPrefix | undefined {
   const text = word(args, 'ip') ?? word(args, 'ip/prefixlen')
   if (text === undefined) return undefined
-  const prefix = parsePrefix(canonicalIp(text))
+  const prefix = parsePrefix(normalizeIp(text))
   if (!prefix)
     throw new Error(`"${text}" is not an IPv${version} address or prefix, so nothing was looked up`)
   if (prefix.version !== version) {
@@ -92,10 +92,10 @@ export function prefixArgument(args: Arguments, version: 4 | 6): Prefix | undefi
  * Whether an interface's address is asked for: an address (however long its prefix on the interface), an
  * address with its prefix length, or a prefix, which asks for every address in it.
  */
-export function addressIsAsked(asked: Prefix | undefined, address: Prefix): boolean {
+export function addressIsAsked(asked: IpPrefix | undefined, address: IpPrefix): boolean {
   if (!asked) return true
   if (hasHostBits(asked)) return asked.bits === address.bits && asked.length === address.length
-  return covers(asked, { ...address, length: address.version === 4 ? 32 : 128 })
+  return containsPrefix(asked, { ...address, length: address.version === 4 ? 32 : 128 })
 }
 
 /**

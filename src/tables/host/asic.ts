@@ -1,4 +1,4 @@
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 
 /** What switches packets. What is not known of it is left out. */
 export interface Asic {
@@ -62,7 +62,7 @@ export function portsOf(lines: readonly string[]): string | undefined {
     if (kind === undefined) return undefined
     kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
   }
-  const named = [...kinds].sort(([a], [b]) => byNature(a, b))
+  const named = [...kinds].sort(([a], [b]) => naturalCompare(a, b))
   return named.length === 0
     ? undefined
     : named

@@ -1,4 +1,4 @@
-import { globMatcher } from '../../text/parse/glob.ts'
+import { compileGlob } from '../../text/parse/glob.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { isAsked, THEN, word } from '../core/filters.ts'
@@ -79,7 +79,7 @@ function asked(args: Arguments): (stored: StoredRow) => boolean {
     const text = word(args, argument)?.toLowerCase()
     if (text === undefined) return []
     // 3.6.1 is all of 3.6.1.x and their builds, and not 3.6.10.
-    const fits = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(globMatcher)
+    const fits = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
     return [{ field, text, fits }]
   })
   const state = LICENSE_STATES.find((one) => args[one])

@@ -1,6 +1,6 @@
 import { isIP } from 'node:net'
 import { column, hostname } from '../core/columns.ts'
-import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { THEN } from '../core/filters.ts'
 import { unexpected } from '../core/json.ts'
 import { EVERY_OTHER, scriptSource } from '../core/script.ts'
@@ -175,7 +175,7 @@ function happening(change: Change): Happening | undefined {
   const app = told(change.after, 'ntpApp') ?? 'its time daemon'
   const lost = told(change.before, 'currentServer')
   const server = told(change.after, 'currentServer')
-  const tell = teller('NTP', `NTP: ${clipped(change.hostname)}`, 'clock')
+  const tell = teller('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
   if (sync.to === 'yes') {
     const by = server ? ` with ${server}` : ''
     return tell('INFO', `sync state changed from out of sync to in sync${by} (${app})`, true)

@@ -1,4 +1,4 @@
-import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import type { Change, EventType, Happening } from '../core/table.ts'
 
 /** The filter's names of the types of sensors. */
@@ -23,7 +23,7 @@ export function sensorsHappening(change: Change): Happening | undefined {
   const description = told(row, 'description')
   const tell = teller(
     type,
-    `SENSORS: ${clipped(change.hostname)} ${kind} ${name}${description ? ` (${description})` : ''}`,
+    `SENSORS: ${truncatePrintable(change.hostname)} ${kind} ${name}${description ? ` (${description})` : ''}`,
     name,
   )
   if (!change.after)

@@ -1,4 +1,4 @@
-import { order } from '../../text/format/natural-sort.ts'
+import { compareStrings } from '../../text/format/natural-sort.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { isAsked, nameAsked, THEN } from '../core/filters.ts'
@@ -69,7 +69,7 @@ function sensorRows(output: string): Row[] {
   }
   const used = new Map<string, number>()
   return [...devices]
-    .sort(([a], [b]) => a.length - b.length || order(a, b))
+    .sort(([a], [b]) => a.length - b.length || compareStrings(a, b))
     .flatMap(([path, values]) => {
       if (path.startsWith('power_supply/')) return supplyRow(path.slice('power_supply/'.length), values)
       const chip = (values.get('name') ?? path.slice('hwmon/'.length)).replace(/\s+/g, '_')

@@ -1,4 +1,4 @@
-import { changed, clipped, inVrf, teller, told } from '../core/event-builder.ts'
+import { changed, inVrf, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import type { Change, Happening } from '../core/table.ts'
 
 /** What a status means to whoever is woken by it. */
@@ -16,7 +16,7 @@ export function servicesHappening(change: Change): Happening | undefined {
   const vrf = told(change.after ?? change.before, 'vrf') ?? 'default'
   const tell = teller(
     'Services',
-    `SERVICES: ${clipped(change.hostname)} ${name}${inVrf(vrf)}`,
+    `SERVICES: ${truncatePrintable(change.hostname)} ${name}${inVrf(vrf)}`,
     `${vrf} ${name}`,
   )
   if (!change.after) return tell('INFO', `is not there any more; its status was ${was}`, was !== 'ok')

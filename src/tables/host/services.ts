@@ -1,4 +1,4 @@
-import { ago } from '../../text/format/duration.ts'
+import { formatAge } from '../../text/format/duration.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { isAsked, nameAsked, THEN } from '../core/filters.ts'
@@ -134,7 +134,7 @@ export const services: Table = {
         column('Status', 'status'),
         {
           head: 'Uptime',
-          cell: ({ row }, now) => (typeof row.since === 'number' ? ago(now - row.since * 1000) : '-'),
+          cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
         },
         lastChanged,
       ],

@@ -1,7 +1,7 @@
-import { byNature } from '../../text/format/natural-sort.ts'
-import { without } from '../../text/parse/difference.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { subtractList } from '../../text/parse/difference.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
-import { changed, clipped, type Tell, teller, told } from '../core/event-builder.ts'
+import { changed, type Tell, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { THEN } from '../core/filters.ts'
 import { type Item, jsonOf, objectOf, textOf, unexpected } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
@@ -88,7 +88,7 @@ function clagRows(output: string): Row[] {
   }
   const ports = Object.entries(objectOf(answer as Item, 'clagIntfs'))
     .map(([name, port]) => ({ name, state: textOf({ port: undefined, ...(port as Item) }, 'status') }))
-    .sort((a, b) => byNature(a.name, b.name))
+    .sort((a, b) => naturalCompare(a.name, b.name))
   const named = (fits: (state: string | undefined) => boolean) => ports.filter(({ state }) => fits(state))
   const peerInterface = textOf(status, 'peerIf') ?? null
   return [
@@ -126,7 +126,7 @@ function heardOn(port: string | undefined, lines: readonly string[]): string | u
 }
 
 function happening(change: Change): Happening | undefined {
-  const host = clipped(change.hostname)
+  const host = truncatePrintable(change.hostname)
   const tell = (about: string) => teller('ClagSession', `CLAG: ${host}`, about)
   const was = told(change.before, 'state')
   if (was === undefined) return undefined
@@ -149,9 +149,12 @@ function happening(change: Change): Happening | undefined {
 function bondHappening({ before, after }: Change, peer: string, tell: Tell): Happening | undefined {
   const [dual, now] = [listIn(before)('dual'), listIn(after)]
   const single = new Set(now('single'))
-  const lost = without(dual, now('dual')).filter((name) => single.has(name))
+  const lost = subtractList(dual, now('dual')).filter((name) => single.has(name))
   if (lost.length > 0)
-    return tell('WARNING', `${clipped(lost.join(' '))} is connected to this switch alone, and not to ${peer}`)
+    return tell(
+      'WARNING',
+      `${truncatePrintable(lost.join(' '))} is connected to this switch alone, and not to ${peer}`,
+    )
   const alone = (row: Row | undefined) => [...listIn(row)('single'), ...listIn(row)('down')].length
   return alone(before) > 0 && alone(after) === 0
     ? tell('INFO', `every bond is connected to ${peer}, too`, true)

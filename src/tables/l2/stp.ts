@@ -1,7 +1,7 @@
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
-import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { THEN } from '../core/filters.ts'
 import { type Item, itemsOf, numberOf, textOf } from '../core/json.ts'
 import { EVERY_OTHER, scriptSource } from '../core/script.ts'
@@ -75,7 +75,7 @@ function stpRows(interfaces: readonly Interface[], output: string): Row[] {
         ports
           .filter(({ port }) => fits(textOf(port, 'state')))
           .map((one) => one.name)
-          .sort(byNature)
+          .sort(naturalCompare)
       return {
         bridge: name,
         ...(numberOf(data, 'stp_state') === 1 ? treeOfKernel(data, ports) : treeOfMstpd(trees.get(name))),
@@ -134,7 +134,7 @@ function identityOf(text: string | undefined): string | null {
 function happening(change: Change): Happening | undefined {
   const bridge = told(change.after, 'bridge')
   if (bridge === undefined) return undefined
-  const tell = teller('STP', `STP: ${clipped(change.hostname)} ${bridge}`, bridge)
+  const tell = teller('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
   const [to, port, way] = [
     changed(change, 'rootId'),
     told(change.after, 'rootPort'),

@@ -1,4 +1,4 @@
-import { has } from '../../text/parse/ranges.ts'
+import { isInRanges } from '../../text/parse/ranges.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { THEN, vlanArgument } from '../core/filters.ts'
@@ -51,7 +51,7 @@ export const vlan: Table = {
       ],
       filter: (args) => {
         const number = vlanArgument(args)!
-        return ({ row }) => has(row.vlans as readonly string[], number)
+        return ({ row }) => isInRanges(row.vlans as readonly string[], number)
       },
       part: (args) => (stored) => only(vlanArgument(args)!, stored),
     },
@@ -92,8 +92,8 @@ function only(number: number, stored: StoredRow): StoredRow {
   const { row } = stored
   const ports = (row.ports as readonly string[]).flatMap((text) => {
     const [port = '', ...vlans] = text.split(' ')
-    return has(vlans, number) ? [port] : []
+    return isInRanges(vlans, number) ? [port] : []
   })
-  const svis = has(row.svis as readonly string[], number) ? [String(number)] : []
+  const svis = isInRanges(row.svis as readonly string[], number) ? [String(number)] : []
   return { ...stored, row: { ...row, vlans: [String(number)], svis, ports } }
 }

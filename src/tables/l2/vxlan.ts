@@ -1,4 +1,4 @@
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { isAsked, THEN, word } from '../core/filters.ts'
@@ -79,7 +79,7 @@ function vxlanRows(interfaces: readonly Interface[], { vlans, tunnels, flooding 
         protocol: protocolOf(one),
         vtepIp: textOf(data, 'local') ?? textOf(data, 'local6') ?? null,
         vlan,
-        replicationList: [...new Set([...remotesOf(one), ...listed(vni)])].sort(byNature),
+        replicationList: [...new Set([...remotesOf(one), ...listed(vni)])].sort(naturalCompare),
       })
       const id = numberOf(data, 'id')
       if (data.external !== true)

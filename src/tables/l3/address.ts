@@ -1,4 +1,4 @@
-import { type Prefix, parsePrefix } from '../../text/net/ip.ts'
+import { type IpPrefix, parsePrefix } from '../../text/net/ip.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { addressIsAsked, nameAsked, prefixArgument, THEN } from '../core/filters.ts'
@@ -60,7 +60,7 @@ function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean 
     addressFits(prefix, String(row.address))
 }
 
-function addressFits(prefix: Prefix | undefined, text: string): boolean {
+function addressFits(prefix: IpPrefix | undefined, text: string): boolean {
   const parsed = prefix && parsePrefix(text)
   return !prefix || (parsed !== undefined && addressIsAsked(prefix, parsed))
 }

@@ -1,4 +1,4 @@
-import { covers, parsePrefix } from '../../text/net/ip.ts'
+import { containsPrefix, parsePrefix } from '../../text/net/ip.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { isAsked, macArgument, nameAsked, prefixArgument, THEN } from '../core/filters.ts'
 import { parseWhole } from '../core/incremental.ts'
@@ -86,6 +86,6 @@ function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean 
     if (!String(row.ipAddress).includes(separator)) return false
     if (!name(row.interface) || !vrf(row.vrf) || !isAsked(mac, row.macAddress)) return false
     const address = ip && parsePrefix(String(row.ipAddress))
-    return !ip || (address !== undefined && covers(ip, address))
+    return !ip || (address !== undefined && containsPrefix(ip, address))
   }
 }

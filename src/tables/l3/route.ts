@@ -1,5 +1,5 @@
-import { byNature } from '../../text/format/natural-sort.ts'
-import { canonicalIp, covers, type Prefix, parsePrefix } from '../../text/net/ip.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
+import { containsPrefix, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { inVrf } from '../core/event-builder.ts'
 import { nameAsked, prefixArgument, THEN, word } from '../core/filters.ts'
@@ -118,7 +118,7 @@ function routeRow(item: Item, { prefix, vrf, objects }: Around): Row {
     metric: numberOf(item, 'metric') ?? 0,
     origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(isVia)),
     protocol,
-    nexthops: dead[type] ? [] : hops.map((hop) => hopText(hop, tos)).sort(byNature),
+    nexthops: dead[type] ? [] : hops.map((hop) => hopText(hop, tos)).sort(naturalCompare),
   }
 }
 
@@ -248,7 +248,7 @@ function merged(rows: readonly Row[]): Row[] {
     ...same[0]!,
     origin: same.some((row) => row.origin === true),
     protocol: [...new Set(same.map((row) => String(row.protocol)))].sort().join(' '),
-    nexthops: [...new Set(same.flatMap((row) => row.nexthops as readonly string[]))].sort(byNature),
+    nexthops: [...new Set(same.flatMap((row) => row.nexthops as readonly string[]))].sort(naturalCompare),
   }))
 }
 
@@ -274,7 +274,7 @@ function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean 
   const address = word(args, 'ip')
   const exact = address === undefined
   // The default route would cover it, and is never taken.
-  if (!exact && isEverywhere(canonicalIp(address)))
+  if (!exact && isEverywhere(normalizeIp(address)))
     throw new Error(`no route leads to ${address}, which stays on a host or a link, so nothing was looked up`)
   const vrf = nameAsked(args, 'vrf')
   const separator = version === 4 ? '.' : ':'
@@ -285,7 +285,7 @@ function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean 
     (!prefix || routeFits(prefix, exact, String(row.prefix)))
 }
 
-function routeFits(asked: Prefix, exact: boolean, text: string): boolean {
+function routeFits(asked: IpPrefix, exact: boolean, text: string): boolean {
   const prefix = parsePrefix(text.split(' ')[0]!)
-  return prefix !== undefined && covers(prefix, asked) && (!exact || prefix.length === asked.length)
+  return prefix !== undefined && containsPrefix(prefix, asked) && (!exact || prefix.length === asked.length)
 }

@@ -1,4 +1,4 @@
-import { changed, clipped, type Tell, teller, told } from '../core/event-builder.ts'
+import { changed, type Tell, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import type { Change, Happening, Row } from '../core/table.ts'
 
 /**
@@ -37,7 +37,7 @@ export function linkHappening(change: Change): Happening | undefined {
   const name = told(change.after ?? change.before, 'interface')
   const was = told(change.before, 'state')
   if (name === undefined || was === undefined) return undefined
-  const tell = teller('Link', `LINK: ${clipped(change.hostname)} ${name}`, name)
+  const tell = teller('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
   if (!change.after) return removed(change, name, was, tell)
 
   const shut = changed(change, 'adminState')?.to === 'down'

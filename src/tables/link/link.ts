@@ -1,4 +1,4 @@
-import { byNature } from '../../text/format/natural-sort.ts'
+import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
 import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
@@ -139,7 +139,7 @@ function membersOf(interfaces: readonly Interface[]): Map<string, string[]> {
   for (const { name, master } of interfaces) {
     if (master) members.set(master, [...(members.get(master) ?? []), name])
   }
-  for (const names of members.values()) names.sort(byNature)
+  for (const names of members.values()) names.sort(naturalCompare)
   return members
 }
 

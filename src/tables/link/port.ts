@@ -1,6 +1,6 @@
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
-import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
 import { unexpected } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
@@ -219,7 +219,7 @@ function happening(change: Change): Happening | undefined {
   const name = told(change.after, 'interface')
   const module = changed(change, 'module')
   if (name === undefined || !module) return undefined
-  const tell = teller('Port', `PORT: ${clipped(change.hostname)} ${name}`, name)
+  const tell = teller('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
   const details = ['vendor', 'model', 'serial'].flatMap((field) => told(change.after, field) ?? []).join(' ')
   if (module.to === 'empty') return tell('WARNING', `unplugged: the ${module.from} module is gone`)
   const what = `${module.to} module${details ? ` (${details})` : ''}`

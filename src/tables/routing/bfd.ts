@@ -1,6 +1,6 @@
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
-import { changed, clipped, inVrf, teller, told } from '../core/event-builder.ts'
+import { changed, inVrf, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { nameAsked, THEN } from '../core/filters.ts'
 import { answersOf, daemonSource, vrfIn, WITH_LINKS } from '../core/frr.ts'
 import { type Item, numberOf, objectsOf, textOf, unexpected } from '../core/json.ts'
@@ -110,7 +110,11 @@ function happening(change: Change): Happening | undefined {
   if (!row || peer === undefined || was === undefined) return undefined
   const [vrf, at] = [told(row, 'vrf') ?? 'default', told(row, 'interface')]
   const about = `${at === undefined ? '' : `${at} `}${peer}`
-  const tell = teller('BFD', `BFD: ${clipped(change.hostname)} ${about}${inVrf(vrf)}`, `${vrf} ${about}`)
+  const tell = teller(
+    'BFD',
+    `BFD: ${truncatePrintable(change.hostname)} ${about}${inVrf(vrf)}`,
+    `${vrf} ${about}`,
+  )
   // Whoever asked for it, such as bgpd, has no use for it any more.
   if (!change.after) return tell('INFO', `session is gone; it was ${was}`, true)
   const state = changed(change, 'state')

@@ -1,4 +1,4 @@
-import { changed, clipped, inVrf, teller, told } from '../core/event-builder.ts'
+import { changed, inVrf, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import type { Change, Happening } from '../core/table.ts'
 import { SHUT_DOWN } from './bgp-sessions.ts'
 
@@ -10,7 +10,7 @@ export function bgpHappening(change: Change): Happening | undefined {
   const vrf = told(change.after ?? change.before, 'vrf') ?? 'default'
   const tell = teller(
     'BgpSession',
-    `BGP: ${clipped(change.hostname)} ${neighbor}${inVrf(vrf)}`,
+    `BGP: ${truncatePrintable(change.hostname)} ${neighbor}${inVrf(vrf)}`,
     `${vrf} ${neighbor}`,
   )
   if (!change.after) {

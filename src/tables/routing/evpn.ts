@@ -1,7 +1,7 @@
-import { without } from '../../text/parse/difference.ts'
+import { subtractList } from '../../text/parse/difference.ts'
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
-import { clipped, teller, told } from '../core/event-builder.ts'
+import { teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { isAsked, THEN, word } from '../core/filters.ts'
 import { type Answer, answersIfKnown, answersOf, daemonIn, daemonSource, vrfIn } from '../core/frr.ts'
 import {
@@ -198,14 +198,14 @@ function happening({ hostname, before, after }: Change): Happening | undefined {
   const vni = told(after ?? before, 'vni')
   if (vni === undefined) return undefined
   const [was, is] = [listOf(before, 'duplicates'), listOf(after, 'duplicates')]
-  const tell = teller('EVPN', `EVPN: ${clipped(hostname)} VNI ${vni}`, `VNI ${vni}`)
-  const found = without(is, was)
+  const tell = teller('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
+  const found = subtractList(is, was)
   if (found.length > 0)
     return tell(
       'ERROR',
-      `duplicate address: ${clipped(found.join(', '))} moves between hosts again and again`,
+      `duplicate address: ${truncatePrintable(found.join(', '))} moves between hosts again and again`,
     )
   return was.length > 0 && is.length === 0
-    ? tell('INFO', `no duplicate address any more; there was ${clipped(was.join(', '))}`, true)
+    ? tell('INFO', `no duplicate address any more; there was ${truncatePrintable(was.join(', '))}`, true)
     : undefined
 }

@@ -1,6 +1,6 @@
 import { column, hostname, lastChanged } from '../core/columns.ts'
 import { distinct } from '../core/dedupe.ts'
-import { changed, clipped, teller, told } from '../core/event-builder.ts'
+import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
 import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
 import type { Arguments, Change, Column, Happening, Row, StoredRow, Table } from '../core/table.ts'
 import { interfacesOf2, interfacesOf3, ospfSources } from './ospf-interfaces.ts'
@@ -83,11 +83,15 @@ function happening(change: Change): Happening | undefined {
   const before = adjacencies(change.before)
   const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
   const version = daemon.endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
-  const tell = teller('OSPF', `${version}: ${clipped(change.hostname)} ${name}`, `${daemon} ${name}`)
+  const tell = teller(
+    'OSPF',
+    `${version}: ${truncatePrintable(change.hostname)} ${name}`,
+    `${daemon} ${name}`,
+  )
   if (!change.after) {
     const why = `${daemon} does not run any more, or the interface was taken out of its configuration`
     return full.length > 0
-      ? tell('WARNING', `is gone; it had the neighbor ${clipped(full.join(', '))}: ${why}`)
+      ? tell('WARNING', `is gone; it had the neighbor ${truncatePrintable(full.join(', '))}: ${why}`)
       : tell('INFO', 'is gone; it had no neighbor', true)
   }
   const now = adjacencies(change.after)
@@ -97,11 +101,11 @@ function happening(change: Change): Happening | undefined {
       (id) => `${id} (${now.has(id) ? `from ${FULL} to ${now.get(id)}` : 'not heard any more'})`,
     )
     const down = changed(change, 'state')?.to === 'Down' ? ', as the interface is down' : ''
-    return tell('ERROR', `neighbor lost: ${clipped(states.join(', '))}${down}`)
+    return tell('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
   }
   const found = [...now].filter(([id, state]) => state === FULL && before.get(id) !== FULL).map(([id]) => id)
   return found.length > 0
-    ? tell('INFO', `neighbor is ${FULL}: ${clipped(found.join(', '))}`, true)
+    ? tell('INFO', `neighbor is ${FULL}: ${truncatePrintable(found.join(', '))}`, true)
     : undefined
 }
 

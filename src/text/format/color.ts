@@ -19,7 +19,7 @@ const NOTE = /^[A-Z][A-Z ]+(?=: )/gm
  * Whole lines as a terminal with colours shows them: what is wrong in red, what is doubtful in yellow. The
  * words say the same without, and what is well stays as it is, so that the eye finds the others.
  */
-export function coloured(text: string): string {
+export function colorize(text: string): string {
   return text
     .replace(NOTE, `${BOLD}$&${PLAIN}`)
     .replace(WRONG, `${RED}$&${PLAIN}`)

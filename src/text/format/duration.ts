@@ -1,6 +1,6 @@
 /** A length of time as an operator types it: `5m`, `1h30m`. @param ms milliseconds */
-export const span = (ms: number) =>
-  ago(ms)
+export const formatDuration = (ms: number) =>
+  formatAge(ms)
     .replace(/(:0[hms])+$/, '')
     .replaceAll(':', '')
 
@@ -10,7 +10,7 @@ export const span = (ms: number) =>
  * little) is `0s`.
  * @param ms milliseconds
  */
-export function ago(ms: number): string {
+export function formatAge(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000))
   const [minutes, hours, days] = [
     Math.floor(seconds / 60),

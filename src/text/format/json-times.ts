@@ -4,11 +4,11 @@
  * objects are gone through.
  * @param points the keys whose numbers are points in time, ms since the epoch
  */
-export function inSeconds(value: unknown, points: readonly string[]): unknown {
-  if (Array.isArray(value)) return value.map((item) => inSeconds(item, points))
+export function convertTimesToSeconds(value: unknown, points: readonly string[]): unknown {
+  if (Array.isArray(value)) return value.map((item) => convertTimesToSeconds(item, points))
   if (typeof value !== 'object' || value === null) return value
   const entries = Object.entries(value).map(([key, item]): [string, unknown] => {
-    if (typeof item !== 'number') return [key, inSeconds(item, points)]
+    if (typeof item !== 'number') return [key, convertTimesToSeconds(item, points)]
     if (points.includes(key)) return [key, item / 1000]
     return /[a-z]Ms$/.test(key) ? [key.replace(/Ms$/, 'Seconds'), item / 1000] : [key, item]
   })

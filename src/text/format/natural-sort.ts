@@ -2,7 +2,7 @@
  * A text whose plain (`<`) order is the order in which people count: swp2 before swp10. Made once a name and
  * then compared cheaply, where a collator would cost seconds on 200,000 rows.
  */
-export function naturalKey(text: string): string {
+export function toNaturalSortKey(text: string): string {
   // A number becomes a 0, its count of digits, then its digits: of two numbers the longer is the larger. By
   // hand: with replace and a function it was a tenth of the time of a screen of 100,000 routes.
   let [key, copied] = ['', 0]
@@ -36,11 +36,11 @@ function isDigit(text: string, at: number): boolean {
  * For Array.sort on short lists: natural order, with the plain order between names that differ in leading
  * zeros.
  */
-export function byNature(a: string, b: string): number {
-  return order(naturalKey(a), naturalKey(b)) || order(a, b)
+export function naturalCompare(a: string, b: string): number {
+  return compareStrings(toNaturalSortKey(a), toNaturalSortKey(b)) || compareStrings(a, b)
 }
 
 /** Plain code unit order as a sort function gives it. */
-export function order(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }

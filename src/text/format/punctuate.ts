@@ -5,11 +5,11 @@ const COMMAND = /: (?:sudo )?(?:netq|systemctl|npm) (?!.*[.;] ).*$/
  * A sentence, or several, with a full stop at the end, unless there is a mark already, or a command to be
  * copied.
  */
-export function ended(text: string): string {
+export function ensurePeriod(text: string): string {
   return /[.!?…]$/.test(text) || COMMAND.test(text) ? text : `${text}.`
 }
 
 /** The same as a part of a longer sentence: what other programs say may end with a full stop or not. */
-export function clause(text: string): string {
+export function stripPeriod(text: string): string {
   return text.replace(/\.$/, '')
 }

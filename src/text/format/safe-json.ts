@@ -1,11 +1,11 @@
-import { UNPRINTABLE } from './table.ts'
+import { UNPRINTABLE_PATTERN } from './table.ts'
 
 /**
  * A value as JSON that may stand on a terminal: what cannot be printed is escaped, so that a program reads
  * the same value. JSON itself escapes only U+0000 to U+001F; names and rows come from anybody on the network.
  * @param indent spaces a level; one line without
  */
-export function jsonText(value: unknown, indent?: number): string {
+export function toSafeJson(value: unknown, indent?: number): string {
   const text = JSON.stringify(value, null, indent)
   // Line ends are those of the indentation.
   return escapeUnprintable(text)
@@ -15,7 +15,7 @@ export function jsonText(value: unknown, indent?: number): string {
 export function escapeUnprintable(text: string): string {
   return /^[\n -~]*$/.test(text)
     ? text
-    : text.replace(UNPRINTABLE, (char) => (char === '\n' ? char : escaped(char)))
+    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' ? char : escaped(char)))
 }
 
 function escaped(char: string): string {

@@ -1,18 +1,18 @@
 // Control characters could drive the operator's terminal, and marks of writing direction could reorder what
 // is read; both may come off the wire in an LLDP neighbour's name.
-export const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
+export const UNPRINTABLE_PATTERN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu
 
 /** A text as it may stand on a terminal: one line, what cannot be printed replaced by `?`. */
-export function printable(text: string): string {
-  return /^[ -~]*$/.test(text) ? text : text.replace(UNPRINTABLE, '?')
+export function toPrintable(text: string): string {
+  return /^[ -~]*$/.test(text) ? text : text.replace(UNPRINTABLE_PATTERN, '?')
 }
 
 /** Longer than any name, state or reason that is meant; a message stays a line that can be read. */
 const LONGEST = 120
 
 /** A text of unknown origin as it may stand in a message: one line; of a longer one the end is `...`. */
-export function clipped(text: string, longest = LONGEST): string {
-  return within(printable(text), longest)
+export function truncatePrintable(text: string, longest = LONGEST): string {
+  return within(toPrintable(text), longest)
 }
 
 const within = (line: string, longest: number) =>
@@ -29,12 +29,14 @@ const LETTERS = 32 * 2 ** 20
  * two wider than its head; two spaces between columns, no trailing spaces. Each line ends with a line end. Of
  * a cell that is too long for so many rows the end is `...`.
  */
-export function textTable(heads: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatTable(heads: readonly string[], rows: readonly (readonly string[])[]): string {
   const longest = Math.max(LONGEST, Math.floor(LETTERS / (heads.length * (rows.length + 1))))
   const all = [heads, ...rows]
   // As nearly every table is. To look at each cell by itself took a third of the time of a large one.
   const isPlain = all.every((cells) => /^[ -~]*$/.test(cells.join('')))
-  const [shown, width] = isPlain ? [within, ({ length }: string) => length] : [clipped, widthOf]
+  const [shown, width] = isPlain
+    ? [within, ({ length }: string) => length]
+    : [truncatePrintable, countCharacters]
   const lines = all.map((cells) => cells.map((cell) => shown(cell, longest)))
   const widths = heads.map((head, column) =>
     lines.reduce((most, cells) => Math.max(most, width(cells[column]!)), width(head) + 2),
@@ -49,6 +51,6 @@ export function textTable(heads: readonly string[], rows: readonly (readonly str
 }
 
 /** In characters, not UTF-16 units; plain ASCII, nearly every cell, is not taken apart for it. */
-export function widthOf(cell: string): number {
+export function countCharacters(cell: string): number {
   return /^[ -~]*$/.test(cell) ? cell.length : [...cell].length
 }

@@ -1,7 +1,7 @@
 const UNITS = ['', 'k', 'M', 'G', 'T', 'P']
 
 /** A figure with its unit as people read it: `0 bit/s`, `12.3 kbit/s`, `1.2 Gbit/s`. A k is 1000. */
-export function amount(value: number, unit: string): string {
+export function formatSiUnits(value: number, unit: string): string {
   let shown = value
   let step = 0
   for (; Math.round(shown * 10) / 10 >= 1000 && step < UNITS.length - 1; step++) shown /= 1000
@@ -9,7 +9,7 @@ export function amount(value: number, unit: string): string {
 }
 
 /** Memory and disks as `free -h` and `df -h` count them: `71.2 MiB`, `75.0 GiB`. */
-export function binaryAmount(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const units = ['MiB', 'GiB', 'TiB']
   let shown = bytes / 2 ** 20
   let step = 0

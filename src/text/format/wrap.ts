@@ -1,5 +1,5 @@
 import { escapeUnprintable } from './safe-json.ts'
-import { UNPRINTABLE, widthOf } from './table.ts'
+import { countCharacters, UNPRINTABLE_PATTERN } from './table.ts'
 
 /** Below this nothing is fitted: the terminal does what it can. In characters. */
 const NARROWEST = 40
@@ -17,7 +17,7 @@ const COMMAND = /(?<=\S )(?:sudo )?(?:netq|systemctl|npm run) [a-z]/
  * where the columns begin; its rows are held back until it ends, as all of them decide how wide the columns
  * are.
  */
-export class Fitter {
+export class TextWrapper {
   private readonly width: number
   private rest = ''
   /** JSON is for programs, and stays as it is. */
@@ -89,12 +89,12 @@ export class Fitter {
 function harmless(text: string): string {
   return /^[\n\t -~]*$/.test(text)
     ? text
-    : text.replace(UNPRINTABLE, (char) => (char === '\n' || char === '\t' ? char : '?'))
+    : text.replace(UNPRINTABLE_PATTERN, (char) => (char === '\n' || char === '\t' ? char : '?'))
 }
 
 /** The whole of a text. */
-export function fitted(text: string, width: number): string {
-  const fitter = new Fitter(width)
+export function wrapText(text: string, width: number): string {
+  const fitter = new TextWrapper(width)
   return fitter.push(text) + fitter.end()
 }
 
@@ -135,7 +135,7 @@ function fittedTable(
 
 /** Not Math.max(...cells): a table of 200,000 rows has more of them than a call may have arguments. */
 function widest(cells: readonly string[]): number {
-  return cells.reduce((width, cell) => Math.max(width, widthOf(cell)), 1)
+  return cells.reduce((width, cell) => Math.max(width, countCharacters(cell)), 1)
 }
 
 /**
@@ -148,7 +148,7 @@ function shared(natural: readonly number[], columns: readonly string[][], width:
   const isNumber = (word: string) => /^\d+$/.test(word)
   const stages: { whole: (word: string, row: number) => boolean; gaps: number[] }[] = [
     { whole: () => true, gaps: [GAP, 1] },
-    { whole: (word, row) => row === 0 || widthOf(word) <= SHORT || isNumber(word), gaps: [GAP, 1] },
+    { whole: (word, row) => row === 0 || countCharacters(word) <= SHORT || isNumber(word), gaps: [GAP, 1] },
     { whole: isNumber, gaps: [1] },
     { whole: () => false, gaps: [1] },
   ]
@@ -201,7 +201,7 @@ function rowOf(cells: readonly string[], shares: readonly number[], gap: number)
   for (let line = 0; line < height; line++) {
     const padded = parts.map((part, index) => {
       const piece = part[line] ?? ''
-      return piece + ' '.repeat(Math.max(0, shares[index]! - widthOf(piece)))
+      return piece + ' '.repeat(Math.max(0, shares[index]! - countCharacters(piece)))
     })
     text += `${padded.join(' '.repeat(gap)).trimEnd()}\n`
   }
@@ -213,7 +213,7 @@ function broken(text: string, width: number): string[] {
   const pieces: string[] = []
   let piece = ''
   for (const word of text.split(' ')) {
-    if (piece !== '' && widthOf(piece) + 1 + widthOf(word) <= width) {
+    if (piece !== '' && countCharacters(piece) + 1 + countCharacters(word) <= width) {
       piece += ` ${word}`
       continue
     }
@@ -236,7 +236,7 @@ function breakIn(characters: readonly string[], width: number): number {
  * or two further.
  */
 function wrapped(line: string, width: number): string {
-  if (widthOf(line) <= width) return `${line}\n`
+  if (countCharacters(line) <= width) return `${line}\n`
   const [, lead = '', text = ''] = /^(\s*(?:\S.*? {2,})?)(.*)$/.exec(line)!
   const indent =
     lead.trim() === '' ? lead.length + (lead === '' && !/^netq /.test(text) ? 0 : 2) : lead.length
@@ -246,8 +246,8 @@ function wrapped(line: string, width: number): string {
   const pieces = wordsIn(sentence, width - lead.length, width - indent)
   if (command !== '') {
     const last = pieces.at(-1)!
-    const used = widthOf(last) + (pieces.length === 1 ? lead.length : indent)
-    if (used + 1 + widthOf(command) <= width) pieces[pieces.length - 1] = `${last} ${command}`
+    const used = countCharacters(last) + (pieces.length === 1 ? lead.length : indent)
+    if (used + 1 + countCharacters(command) <= width) pieces[pieces.length - 1] = `${last} ${command}`
     else pieces.push(command)
   }
   return pieces.map((piece, index) => `${index === 0 ? lead : ' '.repeat(indent)}${piece}\n`).join('')
@@ -256,7 +256,7 @@ function wrapped(line: string, width: number): string {
 /** Where the command begins that stays whole: the first after which all fits, or else the last; -1: none. */
 function commandIn(text: string, width: number): number {
   const at = text.search(COMMAND)
-  if (at < 0 || widthOf(text.slice(at)) <= width) return at
+  if (at < 0 || countCharacters(text.slice(at)) <= width) return at
   const next = commandIn(text.slice(at + 1), width)
   return next < 0 ? at : at + 1 + next
 }
@@ -267,12 +267,12 @@ function commandIn(text: string, width: number): number {
 function wordsIn(text: string, first: number, other: number): string[] {
   const pieces: string[] = ['']
   for (const word of text.split(' ')) {
-    const parts = widthOf(word) > other ? partsOf(word) : [word]
+    const parts = countCharacters(word) > other ? partsOf(word) : [word]
     for (const [index, part] of parts.entries()) {
       const last = pieces.at(-1)!
       const width = pieces.length === 1 ? first : other
       const joined = last === '' || index > 0 ? last + part : `${last} ${part}`
-      if (last === '' || widthOf(joined) <= width) pieces[pieces.length - 1] = joined
+      if (last === '' || countCharacters(joined) <= width) pieces[pieces.length - 1] = joined
       else pieces.push(part)
     }
   }

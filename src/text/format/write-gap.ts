@@ -1,4 +1,4 @@
-import { ago } from './duration.ts'
+import { formatAge } from './duration.ts'
 
 /** For how long no write was taken when the master changed. */
 export interface WriteGap {
@@ -16,7 +16,7 @@ export interface WriteGap {
 /**
  * The same words for the same knowledge on every screen: `81 ms`, `at most 2501 ms`, `stop of at most 1m:5s`.
  */
-export function writeGapText({ gap, exact, stopped }: WriteGap): string {
-  const length = gap < 60_000 ? `${Math.round(gap)} ms` : ago(gap)
+export function formatWriteGap({ gap, exact, stopped }: WriteGap): string {
+  const length = gap < 60_000 ? `${Math.round(gap)} ms` : formatAge(gap)
   return `${stopped ? 'stop of ' : ''}${exact ? '' : 'at most '}${length}`
 }

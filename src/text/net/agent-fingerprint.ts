@@ -2,7 +2,7 @@
 const DIGITS = 16
 
 /** `3F0A-915C-D277-08EE`, of the SHA-1 of the secret in hex, or of its beginning. */
-export function agentFingerprint(digest: string): string {
+export function formatAgentFingerprint(digest: string): string {
   return digest
     .slice(0, DIGITS)
     .toUpperCase()
@@ -10,7 +10,7 @@ export function agentFingerprint(digest: string): string {
 }
 
 /** What was typed as one, as the store compares it; undefined if it is none. */
-export function agentFingerprintTyped(text: string): string | undefined {
+export function parseAgentFingerprint(text: string): string | undefined {
   const digits = text.replaceAll('-', '').toLowerCase()
   return new RegExp(`^[0-9a-f]{${DIGITS}}$`).test(digits) ? digits : undefined
 }

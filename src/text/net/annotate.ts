@@ -13,7 +13,7 @@ const MAYBE = new RegExp(`(?<![\\w.-])(${COLONS.source}|${DOTS.source})${MORE.so
  * The text with `(name)` behind each IP and MAC address that has one, and else to the letter as it was.
  * @param nameOf is asked with the address alone, as it is written there
  */
-export function withNames(text: string, nameOf: (address: string) => string | undefined): string {
+export function annotateAddresses(text: string, nameOf: (address: string) => string | undefined): string {
   return text.replace(MAYBE, (found: string, address: string) => {
     const name = isIP(address) !== 0 || MAC.test(address) ? nameOf(address) : undefined
     return name === undefined ? found : `${found} (${name})`

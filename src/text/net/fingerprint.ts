@@ -3,7 +3,7 @@
  */
 
 /** A whole one. */
-export const FINGERPRINT = /^[0-9A-F]{2}(:[0-9A-F]{2}){31}$/
+export const FINGERPRINT_PATTERN = /^[0-9A-F]{2}(:[0-9A-F]{2}){31}$/
 
 /**
  * How many pairs name a certificate at least: 64 bits. Whoever wants another certificate that begins so has
@@ -12,10 +12,10 @@ export const FINGERPRINT = /^[0-9A-F]{2}(:[0-9A-F]{2}){31}$/
 const PAIRS = 8
 
 /** What is typed to name this one. */
-export const namedBy = (fingerprint: string): string => fingerprint.slice(0, 3 * PAIRS - 1)
+export const shortenFingerprint = (fingerprint: string): string => fingerprint.slice(0, 3 * PAIRS - 1)
 
 /** A word that may name one, as it is compared; undefined if it is none, or too short. */
-export function fingerprintTyped(word: string): string | undefined {
+export function parseFingerprintPrefix(word: string): string | undefined {
   const typed = word.toUpperCase()
   const pairs = typed.split(':')
   const enough = pairs.length >= PAIRS && pairs.length <= 32

@@ -1,7 +1,7 @@
-import { globMatcher } from '../parse/glob.ts'
+import { compileGlob } from '../parse/glob.ts'
 
 /** A host name as the store knows it, whatever its case and with or without a last dot: `VM.` is vm. */
-export function canonicalHost(name: string): string {
+export function normalizeHostname(name: string): string {
   let end = name.length
   // Not by a regular expression: whoever says that its neighbor is called by a million dots holds up all.
   while (name[end - 1] === '.') end--
@@ -9,7 +9,7 @@ export function canonicalHost(name: string): string {
 }
 
 /** Whether a host fits a name or a pattern, in capitals or not. */
-export function hostMatcher(pattern: string): (hostname: string) => boolean {
-  const fits = globMatcher(canonicalHost(pattern))
-  return (hostname) => fits(canonicalHost(hostname))
+export function createHostMatcher(pattern: string): (hostname: string) => boolean {
+  const fits = compileGlob(normalizeHostname(pattern))
+  return (hostname) => fits(normalizeHostname(hostname))
 }

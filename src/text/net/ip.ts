@@ -1,7 +1,7 @@
 import { isIPv4, isIPv6, SocketAddress } from 'node:net'
 
 /** An address (its length is then that of the whole address) or a prefix. `bits` may have host bits set. */
-export interface Prefix {
+export interface IpPrefix {
   readonly version: 4 | 6
   readonly bits: bigint
   readonly length: number
@@ -11,7 +11,7 @@ export interface Prefix {
  * `10.0.0.1`, `10.0.0.0/24`, `2001:db8::1`, `2001:db8::/64`; undefined for anything else, zones (`%swp1`)
  * too.
  */
-export function parsePrefix(text: string): Prefix | undefined {
+export function parsePrefix(text: string): IpPrefix | undefined {
   const [address = '', length, ...rest] = text.split('/')
   const version = isIPv4(address) ? 4 : isIPv6(address) && !address.includes('%') ? 6 : undefined
   if (!version || rest.length > 0 || (length !== undefined && !/^\d{1,3}$/.test(length))) return undefined
@@ -25,7 +25,7 @@ export function parsePrefix(text: string): Prefix | undefined {
  * An IP address as programs write it: `fd00::1` of `FD00:0:0::1`. One of IPv4 may stand in the form of IPv6,
  * as servers have it in their logs that listen for both: `10.0.0.1` of `::ffff:10.0.0.1`.
  */
-export function canonicalIp(address: string): string {
+export function normalizeIp(address: string): string {
   if (!isIPv6(address)) return address
   const { address: canonical } = new SocketAddress({ address, family: 'ipv6' })
   return /^::ffff:([\d.]+)$/.exec(canonical)?.[1] ?? canonical
@@ -38,12 +38,12 @@ const NOT_ROUTED = [
 ].map((text) => parsePrefix(text)!)
 
 /** Whether packets to an address can go from one network to another. */
-export function isRouted(address: Prefix): boolean {
-  return !NOT_ROUTED.some((one) => covers(one, address))
+export function isRoutable(address: IpPrefix): boolean {
+  return !NOT_ROUTED.some((one) => containsPrefix(one, address))
 }
 
 /** Whether every address of `inner` lies in `outer`. */
-export function covers(outer: Prefix, inner: Prefix): boolean {
+export function containsPrefix(outer: IpPrefix, inner: IpPrefix): boolean {
   return (
     outer.version === inner.version &&
     outer.length <= inner.length &&
@@ -52,24 +52,24 @@ export function covers(outer: Prefix, inner: Prefix): boolean {
 }
 
 /** Whether bits are set beyond the prefix length, as in an interface's `10.0.0.1/24`. */
-export function hasHostBits(prefix: Prefix): boolean {
-  return firstIn(prefix) !== prefix.bits
+export function hasHostBits(prefix: IpPrefix): boolean {
+  return toNetworkAddress(prefix) !== prefix.bits
 }
 
 /** The bits of the lowest address in a prefix. */
-export function firstIn(prefix: Prefix): bigint {
+export function toNetworkAddress(prefix: IpPrefix): bigint {
   return network(prefix) << hostBits(prefix)
 }
 
-function hostBits({ version, length }: Prefix): bigint {
+function hostBits({ version, length }: IpPrefix): bigint {
   return BigInt((version === 4 ? 32 : 128) - length)
 }
 
-function network(prefix: Prefix): bigint {
+function network(prefix: IpPrefix): bigint {
   return prefix.bits >> hostBits(prefix)
 }
 
-function shifted(inner: Prefix, outer: Prefix): bigint {
+function shifted(inner: IpPrefix, outer: IpPrefix): bigint {
   return inner.bits >> hostBits(outer)
 }
 

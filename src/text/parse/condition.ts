@@ -1,9 +1,9 @@
-import { globMatcher } from './glob.ts'
+import { compileGlob } from './glob.ts'
 
 const COMPARED = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 
 /** What is wrong with a condition, in a few words; undefined: nothing is. */
-export function conditionProblem(condition: string): string | undefined {
+export function validateCondition(condition: string): string | undefined {
   if (condition === '' || condition === 'not') return 'is empty'
   return /^[<>]/.test(condition) && !COMPARED.test(condition) ? 'compares with no number' : undefined
 }
@@ -14,16 +14,16 @@ export function conditionProblem(condition: string): string | undefined {
  * pattern as a shell has it, in the same case; `not` before it turns it round. Of a list one value has to
  * fit.
  */
-export function conditionOf(condition: string): (value: unknown) => boolean | undefined {
+export function compileCondition(condition: string): (value: unknown) => boolean | undefined {
   const [, sign, limit] = COMPARED.exec(condition) ?? []
   if (sign !== undefined) {
     return (value) => (typeof value === 'number' ? compare(value, sign, Number(limit)) : undefined)
   }
   const isNot = condition.startsWith('not ')
-  const fits = globMatcher(isNot ? condition.slice(4).trim() : condition)
+  const fits = compileGlob(isNot ? condition.slice(4).trim() : condition)
   return (value) => {
     if (value === null || value === undefined) return undefined
-    return (Array.isArray(value) ? value : [value]).some((one) => fits(wordOf(one))) !== isNot
+    return (Array.isArray(value) ? value : [value]).some((one) => fits(formatConditionValue(one))) !== isNot
   }
 }
 
@@ -33,4 +33,5 @@ function compare(value: number, sign: string, limit: number): boolean {
 }
 
 /** As the screens have it. */
-export const wordOf = (value: unknown) => (value === true ? 'yes' : value === false ? 'no' : String(value))
+export const formatConditionValue = (value: unknown) =>
+  value === true ? 'yes' : value === false ? 'no' : String(value)

@@ -1,7 +1,7 @@
 type Piece = '*' | ((char: string) => boolean)
 
 /** Whether a text may stand for several names: for globMatcher, others stand for themselves. */
-export const isPattern = (text: string) => /[*?[]/.test(text)
+export const isGlobPattern = (text: string) => /[*?[]/.test(text)
 
 /**
  * Whether a name fits a pattern as a shell has it: `*` any run, `?` one character, `[a-c]` one of these,
@@ -9,7 +9,7 @@ export const isPattern = (text: string) => /[*?[]/.test(text)
  * time proportional to pattern times name at worst, whatever the pattern: no regular expression is built from
  * it.
  */
-export function globMatcher(pattern: string): (name: string) => boolean {
+export function compileGlob(pattern: string): (name: string) => boolean {
   const pieces = piecesOf(pattern)
   return (name) => fits(pieces, name)
 }

@@ -5,7 +5,7 @@ import { StringDecoder } from 'node:string_decoder'
  * it has put there; 0: there are no more
  * @returns undefined after the last whole line
  */
-export function linesFrom(read: (buffer: Buffer) => number): () => string | undefined {
+export function createLineReader(read: (buffer: Buffer) => number): () => string | undefined {
   const decoder = new StringDecoder('utf8')
   const portion = Buffer.allocUnsafe(2 ** 18)
   let rest = ''

@@ -2,14 +2,14 @@
  * What a daemon says in the place of an answer: a problem document (RFC 9457), or of a former version the
  * sentence alone, which has the code `said` then.
  */
-export interface Refused {
+export interface ParsedProblem {
   readonly code: string
   readonly facts: object
   /** Empty where nothing was said. */
   readonly sentence: string
 }
 
-export function refusedIn(text: string): Refused {
+export function parseProblem(text: string): ParsedProblem {
   const said = { code: 'said', facts: {}, sentence: text.trim() }
   try {
     const { code = said.code, facts, detail, message } = JSON.parse(text) as Record<string, unknown>

@@ -1,5 +1,5 @@
 /** Whether numbers and ranges, as `13` or `20-30`, have this one among them. */
-export function has(ranges: readonly string[], number: number): boolean {
+export function isInRanges(ranges: readonly string[], number: number): boolean {
   return ranges.some((text) => {
     const [first = 0, last = first] = text.split('-').map(Number)
     return first <= number && number <= last
@@ -7,8 +7,9 @@ export function has(ranges: readonly string[], number: number): boolean {
 }
 
 /** Whether all numbers of a range, or the one, are among these; they overlap and touch as they like. */
-export function isWithin(range: string, ranges: readonly string[]): boolean {
+export function isRangeCovered(range: string, ranges: readonly string[]): boolean {
   const [first = 0, last = first] = range.split('-').map(Number)
-  for (let number = first; number <= Math.min(last, 4096); number++) if (!has(ranges, number)) return false
+  for (let number = first; number <= Math.min(last, 4096); number++)
+    if (!isInRanges(ranges, number)) return false
   return true
 }

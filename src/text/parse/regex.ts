@@ -10,7 +10,7 @@ const mostInstructions = 2000
 const patterns = new Map<string, RE2JS>()
 
 /** What is wrong with a regular expression, or nothing. The sentence goes on after the name of its key. */
-export function patternProblem(source: string): string | undefined {
+export function validateRegex(source: string): string | undefined {
   try {
     if (compile(source).programSize() <= mostInstructions) return undefined
     return 'is too large a regular expression: repeat less'
@@ -24,7 +24,7 @@ export function patternProblem(source: string): string | undefined {
  * Whether the pattern matches the text from its first to its last character, in a time that grows with the
  * length of the text and no faster (RE2's algorithm): no pattern can stop who matches.
  */
-export function matchesWhole(source: string, text: string): boolean {
+export function isFullMatch(source: string, text: string): boolean {
   let pattern = patterns.get(source)
   if (!pattern) {
     // A configuration has tens; the bound is for a process that sees many configurations.

@@ -9,22 +9,22 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 }
 
 /** A time to the second, as an operator types it: `2026-11-23T15:00:00Z`. @param ms since the epoch */
-export const isoSecond = (ms: number) => `${new Date(ms).toISOString().slice(0, 19)}Z`
+export const formatIsoSeconds = (ms: number) => `${new Date(ms).toISOString().slice(0, 19)}Z`
 
 /** What a length of time and a time may be, for a sentence. */
-export const SPANS = '90s, 30m, 2h, 1d12h or 1w'
-export const MOMENTS = `now, how long ago (${SPANS}), or 2026-11-23T15:00:00Z`
+export const DURATION_EXAMPLES = '90s, 30m, 2h, 1d12h or 1w'
+export const TIME_EXAMPLES = `now, how long ago (${DURATION_EXAMPLES}), or 2026-11-23T15:00:00Z`
 /** The same where it may be said by the name that an operator gave it. */
-export const NAMED_MOMENTS = `now, how long ago (${SPANS}), 2026-11-23T15:00:00Z, or the name of a moment`
+export const TIME_OR_SNAPSHOT_EXAMPLES = `now, how long ago (${DURATION_EXAMPLES}), 2026-11-23T15:00:00Z, or the name of a moment`
 
 /** Whether a word can be such a name: none of them says a time by itself. */
-export const isMomentName = (word: string) => /^[A-Za-z][\w.-]{0,63}$/.test(word) && word !== 'now'
+export const isSnapshotName = (word: string) => /^[A-Za-z][\w.-]{0,63}$/.test(word) && word !== 'now'
 
 /** Nobody means a longer time, in milliseconds, and a date has to be: a hundred years. */
 const LONGEST_MS = 100 * 365.25 * UNIT_MS.d!
 
 /** A length of time: `90s`, `2h`, `1d12h`. Milliseconds; undefined if it is none, zero or endless. */
-export function parseSpan(text: string): number | undefined {
+export function parseDuration(text: string): number | undefined {
   if (!/^(\d{1,9}[smhdw])+$/.test(text)) return undefined
   const parts = text.match(/\d+[smhdw]/g) ?? []
   const ms = parts.reduce((sum, part) => sum + Number(part.slice(0, -1)) * UNIT_MS[part.slice(-1)]!, 0)
@@ -38,7 +38,7 @@ const isoForm = /^\d{4}-\d\d-\d\d([T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\
  * A time of ISO 8601, in milliseconds since the epoch; undefined if it is none, as 30 February is not.
  * Without a zone it is UTC, as on every screen; a date alone is its beginning.
  */
-export function parseIso(text: string): number | undefined {
+export function parseIsoTime(text: string): number | undefined {
   const parts = isoForm.exec(text)
   if (!parts) return undefined
   const [, time, , , zone] = parts
@@ -54,10 +54,10 @@ export function parseIso(text: string): number | undefined {
  * A time as an operator says it: `now`, how long ago (`90s`, `1d12h`), ISO 8601, or since the epoch. In ms;
  * undefined if it is none.
  */
-export function momentOf(word: string, now: number): number | undefined {
+export function parseTime(word: string, now: number): number | undefined {
   if (word === 'now' || /^0+[smhdw]$/.test(word)) return now
-  const span = parseSpan(word)
-  return span === undefined ? (parseIso(word) ?? parseEpoch(word)) : now - span
+  const span = parseDuration(word)
+  return span === undefined ? (parseIsoTime(word) ?? parseEpoch(word)) : now - span
 }
 
 /**
@@ -82,7 +82,7 @@ function partsAsTexts(): NonNullable<typeof texts> {
 }
 
 /** As `toISOString` has it, which took a quarter of a query over a million changes. @param ms from 1970 on */
-export function isoMillisecond(ms: number): string {
+export function formatIsoMillis(ms: number): string {
   const since = ms % 86_400_000
   if (ms - since !== lastDay.begin)
     Object.assign(lastDay, { begin: ms - since, text: new Date(ms).toISOString().split('T')[0] })

@@ -3,13 +3,13 @@ import { createServer } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { bodyOf, PinnedHttps } from '../../../src/http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../../src/http/pinned-client.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { reportOnWire } from '../../../src/model/protocol/peer-report.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
-import { namedBy } from '../../../src/text/net/fingerprint.ts'
-import { refusedIn } from '../../../src/text/parse/problem.ts'
+import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
+import { parseProblem } from '../../../src/text/parse/problem.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { told } from '../../support/server/model/reports.ts'
 import { until } from '../../support/until.ts'
@@ -42,12 +42,23 @@ test('who takes the address of a lost server is never believed, whatever an oper
     reply.end(JSON.stringify(reportOnWire(told(c, [a, b, c])))),
   )
   await new Promise<void>((resolve) => server.listen(PEER_PORT, c, resolve))
-  const knocks = new PinnedHttps({ identity: rogue, localAddress: c, connectMs: 60_000, kept: 0 })
+  const knocks = new PinnedHttpsClient({
+    identity: rogue,
+    localAddress: c,
+    connectMs: 60_000,
+    maxKeepAliveSockets: 0,
+  })
   /** It asks for the cluster's key. */
   const knock = async (host: string) => {
-    const { response } = knocks.ask({ host, port: PEER_PORT, path: '/v1/join', body: '{}', judge: () => {} })
+    const { response } = knocks.request({
+      host,
+      port: PEER_PORT,
+      path: '/v1/join',
+      body: '{}',
+      verifyCertificate: () => {},
+    })
     const answer = await response
-    return `${answer.statusCode} ${refusedIn(await bodyOf(answer, 10_000, 'it answered')).sentence}`
+    return `${answer.statusCode} ${parseProblem(await readResponseBody(answer, 10_000, 'it answered')).sentence}`
   }
   const refused = new RegExp(`^403 the certificate of ${c} is not the known one \\(${known}\\) but `)
   try {
@@ -65,13 +76,13 @@ test('who takes the address of a lost server is never believed, whatever an oper
       expect(again).toMatchObject({ status: 1 })
       expect(again.out).toContain('Nothing was changed.')
       expect(again.out).toContain(
-        `netq config ts trust server ${c} fingerprint ${namedBy(rogue.fingerprint)}`,
+        `netq config ts trust server ${c} fingerprint ${shortenFingerprint(rogue.fingerprint)}`,
       )
       expect(await knock(host)).toMatch(refused)
     }
     // The operator names the certificate that the real one has.
-    const differs = `${c} shows ${rogue.fingerprint}, which does not begin with ${namedBy(known)}. Nothing was changed.`
-    expect(await trust('ts01', c, namedBy(known).toLowerCase())).toMatchObject({
+    const differs = `${c} shows ${rogue.fingerprint}, which does not begin with ${shortenFingerprint(known)}. Nothing was changed.`
+    expect(await trust('ts01', c, shortenFingerprint(known).toLowerCase())).toMatchObject({
       status: 1,
       out: `${differs}\n`,
     })

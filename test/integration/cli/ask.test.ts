@@ -8,7 +8,7 @@ import { EXIT } from '../../../src/model/messages/exit.ts'
 import { PROBLEM_TYPE, problemOf } from '../../../src/model/messages/problem.ts'
 import { EXIT_MARK, NEEDS_YES, NOTE_HEADER } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { textTable } from '../../../src/text/format/table.ts'
+import { formatTable } from '../../../src/text/format/table.ts'
 import { type Asked, Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'
@@ -288,7 +288,7 @@ describe('on a server', () => {
   it('on a terminal screens fit it; elsewhere they are as wide as they are', async () => {
     const cells = ['leaf01', 'swp1', 'swp', 'up', 'default', 'Master: bond01, MTU: 9000', '1h:0m:0s']
     const heads = ['Hostname', 'Interface', 'Type', 'State', 'VRF', 'Details', 'Last Changed']
-    const screen = `Matching link records:\n${textTable(heads, [cells])}`
+    const screen = `Matching link records:\n${formatTable(heads, [cells])}`
     await daemon(netqd(), (_asked, response) => {
       response.setHeader(NOTE_HEADER, encodeURIComponent(`STALE: ${'old '.repeat(30)}`)).end(screen)
     })

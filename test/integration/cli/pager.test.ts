@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { textTable } from '../../../src/text/format/table.ts'
+import { formatTable } from '../../../src/text/format/table.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'
@@ -12,7 +12,7 @@ beforeAll(async () => {
   program = Program.make()
   await Daemon.listen(pathsUnder(program.root).netqdSocket, (_asked, response) => {
     const rows = Array.from({ length: lines }, (_, line) => [`swp${line}`, line === 2 ? 'down' : 'up'])
-    response.end(textTable(['Interface', 'State'], rows))
+    response.end(formatTable(['Interface', 'State'], rows))
   })
 })
 afterAll(() => program.remove())

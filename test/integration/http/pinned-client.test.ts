@@ -9,7 +9,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
-import { bodyOf, PinnedHttps, type PinnedQuestion, type Way } from '../../../src/http/pinned-client.ts'
+import {
+  type PinnedClientOptions,
+  PinnedHttpsClient,
+  type PinnedRequest,
+  readResponseBody,
+} from '../../../src/http/pinned-client.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -61,36 +66,36 @@ const serve = (listener: RequestListener) =>
     ),
   )
 
-function asker(way: Partial<Way> = {}): PinnedHttps {
-  const https = new PinnedHttps({ connectMs: 5000, kept: 4, ...way })
+function asker(way: Partial<PinnedClientOptions> = {}): PinnedHttpsClient {
+  const https = new PinnedHttpsClient({ connectMs: 5000, maxKeepAliveSockets: 4, ...way })
   closers.unshift(() => https.close())
   return https
 }
 
-const question = (more: Partial<PinnedQuestion> = {}): PinnedQuestion => ({
+const question = (more: Partial<PinnedRequest> = {}): PinnedRequest => ({
   host,
   port: PORT,
   path: '/v1/thing',
   body: '{"secret":1}',
-  judge: () => {},
+  verifyCertificate: () => {},
   ...more,
 })
 
 /** The whole of an answer. */
-async function answered(https: PinnedHttps, more: Partial<PinnedQuestion> = {}): Promise<string> {
-  return bodyOf(await https.ask(question(more)).response, 1000, 'it answered')
+async function answered(https: PinnedHttpsClient, more: Partial<PinnedRequest> = {}): Promise<string> {
+  return readResponseBody(await https.request(question(more)).response, 1000, 'it answered')
 }
 
 test('a question comes to the server as it is, from whom it is, and the certificate is given to be judged', async () => {
   const seen: unknown[] = []
   await serve(async (call, reply) => {
     const { fingerprint256 } = (call.socket as TLSSocket).getPeerCertificate()
-    seen.push(`${call.method} ${call.url} ${await bodyOf(call, 100, 'it asked')}`, fingerprint256)
+    seen.push(`${call.method} ${call.url} ${await readResponseBody(call, 100, 'it asked')}`, fingerprint256)
     reply.end('well')
   })
   const https = asker({ identity: mine })
   const judged: (string | undefined)[] = []
-  expect(await answered(https, { judge: (one) => judged.push(one) })).toBe('well')
+  expect(await answered(https, { verifyCertificate: (one) => judged.push(one) })).toBe('well')
   expect(await answered(https, { body: undefined, path: '/v1/other' })).toBe('well')
   expect(judged).toEqual([theirs.fingerprint])
   const me = mine.fingerprint
@@ -111,12 +116,12 @@ test('nothing is sent to a server whose certificate is not the right one', async
   const judge = () => {
     throw new Error('its certificate is another')
   }
-  await expect(answered(asker(), { judge })).rejects.toThrow('its certificate is another')
+  await expect(answered(asker(), { verifyCertificate: judge })).rejects.toThrow('its certificate is another')
   await until('the connection is ended', () => open.size === 0)
   expect(bytes).toBe(0)
-  const { response, giveUp } = asker().ask(question())
+  const { response, abort } = asker().request(question())
   await until('the question comes to the right one', () => bytes > 0)
-  giveUp(new Error('enough'))
+  abort(new Error('enough'))
   await expect(response).rejects.toThrow('enough')
 })
 
@@ -131,12 +136,12 @@ test('a connection is kept for the next questions, and the certificate judged fo
   const judge = () => {
     if (!right) throw new Error('it is no member any more')
   }
-  for (let i = 0; i < 3; i++) await answered(https, { judge })
+  for (let i = 0; i < 3; i++) await answered(https, { verifyCertificate: judge })
   expect([connections, open.size]).toEqual([1, 1])
   right = false
-  await expect(answered(https, { judge })).rejects.toThrow('it is no member any more')
+  await expect(answered(https, { verifyCertificate: judge })).rejects.toThrow('it is no member any more')
   await until('the connection is ended', () => open.size === 0)
-  const once = asker({ kept: 0 })
+  const once = asker({ maxKeepAliveSockets: 0 })
   for (let i = 0; i < 3; i++) await answered(once)
   expect(connections).toBe(4)
   await until('none is kept', () => open.size === 0)
@@ -144,8 +149,8 @@ test('a connection is kept for the next questions, and the certificate judged fo
 
 test('a server that takes connections and says nothing is given up in time, and leaves none open', async () => {
   const { open } = await listen(createTcpServer((socket) => socket.resume()))
-  const https = asker({ connectMs: 200, kept: 1 })
-  const asked = [1, 2, 3].map(() => https.ask(question()).response)
+  const https = asker({ connectMs: 200, maxKeepAliveSockets: 1 })
+  const asked = [1, 2, 3].map(() => https.request(question()).response)
   const results = await Promise.allSettled(asked)
   expect(results.map((one) => (one as PromiseRejectedResult).reason.message)).toEqual(
     Array(3).fill('no connection within 0.2 s'),
@@ -155,16 +160,16 @@ test('a server that takes connections and says nothing is given up in time, and 
 
 test('who asks can give up at any time: while the connection is made, and while the answer comes', async () => {
   const silent = await listen(createTcpServer((socket) => socket.resume()))
-  const early = asker({ connectMs: 300 }).ask(question())
-  early.giveUp(new Error('enough'))
+  const early = asker({ connectMs: 300 }).request(question())
+  early.abort(new Error('enough'))
   await expect(early.response).rejects.toThrow('enough')
   await until('none is left', () => silent.open.size === 0)
   for (const close of closers.splice(1)) await close()
   const { open } = await serve((_, reply) => void reply.writeHead(200).write('half'))
-  const late = asker().ask(question())
+  const late = asker().request(question())
   const head = await late.response
-  const text = expect(bodyOf(head, 1000, 'it')).rejects.toThrow('too long')
-  late.giveUp(new Error('too long'))
+  const text = expect(readResponseBody(head, 1000, 'it')).rejects.toThrow('too long')
+  late.abort(new Error('too long'))
   await text
   await until('none is left', () => open.size === 0)
 })
@@ -231,8 +236,8 @@ test('the dates of certificates count for nothing: those that are pinned are tak
   )
   const judge = (fingerprint: string | undefined) => void shown.push(fingerprint)
   const https = asker({ identity: { key: pair.key, certificate: pair.cert } })
-  const { response } = https.ask(question({ judge }))
-  expect(await bodyOf(await response, 100, 'it')).toBe('taken')
+  const { response } = https.request(question({ verifyCertificate: judge }))
+  expect(await readResponseBody(await response, 100, 'it')).toBe('taken')
   expect(shown).toEqual([fingerprint256, fingerprint256])
   // Those that are made now are valid for longer than any server runs.
   const left = new X509Certificate(theirs.certificate).validToDate.getTime() - Date.now()

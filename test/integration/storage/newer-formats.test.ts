@@ -91,7 +91,7 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   ['serviceSecrets', readServiceSecrets],
   ['admin', readAdminPassword],
   ['influxPassword', (paths) => ensurePassword(paths.influxPassword)],
-  ['knownServers', (paths) => new KnownServers(paths.knownServers, createLog()).check('192.0.2.1', 'AB')],
+  ['knownServers', (paths) => new KnownServers(paths.knownServers, createLog()).verify('192.0.2.1', 'AB')],
 ])('the reader of %s refuses a newer version instead of repairing it', (file, read) => {
   const paths = createRootWith('cluster-state', 'secrets')
   cpSync(paths.clusterState, paths.clusterStateCopy)

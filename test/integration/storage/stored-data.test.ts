@@ -240,8 +240,8 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const before = readText(paths.knownServers)
     const known = new KnownServers(paths.knownServers, createLog())
     const other = FINGERPRINT.replaceAll('AB', 'CD')
-    expect(() => known.check('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
-    known.check('192.0.2.2', other)
+    expect(() => known.verify('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
+    known.verify('192.0.2.2', other)
     expect(readText(paths.knownServers)).toBe(`${before}192.0.2.2 ${other}\n`)
   },
 }

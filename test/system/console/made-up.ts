@@ -6,7 +6,7 @@ import { leafSpine, type Node, neighboursOf, type Sizes } from '../../../lab/fab
 import { consoleListener } from '../../../src/console/handler.ts'
 import { Pages } from '../../../src/console/static-files.ts'
 import { CLUSTER } from '../../../src/history/ingest/agent-snapshots.ts'
-import { Unread } from '../../../src/http/response-budget.ts'
+import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import type { ConsoleChanges, ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
@@ -42,7 +42,7 @@ export class MadeUpConsole {
   async start(): Promise<void> {
     const paths = pathsUnder(this.folder)
     const log = makeLog('console', 'error')
-    const parts = { log, unread: new Unread(), token: async () => ({ name: 'root' }) }
+    const parts = { log, unread: new ResponseBudget(), token: async () => ({ name: 'root' }) }
     const show = (request: ShowRequest) => this.show(request)
     const netqd = byPath(showListener({ ...parts, show }), restListener({ ...parts, show }))
     const accounts = {

@@ -4,7 +4,7 @@ import { Past } from '../../../src/query/core/time-range.ts'
 import { answer } from '../../../src/query/service/registry.ts'
 import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
 import { Database } from '../../../src/stats/influx/store.ts'
-import { amount } from '../../../src/text/format/units.ts'
+import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 import { agent, FakeReader, stored } from '../../support/query/fake-reader.ts'
 
@@ -169,5 +169,5 @@ it.each([
   [999_960, '1.0 Mbit/s'],
   [12_345_678_901, '12.3 Gbit/s'],
 ])('%d bits a second are %s', (bits, text) => {
-  expect(amount(bits, 'bit/s')).toBe(text)
+  expect(formatSiUnits(bits, 'bit/s')).toBe(text)
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { run } from '../../../src/cli/main.ts'
-import { unanswered } from '../../../src/http/reply.ts'
+import { toErrorReply } from '../../../src/http/reply.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
@@ -25,7 +25,7 @@ beforeAll(async () => {
   program = Program.make()
   daemon = await Daemon.listen(pathsUnder(program.root).netqdSocket, async ({ body }, response) => {
     const answer = await show(body as ShowRequest, new FakeReader([agent('leaf01')]), NOW, past.kept).catch(
-      (error: unknown) => unanswered(error, makeLog('netqd')),
+      (error: unknown) => toErrorReply(error, makeLog('netqd')),
     )
     response.statusCode = 'status' in answer ? answer.status : 200
     response.end(answer.body)

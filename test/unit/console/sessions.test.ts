@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Accounts } from '../../../src/console/sessions.ts'
-import { TooMany } from '../../../src/http/request-queue.ts'
+import { OverloadedError } from '../../../src/http/request-queue.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 
 let root: string
@@ -44,7 +44,7 @@ test('sessions that are made up keep cts-auth from nothing, nor anybody else fro
   )
   // All 1,000 came to it, each on a connection of its own.
   expect(asked).toBeLessThanOrEqual(22 + (4 * (performance.now() - begun)) / 1000)
-  expect(madeUp.some((one) => one.status === 'rejected' && one.reason instanceof TooMany)).toBe(true)
+  expect(madeUp.some((one) => one.status === 'rejected' && one.reason instanceof OverloadedError)).toBe(true)
   expect(madeUp.some((one) => one.status === 'fulfilled' && one.value !== undefined)).toBe(false)
   expect(await accounts.personOf('known', '10.0.0.8')).toEqual(alice)
   // The console was restarted, and knows nobody.

@@ -4,7 +4,7 @@ import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { consoleListener } from '../../../src/console/handler.ts'
-import { Unread } from '../../../src/http/response-budget.ts'
+import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import { DAMAGED, FIGURES } from '../../../src/model/protocol/history-stats.ts'
 import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
@@ -43,7 +43,7 @@ export async function listRouteFacts(): Promise<string[]> {
   const deps = {
     paths,
     log: { ...makeLog('contract', 'error'), error: () => {} },
-    unread: new Unread(),
+    unread: new ResponseBudget(),
     pages: { of: () => undefined },
     accounts: { personOf: async () => ({ user: 'alice' }) },
   } as never

@@ -9,11 +9,11 @@ import { text } from 'node:stream/consumers'
 import { connect as secureConnect } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import {
-  LOOK_FOR_SLOW_MS,
-  type PlaceLimits,
-  shareAmongUsers,
-  sharePlaces,
-  whoAsks,
+  type ConnectionLimits,
+  getClientId,
+  limitConnections,
+  limitConnectionsPerUser,
+  SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from '../../../src/http/connection-limiter.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
@@ -37,10 +37,10 @@ afterEach(async () => {
   await once(server, 'close')
 })
 
-async function start(limits: PlaceLimits, made = createServer({ connectionsCheckingInterval: 50 })) {
+async function start(limits: ConnectionLimits, made = createServer({ connectionsCheckingInterval: 50 })) {
   server = made as Server
   server.on('request', (call, reply) => answer(call, reply))
-  sharePlaces(server, limits)
+  limitConnections(server, limits)
   server.listen({ host: here, port: PORT })
   await once(server, 'listening')
 }
@@ -62,7 +62,7 @@ async function ask(localAddress: string): Promise<string> {
 const ended = (sockets: readonly Socket[]) => sockets.filter(({ closed }) => closed).length
 
 test('an address that has its share loses its own silent connections, and gets none while all are answered', async () => {
-  await start({ all: 100, each: 3, ...plenty })
+  await start({ maxConnections: 100, maxConnectionsPerClient: 3, ...plenty })
   const others = await silent(two)
   const held = [await silent(one), await silent(one), await silent(one)]
   // A load balancer and a user may have one address.
@@ -83,7 +83,7 @@ test('an address that has its share loses its own silent connections, and gets n
 })
 
 test('when all places are taken, who was without a question for longest gives way, and who waits for an answer never', async () => {
-  await start({ all: 4, each: 100, ...plenty })
+  await start({ maxConnections: 4, maxConnectionsPerClient: 100, ...plenty })
   const release = Promise.withResolvers<void>()
   let came = false
   answer = async (_, reply) => {
@@ -104,7 +104,7 @@ test('when all places are taken, who was without a question for longest gives wa
 })
 
 test('where all wait for answers that they may never read, who has most places gives way', async () => {
-  await start({ all: 4, each: 3, ...plenty })
+  await start({ maxConnections: 4, maxConnectionsPerClient: 3, ...plenty })
   let came = 0
   answer = () => {
     came += 1
@@ -118,7 +118,12 @@ test('where all wait for answers that they may never read, who has most places g
 
 test('new connections of an address, and of all strangers, are so many a second; who is known is no stranger', async () => {
   const limits = { ...plenty, eachPerSecond: 4, strangersPerSecond: 2 }
-  await start({ all: 100, each: 100, ...limits, known: (address) => address === two })
+  await start({
+    maxConnections: 100,
+    maxConnectionsPerClient: 100,
+    ...limits,
+    isTrusted: (address) => address === two,
+  })
   /** How many of many connections from there are taken, and how many may be: a burst of 2 s, and the rate. */
   const tries = async (from: string, perSecond: number) => {
     const begun = performance.now()
@@ -135,7 +140,12 @@ test('new connections of an address, and of all strangers, are so many a second;
 })
 
 test('a host that has many addresses does not use up what all strangers may open', async () => {
-  await start({ all: 1000, each: 100, ...plenty, strangersPerSecond: 40 })
+  await start({
+    maxConnections: 1000,
+    maxConnectionsPerClient: 100,
+    ...plenty,
+    anonymousConnectsPerSecond: 40,
+  })
   const many = Array.from({ length: 10 }, (_, i) => one.replace(/\d+$/, String(100 + i)))
   const tries = many.flatMap((from) => Array.from({ length: 50 }, () => ask(from).catch(() => 'no')))
   expect((await Promise.all(tries)).filter((said) => said === 'no').length).toBeGreaterThan(100)
@@ -146,7 +156,12 @@ test.each(['', 'expect: a wonder\r\n'])(
   'who asks more than its share, on however few connections, loses them and gets no other; the rest are heard (%j)',
   async (header) => {
     const questionsPerSecond = 20
-    await start({ all: 100, each: 100, ...plenty, questionsPerSecond })
+    await start({
+      maxConnections: 100,
+      maxConnectionsPerClient: 100,
+      ...plenty,
+      requestsPerSecond: questionsPerSecond,
+    })
     let answered = 0
     answer = (_, reply) => {
       answered += 1
@@ -179,8 +194,8 @@ describe('on a unix socket', () => {
       const socketPath = join(folder, 'socket')
       let came = 0
       const uidOf = (nth: number) => (nth <= 300 ? 1000 : nth === 301 ? 1001 : 7)
-      server = createServer((call, reply) => reply.end(whoAsks(call.socket)))
-      shareAmongUsers(server, () => ({ pid: 812, uid: uidOf(++came) }), 7, 100)
+      server = createServer((call, reply) => reply.end(getClientId(call.socket)))
+      limitConnectionsPerUser(server, () => ({ pid: 812, uid: uidOf(++came) }), 7, 100)
       server.listen(socketPath)
       await once(server, 'listening')
       open = Array.from({ length: 300 }, () => connect(socketPath).on('error', () => {}))
@@ -202,8 +217,12 @@ describe('above TLS', () => {
     const folder = mkdtempSync(join(tmpdir(), 'pl-'))
     try {
       const { key, certificate: cert } = loadIdentity(pathsUnder(folder))
-      const made = createSecureServer({ key, cert, connectionsCheckingInterval: LOOK_FOR_SLOW_MS })
-      await start({ all: 3, each: 100, ...plenty }, made as never)
+      const made = createSecureServer({
+        key,
+        cert,
+        connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
+      })
+      await start({ maxConnections: 3, maxConnectionsPerClient: 100, ...plenty }, made as never)
       const release = Promise.withResolvers<void>()
       let came = false
       answer = async (_, reply) => {

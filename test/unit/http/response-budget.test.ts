@@ -2,15 +2,15 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, createConnection, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Reply } from '../../../src/http/reply.ts'
-import { Unread } from '../../../src/http/response-budget.ts'
+import type { HttpReply } from '../../../src/http/reply.ts'
+import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import { until } from '../../support/until.ts'
 
 const [operator, rogue] = ['127.0.0.2', '127.0.0.3']
 
 test('who does not read its answers loses them where they are too many, and nobody else does', async () => {
-  const answer: Reply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }
-  const unread = new Unread(65_000_000)
+  const answer: HttpReply = { status: 200, type: 'text/plain', body: 'x'.repeat(20_000_000) }
+  const unread = new ResponseBudget(65_000_000)
   const ends: string[] = []
   let begun = 0
   const server = createServer((call, response) => {

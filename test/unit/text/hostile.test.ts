@@ -8,9 +8,9 @@ import { logLine } from '../../../src/notifier/channels/syslog/line.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
-import { jsonText } from '../../../src/text/format/safe-json.ts'
-import { textTable } from '../../../src/text/format/table.ts'
-import { fitted } from '../../../src/text/format/wrap.ts'
+import { toSafeJson } from '../../../src/text/format/safe-json.ts'
+import { formatTable } from '../../../src/text/format/table.ts'
+import { wrapText } from '../../../src/text/format/wrap.ts'
 
 /**
  * A name from the network, at every door by which one gets onto a terminal: C1 controls drive it (U+009B is
@@ -47,11 +47,11 @@ const { payload } = incidentOf(notification) as {
 afterEach(() => vi.restoreAllMocks())
 
 test.each([
-  ['a table', textTable(['Hostname'], [[HOSTILE]])],
-  ['a text on a terminal', fitted(`${HOSTILE}\n`, 80)],
-  ['a text on a narrow one', fitted(`${HOSTILE}\n`, 10)],
-  ['JSON of an older server on a terminal', fitted(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
-  ['JSON', jsonText({ [HOSTILE]: HOSTILE }, 2)],
+  ['a table', formatTable(['Hostname'], [[HOSTILE]])],
+  ['a text on a terminal', wrapText(`${HOSTILE}\n`, 80)],
+  ['a text on a narrow one', wrapText(`${HOSTILE}\n`, 10)],
+  ['JSON of an older server on a terminal', wrapText(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
+  ['JSON', toSafeJson({ [HOSTILE]: HOSTILE }, 2)],
   ['the check as JSON', checkOutput(checked, true)],
   ['a reason', reasons.words(reasons.schema.parse(reasons.of('replica', { server: HOSTILE })))],
   [

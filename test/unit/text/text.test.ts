@@ -1,13 +1,13 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { ago } from '../../../src/text/format/duration.ts'
-import { inSeconds } from '../../../src/text/format/json-times.ts'
-import { byNature } from '../../../src/text/format/natural-sort.ts'
-import { count } from '../../../src/text/format/plural.ts'
-import { textTable } from '../../../src/text/format/table.ts'
-import { binaryAmount } from '../../../src/text/format/units.ts'
-import { canonicalIp, covers, hasHostBits, parsePrefix } from '../../../src/text/net/ip.ts'
-import { globMatcher } from '../../../src/text/parse/glob.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { convertTimesToSeconds } from '../../../src/text/format/json-times.ts'
+import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { pluralize } from '../../../src/text/format/plural.ts'
+import { formatTable } from '../../../src/text/format/table.ts'
+import { formatBytes } from '../../../src/text/format/units.ts'
+import { containsPrefix, hasHostBits, normalizeIp, parsePrefix } from '../../../src/text/net/ip.ts'
+import { compileGlob } from '../../../src/text/parse/glob.ts'
 
 describe('an age', () => {
   it.each([
@@ -19,14 +19,14 @@ describe('an age', () => {
     [0, '0s'],
     [-3_000, '0s'],
   ])('of %i ms is %s', (ms, text) => {
-    expect(ago(ms)).toBe(text)
+    expect(formatAge(ms)).toBe(text)
   })
 
   it('can be read back to the second', () => {
     const units: Record<string, number> = { d: 86_400, h: 3600, m: 60, s: 1 }
     fc.assert(
       fc.property(fc.nat(2_000_000_000), (seconds) => {
-        const parts = ago(seconds * 1000).split(':')
+        const parts = formatAge(seconds * 1000).split(':')
         expect(parts.reduce((sum, part) => sum + Number(part.slice(0, -1)) * units[part.slice(-1)]!, 0)).toBe(
           seconds,
         )
@@ -39,7 +39,7 @@ describe('an age', () => {
 describe('a text table', () => {
   it('is as wide as its widest cells and two wider than its heads, with dashes under each column', () => {
     expect(
-      textTable(
+      formatTable(
         ['Hostname', 'State', 'Last Changed'],
         [
           ['leaf01', 'up', '2h:0m:0s'],
@@ -58,7 +58,7 @@ describe('a text table', () => {
   })
 
   it('lets nothing from the wire drive the terminal', () => {
-    const table = textTable(['Peer'], [['\x1b[2Jevil\nleaf02 \u202ecod\x9b']])
+    const table = formatTable(['Peer'], [['\x1b[2Jevil\nleaf02 \u202ecod\x9b']])
     expect(table.split('\n')[2]).toBe('?[2Jevil?leaf02 ?cod?')
   })
 
@@ -66,7 +66,7 @@ describe('a text table', () => {
     const cell = fc.string({ unit: 'binary', maxLength: 12 })
     fc.assert(
       fc.property(fc.array(cell, { maxLength: 8 }), (cells) => {
-        const lines = textTable(
+        const lines = formatTable(
           ['A', 'B'],
           cells.map((text) => [text, 'end']),
         ).split('\n')
@@ -92,7 +92,7 @@ describe('natural order', () => {
       '10.0.0.9/32',
       '10.0.0.10/32',
     ]
-    expect(names.sort(byNature)).toEqual([
+    expect(names.sort(naturalCompare)).toEqual([
       ...['10.0.0.9/32', '10.0.0.10/32', 'leaf2', 'leaf10'],
       ...['swp1', 'swp1s3', 'swp1s10', 'swp2', 'swp10'],
     ])
@@ -100,14 +100,14 @@ describe('natural order', () => {
 
   it('has MAC addresses in the order of their letters, and what stands behind them by its numbers', () => {
     const rows = ['4a:00:00:00:00:01 2', '12:00:00:00:00:01 10', '12:00:00:00:00:01 9', '02:00:00:00:00:0a 1']
-    expect(rows.toSorted(byNature)).toEqual([rows[3], rows[2], rows[1], rows[0]])
-    expect(['5a:89:19:43:62:b4', '12:1d:64:43:53:a7'].sort(byNature)[0]).toBe('12:1d:64:43:53:a7')
+    expect(rows.toSorted(naturalCompare)).toEqual([rows[3], rows[2], rows[1], rows[0]])
+    expect(['5a:89:19:43:62:b4', '12:1d:64:43:53:a7'].sort(naturalCompare)[0]).toBe('12:1d:64:43:53:a7')
   })
 
   it('orders the same prefix by its number, however large', () => {
     fc.assert(
       fc.property(fc.bigInt({ min: 0n }), fc.bigInt({ min: 0n }), (a, b) => {
-        expect(Math.sign(byNature(`swp${a}`, `swp${b}`))).toBe(a < b ? -1 : a > b ? 1 : 0)
+        expect(Math.sign(naturalCompare(`swp${a}`, `swp${b}`))).toBe(a < b ? -1 : a > b ? 1 : 0)
       }),
     )
   })
@@ -116,7 +116,7 @@ describe('natural order', () => {
     const name = fc.stringMatching(/^[a-c0-3.-]{0,8}$/)
     fc.assert(
       fc.property(fc.array(name), (names) => {
-        expect([...names].reverse().sort(byNature)).toEqual([...names].sort(byNature))
+        expect([...names].reverse().sort(naturalCompare)).toEqual([...names].sort(naturalCompare))
       }),
     )
   })
@@ -138,21 +138,21 @@ describe('a glob over host names', () => {
     ['*leaf*1', 'oob-leaf01-leaf11', true],
     ['leaf01', 'LEAF01', false],
   ])('%s and %s: %s', (pattern, name, fits) => {
-    expect(globMatcher(pattern)(name)).toBe(fits)
+    expect(compileGlob(pattern)(name)).toBe(fits)
   })
 
   it('agrees with the regular expression of the same meaning', () => {
     fc.assert(
       fc.property(fc.stringMatching(/^[ab*?]{0,7}$/), fc.stringMatching(/^[ab]{0,8}$/), (pattern, name) => {
         const regular = new RegExp(`^${pattern.replaceAll('*', '.*').replaceAll('?', '.')}$`)
-        expect(globMatcher(pattern)(name)).toBe(regular.test(name))
+        expect(compileGlob(pattern)(name)).toBe(regular.test(name))
       }),
     )
   })
 
   it('is not slowed down by a hostile pattern', () => {
     const start = performance.now()
-    expect(globMatcher(`${'*a'.repeat(60)}b`)('a'.repeat(5000))).toBe(false)
+    expect(compileGlob(`${'*a'.repeat(60)}b`)('a'.repeat(5000))).toBe(false)
     expect(performance.now() - start).toBeLessThan(1000)
   })
 })
@@ -187,7 +187,7 @@ describe('addresses and prefixes', () => {
     ['10.0.0.1', '10.0.0.1'],
     ['10.0.0.0/24', '10.0.0.0/24'],
   ])('%s is %s as programs write it', (text, expected) => {
-    expect(canonicalIp(text)).toBe(expected)
+    expect(normalizeIp(text)).toBe(expected)
   })
 
   it.each([
@@ -198,7 +198,7 @@ describe('addresses and prefixes', () => {
     ['::/0', '10.0.0.1', false],
     ['2001:db8::/32', '2001:db8:ffff::/48', true],
   ])('%s covers %s: %s', (outer, inner, expected) => {
-    expect(covers(prefix(outer), prefix(inner))).toBe(expected)
+    expect(containsPrefix(prefix(outer), prefix(inner))).toBe(expected)
   })
 
   it('sees host bits', () => {
@@ -218,7 +218,7 @@ describe('times in JSON', () => {
       none: null,
       time: 'soon',
     }
-    expect(inSeconds(value, ['at', 'time'])).toEqual({
+    expect(convertTimesToSeconds(value, ['at', 'time'])).toEqual({
       at: 1.5,
       noQuorumSeconds: 0.7,
       ms: 3,
@@ -226,14 +226,14 @@ describe('times in JSON', () => {
       none: null,
       time: 'soon',
     })
-    expect(inSeconds(undefined, [])).toBeUndefined()
+    expect(convertTimesToSeconds(undefined, [])).toBeUndefined()
   })
 })
 
 describe('memory and disks', () => {
   it('have the unit in which people think of them', () => {
     const mebibytes = [0.1, 1023.94, 1023.96, 78163.1, 3 * 2 ** 20]
-    expect(mebibytes.map((size) => binaryAmount(size * 2 ** 20))).toEqual([
+    expect(mebibytes.map((size) => formatBytes(size * 2 ** 20))).toEqual([
       '0.1 MiB',
       '1023.9 MiB',
       '1.0 GiB',
@@ -245,10 +245,10 @@ describe('memory and disks', () => {
 
 describe('counts', () => {
   it('are one or several', () => {
-    expect([count(0, 'byte'), count(1, 'batch', 'batches'), count(2, 'batch', 'batches')]).toEqual([
-      '0 bytes',
-      '1 batch',
-      '2 batches',
-    ])
+    expect([
+      pluralize(0, 'byte'),
+      pluralize(1, 'batch', 'batches'),
+      pluralize(2, 'batch', 'batches'),
+    ]).toEqual(['0 bytes', '1 batch', '2 batches'])
   })
 })

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
-import { ago } from '../../../src/text/format/duration.ts'
-import { binaryAmount } from '../../../src/text/format/units.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { formatBytes } from '../../../src/text/format/units.ts'
 import { Act, type Action } from '../../components/action-form.tsx'
 import { type Grade, HostLink, Mark, State } from '../../components/common.tsx'
 import { rememberOthers, Unanswered } from '../../components/offline-banner.tsx'
@@ -46,7 +46,7 @@ function Now() {
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class={old ? 'live off' : 'live'}>{old ? `as of ${ago(age)} ago` : 'live'}</span>
+        <span class={old ? 'live off' : 'live'}>{old ? `as of ${formatAge(age)} ago` : 'live'}</span>
         <span class="quiet">as {answer.self} sees it</span>
       </div>
       {old ? <Silent answer={answer} refusal={refusal?.message} age={age} /> : <Verdict answer={answer} />}
@@ -142,7 +142,7 @@ function Silent({ answer, refusal, age }: SilentProps) {
     <section class="verdict bad" role="alert">
       <Mark grade="bad" />
       <div>
-        <strong>Not known for {ago(age)}</strong>
+        <strong>Not known for {formatAge(age)}</strong>
         <p>{refusal ?? `${answer.self} does not answer.`} What you see here is from before.</p>
         <p>
           Ask another server:{' '}
@@ -196,7 +196,7 @@ function Server({ name, server, answer, now, old, actions, act }: ServerProps) {
       </div>
       <State grade={old ? 'unknown' : gradeOf(server.grade)}>{old ? `was ${status}` : status}</State>
       <dl>
-        <Fact name="So since">{since === null ? 'not known' : ago(now - since * 1000)}</Fact>
+        <Fact name="So since">{since === null ? 'not known' : formatAge(now - since * 1000)}</Fact>
         <Fact name="High availability">{highAvailability(answer.formed, isMaster)}</Fact>
         <Fact name="Redis">{answers(redis)}</Fact>
         <Fact name="Sentinel">{answers(sentinel)}</Fact>
@@ -207,9 +207,9 @@ function Server({ name, server, answer, now, old, actions, act }: ServerProps) {
           {isMaster ? '-' : lagSeconds === null ? 'not known' : `${lagSeconds} s ago`}
         </Fact>
         <Fact name="Memory">
-          {room ? `${binaryAmount(room.memoryUsed)} of ${binaryAmount(room.memoryMax)}` : 'not known'}
+          {room ? `${formatBytes(room.memoryUsed)} of ${formatBytes(room.memoryMax)}` : 'not known'}
         </Fact>
-        <Fact name="Disk">{room ? `${binaryAmount(room.diskFree)} free` : 'not known'}</Fact>
+        <Fact name="Disk">{room ? `${formatBytes(room.diskFree)} free` : 'not known'}</Fact>
         <Fact name="Version">{version ?? 'not known'}</Fact>
       </dl>
       {actions.map((action) => (

@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleChanges } from '../../../src/model/protocol/console.ts'
-import { ago } from '../../../src/text/format/duration.ts'
-import { count } from '../../../src/text/format/plural.ts'
-import { isoSecond, momentOf } from '../../../src/text/parse/time.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { pluralize } from '../../../src/text/format/plural.ts'
+import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
 import { Notes } from '../../components/common.tsx'
 import { useAnswer, useLive } from '../../lib/api.ts'
 
@@ -32,8 +32,8 @@ export function Changes({ now, until = now, master }: ChangesProps) {
         <ol class="changes">
           {changes.map(({ time, from, to, why, gapSeconds, resent }) => (
             <li key={time}>
-              <time dateTime={isoSecond(time * 1000)} title={isoSecond(time * 1000)}>
-                {ago(now - time * 1000)} ago
+              <time dateTime={formatIsoSeconds(time * 1000)} title={formatIsoSeconds(time * 1000)}>
+                {formatAge(now - time * 1000)} ago
               </time>
               <span class="way">
                 {from !== '' && from !== to ? `${from} → ` : ''}
@@ -44,7 +44,7 @@ export function Changes({ now, until = now, master }: ChangesProps) {
                 {gapSeconds === null ? '' : `${gapSeconds.toFixed(2)} s without writes`}
                 {resent > 0 && (
                   <span class="quiet" title="Agents had seen no answer: each was applied once.">
-                    {count(resent, 'batch', 'batches')} sent again
+                    {pluralize(resent, 'batch', 'batches')} sent again
                   </span>
                 )}
               </span>
@@ -60,14 +60,14 @@ export function Changes({ now, until = now, master }: ChangesProps) {
 export function Then({ around }: { readonly around: string }) {
   const { answer } = useAnswer<ConsoleChanges>('/console/changes')
   const now = Date.now()
-  const until = momentOf(around, now)
+  const until = parseTime(around, now)
   const last = until === undefined ? undefined : answer?.changes.find(({ time }) => time * 1000 <= until)
   const said =
     until === undefined
       ? `${around} is not known here as a time: 2h, or 2026-11-23T15:00:00Z. These are all changes.`
       : last
-        ? `${last.to} was the master on ${isoSecond(until)}.`
-        : `Who was the master on ${isoSecond(until)} is not known.`
+        ? `${last.to} was the master on ${formatIsoSeconds(until)}.`
+        : `Who was the master on ${formatIsoSeconds(until)} is not known.`
   return (
     <>
       <div class="title">

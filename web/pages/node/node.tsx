@@ -1,5 +1,5 @@
-import { ago } from '../../../src/text/format/duration.ts'
-import { isMomentName, isoSecond } from '../../../src/text/parse/time.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { formatIsoSeconds, isSnapshotName } from '../../../src/text/parse/time.ts'
 import { Link, Notes, State, Waiting } from '../../components/common.tsx'
 import { Table } from '../../components/table.tsx'
 import { type Asked, useAnswer } from '../../lib/api.ts'
@@ -30,7 +30,8 @@ export function NodePage() {
   if (!node) return <Notes notes={[`Nobody knows a host that is called ${name || 'so'}.`]} />
   const then = agents.answer && momentIn(agents.answer)
   // A moment with a name as a time: a while before it is asked for.
-  const moment = around !== undefined && isMomentName(around) && then !== undefined ? isoSecond(then) : around
+  const moment =
+    around !== undefined && isSnapshotName(around) && then !== undefined ? formatIsoSeconds(then) : around
   const said = agents.answer?.notes?.map(({ code }) => code) ?? []
   const about = { name, around: moment, said }
   return (
@@ -73,7 +74,7 @@ function About({ name, agents, at }: AboutProps) {
   const judged = checks.answer && rowsIn(checks.answer, 'checks')
   const failed = judged?.filter(({ verdict }) => verdict === 'failed') ?? []
   const open = judged?.filter(({ unknown }) => Number(unknown) > 0).map(({ check }) => check) ?? []
-  const since = (time: unknown) => (typeof time === 'number' ? ago(at - time * 1000) : undefined)
+  const since = (time: unknown) => (typeof time === 'number' ? formatAge(at - time * 1000) : undefined)
   const facts: Readonly<Record<string, unknown>> = {
     Model: what.switch,
     System: what.os,

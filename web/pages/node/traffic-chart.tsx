@@ -1,5 +1,5 @@
-import { amount } from '../../../src/text/format/units.ts'
-import { isoSecond } from '../../../src/text/parse/time.ts'
+import { formatSiUnits } from '../../../src/text/format/units.ts'
+import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { Notes } from '../../components/common.tsx'
 import { ask, useAnswer, useLive } from '../../lib/api.ts'
 import { addressOf, go, momentAtVisit, useAddress, type Words } from '../../lib/router.ts'
@@ -60,7 +60,9 @@ export function Traffic({ name, around }: { readonly name: string; readonly arou
  */
 function addressFor(words: Words, from: number, to: number, around: string | undefined): string {
   const at = around === undefined ? undefined : momentAtVisit(around)
-  const [between, and] = [from, to].map((ago) => (at === undefined ? `${ago}s` : isoSecond(at - ago * 1000)))
+  const [between, and] = [from, to].map((ago) =>
+    at === undefined ? `${ago}s` : formatIsoSeconds(at - ago * 1000),
+  )
   return addressOf('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
 }
 
@@ -91,7 +93,7 @@ function Graph({ hostname, port, around }: GraphProps) {
   })
   const most = Math.max(1, ...lines.map((line) => line.most))
   const times = [0, 0.5, 1].map((share) =>
-    isoSecond(until - (1 - share) * STEPS * STEP_S * 1000).slice(11, 16),
+    formatIsoSeconds(until - (1 - share) * STEPS * STEP_S * 1000).slice(11, 16),
   )
   return (
     <figure>
@@ -102,7 +104,7 @@ function Graph({ hostname, port, around }: GraphProps) {
               <path class={line.name} d="M0 6h28" />
             </svg>
             {line.name},{' '}
-            {line.rates.some(Number.isFinite) ? `at most ${amount(line.most, 'bit/s')}` : 'not known'}
+            {line.rates.some(Number.isFinite) ? `at most ${formatSiUnits(line.most, 'bit/s')}` : 'not known'}
           </span>
         ))}
       </figcaption>

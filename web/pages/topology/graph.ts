@@ -1,5 +1,5 @@
-import { byNature } from '../../../src/text/format/natural-sort.ts'
-import { canonicalHost } from '../../../src/text/net/hostname.ts'
+import { naturalCompare } from '../../../src/text/format/natural-sort.ts'
+import { normalizeHostname } from '../../../src/text/net/hostname.ts'
 
 type Row = Readonly<Record<string, unknown>>
 
@@ -84,7 +84,7 @@ export function wiringOf({ agents, lldp, changes, down, bgp, misplaced }: Told):
   const status = new Map(agents.map((row) => [asText(row.hostname), asText(row.status)]))
   /** As the checks know a host by what others call it. */
   const called = (name: unknown) => {
-    const full = canonicalHost(asText(name))
+    const full = normalizeHostname(asText(name))
     return [full, full.split('.')[0]!].find((one) => status.has(one)) ?? full
   }
   const heardIn = (row: Row, hostname: unknown, isGone: boolean): Heard => ({
@@ -107,7 +107,7 @@ export function wiringOf({ agents, lldp, changes, down, bgp, misplaced }: Told):
     return { between: [one.hostname, other.hostname], cables: own, state: worst(own) }
   })
   const names = new Set([...status.keys(), ...bundles.flatMap(({ between }) => between)])
-  const nodes = [...names].sort(byNature).map((name): [string, WiredNode] => {
+  const nodes = [...names].sort(naturalCompare).map((name): [string, WiredNode] => {
     return [name, { name, agent: status.get(name), failed: others.get(name) ?? [] }]
   })
   return { nodes: new Map(nodes), bundles, boasting }

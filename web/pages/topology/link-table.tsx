@@ -1,6 +1,6 @@
 import { useMemo } from 'preact/hooks'
-import { ago } from '../../../src/text/format/duration.ts'
-import { isoSecond } from '../../../src/text/parse/time.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
+import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import type { Grade } from '../../components/common.tsx'
 import { type Cell, lineWith, Table } from '../../components/table.tsx'
 import { addressOf, go, useAddress } from '../../lib/router.ts'
@@ -69,7 +69,11 @@ function cellsOf({ ends, state, why, since }: Cable, of: string | undefined): Ce
     ...[cell(one!.port), host(other!), cell(other!.port)],
     since === undefined
       ? cell('-')
-      : { text: `${ago(Date.now() - since * 1000)} ago`, order: since, title: isoSecond(since * 1000) },
+      : {
+          text: `${formatAge(Date.now() - since * 1000)} ago`,
+          order: since,
+          title: formatIsoSeconds(since * 1000),
+        },
     cell(why || '-'),
   ]
 }

@@ -1,5 +1,5 @@
 import { useMemo, useRef } from 'preact/hooks'
-import { ago } from '../../../src/text/format/duration.ts'
+import { formatAge } from '../../../src/text/format/duration.ts'
 import { type Grade, HostLink, Link, Mark, Notes, Waiting } from '../../components/common.tsx'
 import { addressOf, go, useAddress } from '../../lib/router.ts'
 import { useWidth } from '../../lib/use-width.ts'
@@ -31,7 +31,7 @@ export function Topology() {
       <div class="title">
         <h1>Topology</h1>
         <span class={isOld || around !== undefined ? 'live off' : 'live'}>
-          {around !== undefined ? 'the past' : isOld ? `as of ${ago(age)} ago` : 'live'}
+          {around !== undefined ? 'the past' : isOld ? `as of ${formatAge(age)} ago` : 'live'}
         </span>
       </div>
       {refusal && <Notes notes={[`${refusal.message} What you see here is from before.`]} grade="bad" />}

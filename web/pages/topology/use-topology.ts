@@ -1,4 +1,4 @@
-import { isoSecond } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
 import { ask, type Live, type Refusal, useLive } from '../../lib/api.ts'
 import { addressOf } from '../../lib/router.ts'
 import { type Answer, momentIn, notesOf, rowsIn } from '../../lib/rows.ts'
@@ -81,7 +81,7 @@ async function changesBefore(answer: Answer): Promise<Answer> {
   const span =
     until === undefined
       ? { between: '1d', and: 'now' }
-      : { between: isoSecond(until - DAY_MS), and: isoSecond(until) }
+      : { between: formatIsoSeconds(until - DAY_MS), and: formatIsoSeconds(until) }
   const asked = addressOf('/api/v1/lldp', { changes: 'true', ...span }, '')
   return ask<Answer>(asked, {}, ANSWER_MS).then(
     // That it tells of changes is no news to who looks at a picture.

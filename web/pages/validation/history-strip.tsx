@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks'
-import { isoSecond, momentOf } from '../../../src/text/parse/time.ts'
+import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
 import { useAnswer } from '../../lib/api.ts'
 import { addressOf } from '../../lib/router.ts'
 import { type Answer, type Row, rowsIn } from '../../lib/rows.ts'
@@ -23,11 +23,11 @@ interface Strips {
 
 /** How the scheduled checks went in the last day. */
 export function useStrips(around: string | undefined): Strips {
-  const until = useMemo(() => momentOf(around ?? 'now', Date.now()), [around])
+  const until = useMemo(() => parseTime(around ?? 'now', Date.now()), [around])
   const span =
     around === undefined
       ? { between: '1d', and: 'now' }
-      : { between: isoSecond((until ?? 0) - HOURS * HOUR_MS), and: isoSecond(until ?? 0) }
+      : { between: formatIsoSeconds((until ?? 0) - HOURS * HOUR_MS), and: formatIsoSeconds(until ?? 0) }
   const { answer } = useAnswer<Answer>(
     until === undefined ? undefined : addressOf('/api/v1/validation-history', span, ''),
   )

@@ -1,4 +1,4 @@
-import { printable } from '../../../text/format/table.ts'
+import { toPrintable } from '../../../text/format/table.ts'
 import { isoTime } from '../format.ts'
 import type { Notification } from '../types.ts'
 
@@ -33,5 +33,5 @@ export function microseconds(time: number): string {
  */
 function harmless(text: string): string {
   const line = text.replace(/[\0-\x1f\x7f]/g, (one) => `#${one.charCodeAt(0).toString(8).padStart(3, '0')}`)
-  return printable(line)
+  return toPrintable(line)
 }

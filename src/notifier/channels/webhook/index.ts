@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import { jsonText } from '../../../text/format/safe-json.ts'
+import { toSafeJson } from '../../../text/format/safe-json.ts'
 import { Batches } from '../batches.ts'
 import { kind } from '../define.ts'
 import { isoTime } from '../format.ts'
@@ -36,7 +36,7 @@ export const webhook = kind({
     return {
       send: (notifications, signal) =>
         batches.send(notifications, (some) => {
-          const body = jsonText({ version: 1, server, events: some.map(eventOf) })
+          const body = toSafeJson({ version: 1, server, events: some.map(eventOf) })
           const timestamp = String(Math.floor(Date.now() / 1000))
           const headers = {
             'x-netq-timestamp': timestamp,

@@ -5,8 +5,8 @@ import { link } from '../../../tables/link/link.ts'
 import { bgp as table } from '../../../tables/routing/bgp.ts'
 import { bgpDetails } from '../../../tables/routing/bgp-details.ts'
 import { SHUT_DOWN } from '../../../tables/routing/bgp-sessions.ts'
-import { covers, parsePrefix } from '../../../text/net/ip.ts'
-import { without } from '../../../text/parse/difference.ts'
+import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
+import { subtractList } from '../../../text/parse/difference.ts'
 import { fewOf, notShared } from '../engine/consistency.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import { type Check, type Finding, judgeRows, SESSIONS_COUNTED, type Test } from '../engine/types.ts'
@@ -90,7 +90,7 @@ function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): Value | undefi
   const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, LOOKED_THROUGH)
   const own = addresses.find((one) => String(one.row.address).startsWith(`${row.localAddress}/`))?.row
   const network = parsePrefix(String(own?.address))
-  return network && covers(network, peer) ? of(own?.interface) : undefined
+  return network && containsPrefix(network, peer) ? of(own?.interface) : undefined
 }
 
 /** Rows that are looked through for each session: a host may tell 10,000 of both. */
@@ -126,8 +126,8 @@ export const bgp: Check = {
           const [sent, received] = [row.sentFamilies, row.receivedFamilies]
           if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
           const alone = [
-            ...without(sent, received).map((family) => `${family} here`),
-            ...without(received, sent).map((family) => `${family} at the peer`),
+            ...subtractList(sent, received).map((family) => `${family} here`),
+            ...subtractList(received, sent).map((family) => `${family} at the peer`),
           ]
           if (alone.length === 0) return undefined
           return { verdict: 'failed', about: about(row), reason: `only ${alone.join(', ')}` }

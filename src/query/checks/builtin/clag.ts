@@ -4,7 +4,7 @@ import { os } from '../../../tables/host/inventory.ts'
 import { clag as table } from '../../../tables/l2/clag.ts'
 import { stp } from '../../../tables/l2/stp.ts'
 import { link } from '../../../tables/link/link.ts'
-import { isWithin } from '../../../text/parse/ranges.ts'
+import { isRangeCovered } from '../../../text/parse/ranges.ts'
 import { fewOf, notShared } from '../engine/consistency.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 
@@ -136,7 +136,7 @@ export const clag: Check = {
           const own = called(row.peerInterface)
           const carried = textsIn((own?.type === 'vlan' ? called(own.parent) : own)?.vlans)
           const lacking = textsIn(row.dual).filter((bond) =>
-            textsIn(called(bond)?.vlans).some((range) => !isWithin(range, carried)),
+            textsIn(called(bond)?.vlans).some((range) => !isRangeCovered(range, carried)),
           )
           if (carried.length === 0 || lacking.length === 0) return undefined
           const reason = `${row.peerInterface} lacks VLANs of ${fewOf(lacking)}`

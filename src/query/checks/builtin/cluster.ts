@@ -2,8 +2,8 @@ import { freeIn, LOW_ROOM } from '../../../model/cluster/view.ts'
 import { isSilent, statuses } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { isoSecond } from '../../../text/parse/time.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import type { Check, Test } from '../engine/types.ts'
 
 type Server = ClusterView['servers'][number]
@@ -44,7 +44,7 @@ export const cluster: Check = {
     ofEach('Certificate', ({ certificateEnd: end }, _, at) => {
       if (end === undefined) return [{ unknown: 'its certificate cannot be read' }]
       if (end - at > ENDS_SOON_MS) return []
-      return [{ failed: `its certificate ${end > at ? 'ends' : 'has ended'} on ${isoSecond(end)}` }]
+      return [{ failed: `its certificate ${end > at ? 'ends' : 'has ended'} on ${formatIsoSeconds(end)}` }]
     }),
     ofEach('Backups', backupsOf),
     ofEach('Clock', ({ clock }, { servers }) => {
@@ -54,13 +54,19 @@ export const cluster: Check = {
       const ahead = clock - master.clock
       if (Math.abs(ahead) <= APART_MS) return []
       return [
-        { failed: `its clock is ${ago(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} the master's` },
+        {
+          failed: `its clock is ${formatAge(Math.abs(ahead))} ${ahead > 0 ? 'ahead of' : 'behind'} the master's`,
+        },
       ]
     }),
     ofEach('Notifier', ({ role, notifierSilentSeconds: silent }) =>
       role !== 'master' || silent === undefined
         ? []
-        : [{ failed: `its notifier has been silent for ${ago(silent * 1000)}: nobody is told of anything` }],
+        : [
+            {
+              failed: `its notifier has been silent for ${formatAge(silent * 1000)}: nobody is told of anything`,
+            },
+          ],
     ),
   ],
 }
@@ -78,7 +84,9 @@ function backupsOf({ role, backups }: Server, { servers }: ClusterView, at: numb
     return [
       {
         failed:
-          last === undefined ? `no ${what} was ever made` : `its last ${what} is of ${ago(at - last)} ago`,
+          last === undefined
+            ? `no ${what} was ever made`
+            : `its last ${what} is of ${formatAge(at - last)} ago`,
       },
     ]
   }

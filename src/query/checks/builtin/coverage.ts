@@ -1,6 +1,6 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import { lldp } from '../../../tables/link/lldp.ts'
-import { count } from '../../../text/format/plural.ts'
+import { pluralize } from '../../../text/format/plural.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 /** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
@@ -39,7 +39,7 @@ export const coverage: Check = {
             .map(({ table, why, since }) => ({ about: { table }, reason: `cannot be read: ${why}`, since })),
           ...Object.entries(evidence.leftOut(hostname)).map(([table, rows]) => ({
             about: { table },
-            reason: `${count(rows, 'row')} not collected`,
+            reason: `${pluralize(rows, 'row')} not collected`,
           })),
         ].map((one) => ({ verdict: 'failed', ...one }) as const)
         const isHeard = evidence.heard(hostname)!.status === 'Fresh'

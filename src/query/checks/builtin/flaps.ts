@@ -3,7 +3,7 @@ import { stateAt } from '../../../history/read/snapshot-reader.ts'
 import { storedRow } from '../../../store/read/stored-row.ts'
 import { link } from '../../../tables/link/link.ts'
 import { linkHappening } from '../../../tables/link/link-events.ts'
-import { ago } from '../../../text/format/duration.ts'
+import { formatAge } from '../../../text/format/duration.ts'
 import { changedIn } from '../../changes/range.ts'
 import type { KnownSpan, PastKept } from '../../core/handler.ts'
 import { isPort } from '../engine/link-pairs.ts'
@@ -83,7 +83,7 @@ function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
 /** Why links may have been lost more often than is known; undefined: they were not. */
 function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
   const end = file.marks()?.until ?? 0
-  if (end < to - SLACK_MS) return `the past ends ${ago(to - end)} ago`
+  if (end < to - SLACK_MS) return `the past ends ${formatAge(to - end)} ago`
   const gaps = file.gaps().filter((gap) => gap.from < to)
   const lasting = gaps.find(({ until }) => until > to)
   if (lasting) return lasting.why
@@ -96,5 +96,5 @@ function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSp
   })
   // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
   const isOpen = changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - SLACK_MS)
-  return isOpen ? `the past begins ${ago(to - begin)} ago` : undefined
+  return isOpen ? `the past begins ${formatAge(to - begin)} ago` : undefined
 }

@@ -3,8 +3,8 @@ import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
 import { link } from '../../../tables/link/link.ts'
 import { lldp } from '../../../tables/link/lldp.ts'
-import type { Cable } from '../../../text/net/cable.ts'
-import { canonicalHost } from '../../../text/net/hostname.ts'
+import type { ExpectedCable } from '../../../text/net/cable.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { ENDS, LINKS_COUNTED } from '../engine/link-pairs.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import type { Check, Finding, Test } from '../engine/types.ts'
@@ -28,16 +28,16 @@ export const topology: Check = {
 }
 
 /** Of a cable between two nodes without an agent nothing is known. */
-function nodesUnseen([node, , peer]: Cable, hasAgent: (name: string) => boolean): string[] {
+function nodesUnseen([node, , peer]: ExpectedCable, hasAgent: (name: string) => boolean): string[] {
   return hasAgent(node) || hasAgent(peer) ? [] : [node]
 }
 
-function cabling(cables: readonly Cable[]): Test {
+function cabling(cables: readonly ExpectedCable[]): Test {
   return {
     name: 'Blueprint',
     needs: [lldp, link],
     judge(evidence) {
-      const ends = cables.flatMap(([node, port, peer, peerPort]): Cable[] => [
+      const ends = cables.flatMap(([node, port, peer, peerPort]): ExpectedCable[] => [
         [node, port, peer, peerPort],
         [peer, peerPort, node, port],
       ])
@@ -53,7 +53,7 @@ function cabling(cables: readonly Cable[]): Test {
 function wrongWith(
   evidence: Evidence,
   hostname: string,
-  [, port, peer, peerPort]: Cable,
+  [, port, peer, peerPort]: ExpectedCable,
 ): Finding | undefined {
   const heard = (evidence.rows(lldp, hostname) ?? []).filter(({ row }) =>
     isPort(evidence, hostname, port, String(row.interface)),
@@ -101,4 +101,4 @@ function isPort(evidence: Evidence, hostname: string, one: string, other: string
   return hasAddress(one, other) || hasAddress(other, one)
 }
 
-const shortOf = (name: string) => canonicalHost(name).split('.')[0]
+const shortOf = (name: string) => normalizeHostname(name).split('.')[0]

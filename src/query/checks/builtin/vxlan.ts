@@ -4,7 +4,7 @@ import { vxlan as table } from '../../../tables/l2/vxlan.ts'
 import { address } from '../../../tables/l3/address.ts'
 import { link } from '../../../tables/link/link.ts'
 import { evpn } from '../../../tables/routing/evpn.ts'
-import { firstIn, parsePrefix } from '../../../text/net/ip.ts'
+import { parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import { fewOf, sameOnAll } from '../engine/consistency.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import { areApart, networksOf } from '../engine/subnets.ts'
@@ -33,7 +33,7 @@ const sameNetwork: Test = {
     }
     const usualOf = (all: readonly StoredRow[]) => {
       const told = all.map(networks).filter((some) => some.length > 0)
-      const alike = Map.groupBy(told, ([first = '']) => firstIn(parsePrefix(first)!))
+      const alike = Map.groupBy(told, ([first = '']) => toNetworkAddress(parsePrefix(first)!))
       const most = [...alike.values()].sort((a, b) => b.length - a.length).slice(0, 2)
       return most.filter(({ length }) => length === most[0]!.length).map(([first = []]) => first)
     }

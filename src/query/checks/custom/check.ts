@@ -3,8 +3,8 @@ import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { TableCheck } from '../../../model/settings/custom-check.ts'
 import { keyOf, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { tableNamed } from '../../../tables/index.ts'
-import { hostMatcher } from '../../../text/net/hostname.ts'
-import { conditionOf, wordOf } from '../../../text/parse/condition.ts'
+import { createHostMatcher } from '../../../text/net/hostname.ts'
+import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
 import type { Check, Finding, Test } from '../engine/types.ts'
 import { queryTest } from './sql-check.ts'
 
@@ -37,7 +37,7 @@ export const own: Check = {
 }
 
 function testOf({ name, hosts, where, must, atLeast, message }: TableCheck, table: Table): Test {
-  const isHost = hostMatcher(hosts)
+  const isHost = createHostMatcher(hosts)
   const [fits, holds] = [fitting(where), fitting(must)]
   return {
     name,
@@ -71,7 +71,7 @@ function wrongWith(
   return {
     verdict: 'failed',
     about,
-    reason: `${message} (${field}: ${wordOf(row[field])})`,
+    reason: `${message} (${field}: ${formatConditionValue(row[field])})`,
     since: agentTime,
   }
 }
@@ -85,7 +85,10 @@ interface Judged {
 
 /** One column is right where one of its conditions holds. */
 function fitting(conditions: TableCheck['where']): (row: Row) => Judged {
-  const columns = Object.entries(conditions).map(([field, all]) => ({ field, all: all.map(conditionOf) }))
+  const columns = Object.entries(conditions).map(([field, all]) => ({
+    field,
+    all: all.map(compileCondition),
+  }))
   return (row) => {
     const judged = columns.map(({ field, all }): Judged => {
       const said = all.map((one) => one(row[field]))

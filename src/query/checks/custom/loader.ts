@@ -13,7 +13,7 @@ import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import type { OwnCheck } from '../../../model/settings/custom-check.ts'
 import { readIfThere } from '../../../platform/files.ts'
 import { tableNamed, tables } from '../../../tables/index.ts'
-import { conditionProblem, wordOf } from '../../../text/parse/condition.ts'
+import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
 import { judgedFields } from '../../sql/views.ts'
 
 /** More checks than these nobody has written by hand. */
@@ -102,9 +102,9 @@ async function schemas() {
   const condition = z
     .union([word, z.array(word).min(1)], 'a condition is a word, a number, or a list of them')
     .transform((value, context) => {
-      const all = (Array.isArray(value) ? value : [value]).map((one) => wordOf(one).trim())
+      const all = (Array.isArray(value) ? value : [value]).map((one) => formatConditionValue(one).trim())
       for (const one of all) {
-        const problem = conditionProblem(one)
+        const problem = validateCondition(one)
         if (problem) context.addIssue({ code: 'custom', message: `the condition \`${one}\` ${problem}` })
       }
       return all

@@ -2,8 +2,8 @@ import { type Note, notes } from '../../../model/messages/warnings.ts'
 import type { QueryCheck } from '../../../model/settings/custom-check.ts'
 import { sentenceOf } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
-import { clipped } from '../../../text/format/table.ts'
-import { without } from '../../../text/parse/difference.ts'
+import { truncatePrintable } from '../../../text/format/table.ts'
+import { subtractList } from '../../../text/parse/difference.ts'
 import type { Sources } from '../../core/handler.ts'
 import { type Found, queried } from '../../sql/engine-client.ts'
 import { type About, Loading } from '../../sql/loader.ts'
@@ -82,14 +82,14 @@ async function selectedOnce(
   if (found.compares && unknown)
     return notSelected(`its query compares rows, and those of ${unknown} are not known`)
   const rows = rowsByHost(found)
-  const [stranger] = without([...rows.keys()], about.hosts)
+  const [stranger] = subtractList([...rows.keys()], about.hosts)
   if (stranger === undefined) return { tables, rows, why: lacking && notes.words(lacking) }
-  return { tables, rows, why: `its query names ${clipped(stranger, LONGEST)}, which has no agent` }
+  return { tables, rows, why: `its query names ${truncatePrintable(stranger, LONGEST)}, which has no agent` }
 }
 
 function rowsByHost({ columns, rows }: Found): Selected['rows'] {
   const at = columns.indexOf('hostname')
-  const what = (row: Found['rows'][number]) => clipped(row.toSpliced(at, 1).join(' '), LONGEST)
+  const what = (row: Found['rows'][number]) => truncatePrintable(row.toSpliced(at, 1).join(' '), LONGEST)
   const byHost = Map.groupBy(rows, (row) => String(row[at]))
   return new Map([...byHost].map(([hostname, its]) => [hostname, its.map(what)]))
 }

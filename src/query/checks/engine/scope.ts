@@ -2,10 +2,10 @@ import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
 import { word } from '../../../tables/core/filters.ts'
-import { byNature } from '../../../text/format/natural-sort.ts'
-import { clipped } from '../../../text/format/table.ts'
-import { hostMatcher } from '../../../text/net/hostname.ts'
-import { has } from '../../../text/parse/ranges.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { truncatePrintable } from '../../../text/format/table.ts'
+import { createHostMatcher } from '../../../text/net/hostname.ts'
+import { isInRanges } from '../../../text/parse/ranges.ts'
 import { type Asked, fitting } from '../../core/handler.ts'
 import type { Check } from './types.ts'
 
@@ -25,13 +25,14 @@ export function testsAsked({ tests }: Check, { args }: Asked): AsksTest {
   if (named === undefined) return isUsual
   const ranges = named.split(',')
   const asks = (number: number) =>
-    args.exclude === true ? isUsual(number) && !has(ranges, number) : has(ranges, number)
+    args.exclude === true ? isUsual(number) && !isInRanges(ranges, number) : isInRanges(ranges, number)
   const known = { tests: tests.map(({ name }, number) => `${number} ${name}`) }
   const isThere = (range: string) =>
     range.split('-').every((number) => tests[Number(number)]) &&
-    tests.some((_, number) => has([range], number))
+    tests.some((_, number) => isInRanges([range], number))
   const missing = ranges.find((range) => !isThere(range))
-  if (missing !== undefined) throw new Declined(refusals.of('no-test', { test: clipped(missing), ...known }))
+  if (missing !== undefined)
+    throw new Declined(refusals.of('no-test', { test: truncatePrintable(missing), ...known }))
   if (!tests.some((_, number) => asks(number))) throw new Declined(refusals.of('no-test-left', known))
   return asks
 }
@@ -42,10 +43,12 @@ export function hostsAsked(
   { hostname, args }: Asked,
 ): { readonly hostnames: readonly string[]; readonly strangers: readonly string[] } {
   const list = word(args, 'hostnames')?.split(',') ?? []
-  const fits = list.map(hostMatcher)
+  const fits = list.map(createHostMatcher)
   const names = agents.map((agent) => agent.hostname).filter(fitting(hostname))
   return {
-    hostnames: names.filter((name) => list.length === 0 || fits.some((one) => one(name))).sort(byNature),
+    hostnames: names
+      .filter((name) => list.length === 0 || fits.some((one) => one(name)))
+      .sort(naturalCompare),
     strangers: list.filter((_, i) => !names.some((name) => fits[i]!(name))),
   }
 }

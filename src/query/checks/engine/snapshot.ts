@@ -5,8 +5,8 @@ import { shownAs } from '../../../tables/index.ts'
 import { mac } from '../../../tables/l2/mac.ts'
 import { neighbor } from '../../../tables/l3/neighbor.ts'
 import { route } from '../../../tables/l3/route.ts'
-import { count } from '../../../text/format/plural.ts'
-import { canonicalHost } from '../../../text/net/hostname.ts'
+import { pluralize } from '../../../text/format/plural.ts'
+import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { Changed } from '../../changes/range.ts'
 import { type Freshness, statusOf } from '../../core/agent-liveness.ts'
 import { isCurrent, type UnreadableTable, unreadableOf } from '../../core/collection-warnings.ts'
@@ -227,7 +227,7 @@ export class Evidence {
     if (this.isTooMany(table, hostname)) return `it has more rows of ${name} than are looked through`
     const unread = this.unreadable(hostname).find((one) => one.table === name)
     const more = this.leftOut(hostname)[name]
-    if (more && !unread) return `its agent leaves out ${count(more, 'row')} of ${name}`
+    if (more && !unread) return `its agent leaves out ${pluralize(more, 'row')} of ${name}`
     return `its ${name} cannot be read: ${unread?.why ?? 'it is not known why'}`
   }
 
@@ -236,7 +236,7 @@ export class Evidence {
    * undefined: no agent has that name.
    */
   hostCalled(name: string): string | undefined {
-    const full = canonicalHost(name)
+    const full = normalizeHostname(name)
     return [full, full.split('.')[0]!].find((one) => this.known.agents.has(one))
   }
 }

@@ -1,7 +1,7 @@
 import type { Row, StoredRow, Value } from '../../../tables/core/table.ts'
 import { address } from '../../../tables/l3/address.ts'
 import { link } from '../../../tables/link/link.ts'
-import { covers, parsePrefix } from '../../../text/net/ip.ts'
+import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
 import type { Evidence } from './snapshot.ts'
 
 const firstVlanOf = ({ vlans }: Row) => (Array.isArray(vlans) ? vlans[0] : undefined)
@@ -49,7 +49,7 @@ export function networksOf(evidence: Evidence, hostname: string, port: Row, vers
 export function areApart(ours: readonly string[], theirs: readonly string[]): boolean {
   const isShared = (one: string, other: string) => {
     const [a, b] = [parsePrefix(one)!, parsePrefix(other)!]
-    return covers(a, b) || covers(b, a)
+    return containsPrefix(a, b) || containsPrefix(b, a)
   }
   return (
     ours.length > 0 && theirs.length > 0 && !ours.some((one) => theirs.some((other) => isShared(one, other)))

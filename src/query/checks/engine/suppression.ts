@@ -1,7 +1,7 @@
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
-import { hostMatcher } from '../../../text/net/hostname.ts'
-import { has } from '../../../text/parse/ranges.ts'
+import { createHostMatcher } from '../../../text/net/hostname.ts'
+import { isInRanges } from '../../../text/parse/ranges.ts'
 import type { Finding } from './types.ts'
 
 type At = Finding & { readonly hostname: string }
@@ -49,7 +49,7 @@ export class Suppressing {
   notes(result: Outcome | undefined): Note[] {
     const isOpen = ({ hostname = '*', tests }: Suppression) =>
       result === undefined ||
-      result.open.some((one) => hostMatcher(hostname)(one.hostname)) ||
+      result.open.some((one) => createHostMatcher(hostname)(one.hostname)) ||
       result.tests.some(({ number, verdict }) => verdict === 'skipped' && isOfTest(tests, number))
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isOpen(rule),
@@ -66,12 +66,12 @@ export class Suppressing {
 }
 
 const isOfTest = (tests: string | undefined, test: number) =>
-  tests === undefined || has(tests.split(','), test)
+  tests === undefined || isInRanges(tests.split(','), test)
 
 type Fits = (failed: At, test: number) => boolean
 
 function fitting({ tests, hostname, about }: Suppression): Fits {
-  const isHost = hostname === undefined ? () => true : hostMatcher(hostname)
+  const isHost = hostname === undefined ? () => true : createHostMatcher(hostname)
   const isAbout = about === undefined ? () => true : aboutMatcher(about)
   return (failed, test) =>
     isOfTest(tests, test) && isHost(failed.hostname) && isAbout({ ...failed.about, reason: failed.reason })

@@ -12,7 +12,7 @@ import type { Stage } from '../../../model/protocol/stage.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
-import { amount } from '../../../text/format/units.ts'
+import { formatSiUnits } from '../../../text/format/units.ts'
 import { memoryAvailable } from '../../backup/disk-space.ts'
 import { pathOf } from '../../backup/files.ts'
 import { type Contents, contentsOfBackup } from '../../backup/inspect.ts'
@@ -100,7 +100,7 @@ async function readBackup(scratch: Scratch, path: string): Promise<Redis> {
   const available = memoryAvailable()
   if (available < needed) {
     throw new Error(
-      `This server has ${amount(available, 'B')} of memory to spare, and loading ${path} to see whether it is whole may take ${amount(needed, 'B')}`,
+      `This server has ${formatSiUnits(available, 'B')} of memory to spare, and loading ${path} to see whether it is whole may take ${formatSiUnits(needed, 'B')}`,
     )
   }
   return scratch.load(path)
@@ -177,7 +177,7 @@ function expectMemory(backup: number, { ip, redis }: ServerReport): void {
   const needed = memoryUsed + backup
   if (memoryMax === 0 || needed < FULL * memoryMax) return
   throw new Error(
-    `The store of ${ip} may take ${amount(memoryMax, 'B')} of memory, and what it holds and the backup take ${amount(needed, 'B')} together`,
+    `The store of ${ip} may take ${formatSiUnits(memoryMax, 'B')} of memory, and what it holds and the backup take ${formatSiUnits(needed, 'B')} together`,
   )
 }
 

@@ -4,7 +4,7 @@ import { type Say, steps } from '../../../model/messages/progress.ts'
 import { unreachable } from '../../../model/messages/unreachable.ts'
 import type { TrustRequest } from '../../../model/protocol/local-api.ts'
 import { sentenceOf } from '../../../platform/log.ts'
-import { fingerprintTyped } from '../../../text/net/fingerprint.ts'
+import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import { NoReport } from '../../peers/pinning.ts'
 import type { ServerParts } from '../core/deps.ts'
@@ -22,7 +22,7 @@ export function whomToTrust({ self, controller, state, peers }: ServerParts, req
   const told = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !told.includes(server))
     throw new Declined(refusals.of('not-to-be-trusted', { server: String(server) }))
-  const typed = fingerprintTyped(String(fingerprint))
+  const typed = parseFingerprintPrefix(String(fingerprint))
   if (typed === undefined)
     throw new Declined(refusals.of('bad-fingerprint', { fingerprint: String(fingerprint) }))
   return { server, typed, peers }

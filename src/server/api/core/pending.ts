@@ -1,7 +1,7 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type Wait, waits } from '../../../model/messages/wait-reasons.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { printable } from '../../../text/format/table.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { toPrintable } from '../../../text/format/table.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 
 /** A change that was asked for and is neither made nor refused. */
@@ -42,7 +42,7 @@ function doneNow(reports: readonly ServerReport[]): Wait {
 
 /** What a change asks for, as the operator typed it. */
 export function wordsOf({ order, restore }: Proposal): string {
-  if (restore !== undefined) return `restore ${printable(restore)}`
+  if (restore !== undefined) return `restore ${toPrintable(restore)}`
   return order.length === 1 ? 'del server' : `add server ${order.join(' ')}`
 }
 
@@ -50,7 +50,7 @@ export function wordsOf({ order, restore }: Proposal): string {
 export function pendingText(pending: readonly Pending[], now: number): string {
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
-    const age = ago(Math.max(0, (clock ?? now) - proposal.at))
+    const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
     const what = proposal.cancelled === undefined ? 'Asked for' : `Taken back on ${proposal.cancelled}`
     return `${what}: ${wordsOf(proposal)} (on ${origin}, ${age} ago). ${waits.words(waitsFor)}.\n`
   })

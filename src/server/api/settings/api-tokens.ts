@@ -10,9 +10,9 @@ import {
   type TokenOutcome,
 } from '../../../model/settings/api-token.ts'
 import { digestOf, editTokens, newToken, tokensIn } from '../../../store/settings/api-tokens.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { byNature } from '../../../text/format/natural-sort.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { formatTable } from '../../../text/format/table.ts'
 import {
   atTheMaster,
   copyHere,
@@ -86,7 +86,7 @@ export function sendToken(
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
 export async function tokensHere(parts: StoreParts) {
   const tokens = await tokensIn(await copyHere(parts))
-  return tokens.sort((a, b) => byNature(a.name, b.name))
+  return tokens.sort((a, b) => naturalCompare(a.name, b.name))
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
@@ -124,6 +124,6 @@ export function tokensJson(tokens: readonly ApiToken[]) {
 function tokensText(tokens: readonly ApiToken[], now: number): string {
   if (tokens.length === 0)
     return 'There is no token for the REST API. To make one: netq config ts add api-token <name>\n'
-  const rows = tokens.map(({ name, created, by }) => [name, `${ago(now - created)} ago`, by])
-  return textTable(['Name', 'Made', 'By'], rows)
+  const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
+  return formatTable(['Name', 'Made', 'By'], rows)
 }

@@ -5,9 +5,9 @@ import { type AcceptRequest, NEEDS_YES } from '../../../model/protocol/local-api
 import { HOSTS_AT_ONCE } from '../../../model/protocol/peer.ts'
 import type { EnrolmentOutcome } from '../../../model/settings/enrollment.ts'
 import { keysUnder } from '../../../store/client/keys.ts'
-import { agentFingerprint, agentFingerprintTyped } from '../../../text/net/agent-fingerprint.ts'
-import { canonicalHost, hostMatcher } from '../../../text/net/hostname.ts'
-import { isPattern } from '../../../text/parse/glob.ts'
+import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
+import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
+import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { ServerParts } from '../core/deps.ts'
 import { atMaster } from '../core/master-forward.ts'
 import { look, writerIn } from '../core/poll.ts'
@@ -27,11 +27,11 @@ interface Asked {
 export function whomToAccept({ hostname, fingerprint, yes }: AcceptRequest): Asked {
   if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
   if (fingerprint === undefined) return { hostname, yes: yes === true }
-  const digest = agentFingerprintTyped(String(fingerprint))
+  const digest = parseAgentFingerprint(String(fingerprint))
   if (digest === undefined)
     throw new Declined(refusals.of('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
-  if (isPattern(hostname)) throw new Declined(refusals.of('fingerprint-of-several', { hostname }))
-  return { hostname: canonicalHost(hostname), digest, yes: yes === true }
+  if (isGlobPattern(hostname)) throw new Declined(refusals.of('fingerprint-of-several', { hostname }))
+  return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
 }
 
 /**
@@ -46,7 +46,7 @@ export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): 
     return EXIT.unjudged
   }
   const { asking } = await enrolmentHere(parts, Date.now())
-  const fits = hostMatcher(hostname)
+  const fits = createHostMatcher(hostname)
   const fitting = asking.filter(
     (one) => fits(one.hostname) && (digest === undefined || one.digest?.startsWith(digest)),
   )
@@ -63,12 +63,12 @@ export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): 
       say(
         steps.of('name-to-go', {
           hostname: one.hostname,
-          ...(one.digest === undefined ? {} : { fingerprint: agentFingerprint(one.digest) }),
+          ...(one.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(one.digest) }),
           ...(one.address === undefined ? {} : { address: one.address }),
         }),
       )
     if (named !== undefined) {
-      const facts = { hostname, fingerprint: agentFingerprint(named) }
+      const facts = { hostname, fingerprint: formatAgentFingerprint(named) }
       say((await isKnown(parts, hostname)) ? steps.of('name-to-go', facts) : steps.of('host-to-come', facts))
     }
     const fresh = fitting.filter(({ known }) => !known).map((one) => one.hostname)

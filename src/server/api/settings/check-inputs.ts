@@ -8,8 +8,8 @@ import { MOST_TEXT } from '../../../model/protocol/peer.ts'
 import type { OwnCheck } from '../../../model/settings/custom-check.ts'
 import type { Log } from '../../../platform/log.ts'
 import { BLUEPRINT, blueprintIn, checksOf, operatorsChecksIn } from '../../../store/settings/checks.ts'
-import { textTable } from '../../../text/format/table.ts'
-import type { Cable } from '../../../text/net/cable.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { copyHere, type KeptParts, showCopy } from '../core/master-forward.ts'
 import { keep } from './api-tokens.ts'
 
@@ -96,7 +96,7 @@ export class OwnChecks {
   }
 }
 
-async function cablesOf({ file, text }: BlueprintRequest): Promise<Cable[]> {
+async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
   if (typeof text !== 'string') throw new Declined(refusals.of('file-missing'))
   try {
     return await cablesIn(typeof file === 'string' ? file : 'the blueprint', text)
@@ -108,9 +108,9 @@ async function cablesOf({ file, text }: BlueprintRequest): Promise<Cable[]> {
 
 const end = (node: string, port: string) => ({ node, interface: port })
 
-function blueprintText(cables: readonly Cable[]): string {
+function blueprintText(cables: readonly ExpectedCable[]): string {
   if (cables.length === 0) return 'There is no blueprint. To add one: netq config ts add blueprint <file>\n'
-  return textTable(
+  return formatTable(
     ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'],
     cables.map((cable) => [...cable]),
   )
@@ -118,7 +118,7 @@ function blueprintText(cables: readonly Cable[]): string {
 
 function checksText(checks: readonly OwnCheck[]): string {
   if (checks.length === 0) return 'No operator has written a check: they are files in /etc/netq/checks.d.\n'
-  return textTable(
+  return formatTable(
     ['Name', 'Table', 'Hosts', 'Message'],
     checks.map((one) => [
       one.name,

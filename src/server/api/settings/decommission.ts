@@ -8,9 +8,9 @@ import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader
 import { keysUnder } from '../../../store/client/keys.ts'
 import { LocalReader } from '../../../store/read/reader.ts'
 import { removeHosts } from '../../../store/settings/hosts.ts'
-import { byNature } from '../../../text/format/natural-sort.ts'
-import { hostMatcher } from '../../../text/net/hostname.ts'
-import { isPattern } from '../../../text/parse/glob.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { createHostMatcher } from '../../../text/net/hostname.ts'
+import { isGlobPattern } from '../../../text/parse/glob.ts'
 import type { ServerParts } from '../core/deps.ts'
 import { atMaster } from '../core/master-forward.ts'
 import { look, writerIn } from '../core/poll.ts'
@@ -44,7 +44,7 @@ export async function decommission(
   }
   const now = Date.now()
   const isHeard = ({ seen, info }: Known) => now - seen < silentAfter(info.heartbeatMs)
-  const thoughHeard = redis?.memoryFull === true && !isPattern(hostname) && known.some(isHeard)
+  const thoughHeard = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isHeard)
   if (thoughHeard) say(steps.of('heard-and-full', { hostname }))
   const silent = known.filter((one) => thoughHeard || !isHeard(one))
   const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
@@ -98,14 +98,14 @@ export function agentsOf(redis: Redis, prefix: string, fits?: (hostname: string)
 async function knownHosts({ local, controller }: ServerParts, hostname: string): Promise<Known[]> {
   const keys = keysUnder(controller.secrets.prefix)
   const redis = await local.redis()
-  const fits = hostMatcher(hostname)
+  const fits = createHostMatcher(hostname)
   const agents = await agentsOf(redis, controller.secrets.prefix, fits)
   const there = new Set(agents.map((one) => one.hostname))
   const owners = await redis.hkeys(keys.owners)
   const expected = owners
     .filter((host) => fits(host) && !there.has(host))
     .map((host) => ({ hostname: host, seen: 0, info: { heartbeatMs: 0 } }))
-  return [...agents, ...expected].sort((a, b) => byNature(a.hostname, b.hostname))
+  return [...agents, ...expected].sort((a, b) => naturalCompare(a.hostname, b.hostname))
 }
 
 /** The first of many, and how many more there are. */

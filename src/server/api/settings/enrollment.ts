@@ -18,10 +18,10 @@ import {
   enrolmentIn,
   newEnrolmentToken,
 } from '../../../store/settings/enrollment.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { byNature } from '../../../text/format/natural-sort.ts'
-import { textTable } from '../../../text/format/table.ts'
-import { agentFingerprint } from '../../../text/net/agent-fingerprint.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { naturalCompare } from '../../../text/format/natural-sort.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import { formatAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
 import {
   atTheMaster,
   copyHere,
@@ -95,9 +95,9 @@ export async function enrolmentHere(parts: StoreParts, now: number): Promise<Enr
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {
     choice,
-    tokens: tokens.sort((a, b) => byNature(a.name, b.name)),
+    tokens: tokens.sort((a, b) => naturalCompare(a.name, b.name)),
     asking: asking.map((one) => ({ ...one, known: known.has(one.hostname) })),
-    expected: expected.sort((a, b) => byNature(a.hostname, b.hostname)),
+    expected: expected.sort((a, b) => naturalCompare(a.hostname, b.hostname)),
   }
 }
 
@@ -123,29 +123,36 @@ function enrolmentJson({ choice, tokens, asking, expected }: Enrolment) {
       since: since / 1000,
       lastAsked: asked / 1000,
       address: address ?? null,
-      fingerprint: digest === undefined ? null : agentFingerprint(digest),
+      fingerprint: digest === undefined ? null : formatAgentFingerprint(digest),
     })),
-    expected: expected.map(({ hostname, digest }) => ({ hostname, fingerprint: agentFingerprint(digest) })),
+    expected: expected.map(({ hostname, digest }) => ({
+      hostname,
+      fingerprint: formatAgentFingerprint(digest),
+    })),
   }
 }
 
 function enrolmentText({ choice, tokens, asking, expected }: Enrolment, now: number): string {
   const said = [`${howLetIn[choice]} (${choice})\n`]
   if (tokens.length > 0) {
-    const rows = tokens.map(({ name, created, by }) => [name, `${ago(now - created)} ago`, by])
-    said.push(`\n${textTable(['Token', 'Made', 'By'], rows)}`)
+    const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
+    said.push(`\n${formatTable(['Token', 'Made', 'By'], rows)}`)
   }
   if (expected.length > 0) {
-    const rows = expected.map(({ hostname, digest }) => [hostname, agentFingerprint(digest)])
-    said.push(`\n${textTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
+    const rows = expected.map(({ hostname, digest }) => [hostname, formatAgentFingerprint(digest)])
+    said.push(`\n${formatTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
   }
   if (asking.length === 0) return `${said.join('')}\nNo agent asks to be let in.\n`
   const rows = asking.map(({ hostname, known, since, asked, digest, address }) => [
-    ...[hostname, known ? 'the name of another agent' : 'to be let in', ago(now - since)],
-    ...[`${ago(now - asked)} ago`, address ?? '-', digest === undefined ? '-' : agentFingerprint(digest)],
+    ...[hostname, known ? 'the name of another agent' : 'to be let in', formatAge(now - since)],
+    ...[
+      `${formatAge(now - asked)} ago`,
+      address ?? '-',
+      digest === undefined ? '-' : formatAgentFingerprint(digest),
+    ],
   ])
   const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
-  said.push(`\n${textTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
+  said.push(`\n${formatTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
   if (asking.length >= MAX_ASKING)
     said.push(
       `The list is full: who asks besides is not in it. To let one in: netq config ts accept agent <hostname> ` +

@@ -16,7 +16,7 @@ import {
   unitOf,
 } from '../../../model/settings/limits.ts'
 import { setLimit } from '../../../store/settings/limits.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatTable } from '../../../text/format/table.ts'
 import {
   atTheMaster,
   copyHere,
@@ -86,5 +86,5 @@ function limitsText(set: Limits): string {
   const rows = limitsJson(set).map(({ name, amount, of, default: usual }) => [
     ...[name, `${amount}${unitOf(name)}`, of, `${usual}${unitOf(name)}`],
   ])
-  return textTable(['Limit', 'Amount', 'Of', 'Default'], rows)
+  return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

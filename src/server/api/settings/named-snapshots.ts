@@ -4,9 +4,9 @@ import { done, doneText } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import type { Moment } from '../../../model/settings/named-snapshot.ts'
 import { momentsIn } from '../../../store/settings/named-snapshots.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { textTable } from '../../../text/format/table.ts'
-import { isMomentName, isoSecond } from '../../../text/parse/time.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import { formatIsoSeconds, isSnapshotName } from '../../../text/parse/time.ts'
 import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
 import { deletesByName, keep, type Named, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
 
@@ -16,7 +16,7 @@ export function momentsApi(server: FastifyInstance, parts: TokenParts): void {
     const name = nameIn(call.body)
     const created = Date.now()
     const { time = created } = call.body
-    if (!isMomentName(name)) throw new Declined(refusals.of('bad-moment-name'))
+    if (!isSnapshotName(name)) throw new Declined(refusals.of('bad-moment-name'))
     if (!Number.isInteger(time) || Number(time) > created) throw new Declined(refusals.of('bad-moment'))
     const moment: Moment = { name, created, by: whoAsks(parts, call.raw), time: Number(time) }
     const outcome = await keep(parts, { do: 'add-moment', moment })
@@ -49,6 +49,11 @@ function momentsJson(moments: readonly Moment[]) {
 function momentsText(moments: readonly Moment[], now: number): string {
   if (moments.length === 0)
     return 'No moment has a name. To name this one: netq config ts add moment <name>\n'
-  const rows = moments.map((one) => [one.name, isoSecond(one.time), `${ago(now - one.time)} ago`, one.by])
-  return textTable(['Name', 'Time', 'That Is', 'By'], rows)
+  const rows = moments.map((one) => [
+    one.name,
+    formatIsoSeconds(one.time),
+    `${formatAge(now - one.time)} ago`,
+    one.by,
+  ])
+  return formatTable(['Name', 'Time', 'That Is', 'By'], rows)
 }

@@ -7,9 +7,9 @@ import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { sentenceOf } from '../../../platform/log.ts'
 import { suppressionsIn } from '../../../store/settings/suppressions.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { printable, textTable } from '../../../text/format/table.ts'
-import { isoSecond } from '../../../text/parse/time.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { formatTable, toPrintable } from '../../../text/format/table.ts'
+import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
 import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
 
@@ -59,7 +59,7 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
     aboutMatcher(about ?? '')
   } catch (error) {
     throw new Declined(
-      refusals.of('bad-argument', { problem: `${printable(sentenceOf(error))}. Nothing was changed.` }),
+      refusals.of('bad-argument', { problem: `${toPrintable(sentenceOf(error))}. Nothing was changed.` }),
     )
   }
   return {
@@ -71,7 +71,8 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
   }
 }
 
-const endOf = ({ until }: Suppression) => (until === undefined ? 'what fails has changed' : isoSecond(until))
+const endOf = ({ until }: Suppression) =>
+  until === undefined ? 'what fails has changed' : formatIsoSeconds(until)
 
 function suppressionsJson(all: readonly Suppression[]) {
   return {
@@ -89,7 +90,7 @@ function suppressionsText(all: readonly Suppression[], now: number): string {
   const rows = all.map((one) => [
     ...[one.name, one.check, one.tests ?? '*', one.hostname ?? '*', one.about ?? '*'],
     one.until !== undefined && one.until <= now ? 'over' : endOf(one),
-    ...[`${ago(now - one.created)} ago`, one.by],
+    ...[`${formatAge(now - one.created)} ago`, one.by],
   ])
-  return textTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
+  return formatTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)
 }

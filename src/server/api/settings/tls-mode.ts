@@ -5,7 +5,7 @@ import { done, doneText } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { isConfirmed } from '../../../store/client/wait-replica.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatTable } from '../../../text/format/table.ts'
 import { strangersIn } from '../../redis/client-list.ts'
 import {
   atTheMaster,
@@ -111,5 +111,5 @@ function screenOf({ clearText, servers, speakers }: Look): string {
       : speakers.length === 0
         ? 'Nobody is connected to this server in clear text, but for the other servers.\n'
         : `In clear text ${speakers.length === 1 ? 'is' : 'are'} connected to this server: ${speakers.slice(0, NAMED).join(', ')}${more}\n`
-  return `Clear text is ${clearText}.\n\n${textTable(['Server', 'Clear Text'], rows)}${who}`
+  return `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}${who}`
 }

@@ -6,8 +6,8 @@ import { checkNames } from '../../../model/queries/check-specs.ts'
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import { LEAST_EVERY_MS, type Validation, withBuiltIn } from '../../../model/settings/validation.ts'
 import { validationsIn } from '../../../store/settings/validations.ts'
-import { span } from '../../../text/format/duration.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatDuration } from '../../../text/format/duration.ts'
+import { formatTable } from '../../../text/format/table.ts'
 import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
 import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
 
@@ -23,7 +23,7 @@ export function validationsApi(server: FastifyInstance, parts: TokenParts): void
     const outcome = await keep(parts, { do: 'add-validation', validation })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('validation-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-validations'))
-    const said = done.of('validation-added', { name, check, every: span(every) })
+    const said = done.of('validation-added', { name, check, every: formatDuration(every) })
     return reply.type('text/plain').send(doneText(call.body, [said]))
   })
   deletesByName(server, parts, '/v1/validations/delete', [
@@ -79,6 +79,6 @@ function validationsJson(all: readonly Validation[]) {
 }
 
 function validationsText(all: readonly Validation[]): string {
-  const rows = all.map((one) => [one.name, one.check, span(one.every), askedOf(one) || '-', one.by])
-  return textTable(['Name', 'Type', 'Every', 'Asked', 'By'], rows)
+  const rows = all.map((one) => [one.name, one.check, formatDuration(one.every), askedOf(one) || '-', one.by])
+  return formatTable(['Name', 'Type', 'Every', 'Asked', 'By'], rows)
 }

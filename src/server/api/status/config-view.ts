@@ -1,7 +1,7 @@
 import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
 import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
 import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatTable } from '../../../text/format/table.ts'
 
 /** One line of `netq config ts show server config`: what was asked for, against what is. */
 export interface ConfigLine {
@@ -43,7 +43,7 @@ export function configLines(mine: ServerReport, peers: ReadonlyMap<string, Seen>
 }
 
 export function configText(lines: readonly ConfigLine[]): string {
-  return textTable(
+  return formatTable(
     ['Server', 'Configured', 'Generation', 'Actual', 'Sentinel', 'Doing'],
     lines.map((line) => [
       line.server,

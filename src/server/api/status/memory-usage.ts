@@ -1,7 +1,7 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
-import { printable } from '../../../text/format/table.ts'
-import { binaryAmount } from '../../../text/format/units.ts'
+import { toPrintable } from '../../../text/format/table.ts'
+import { formatBytes } from '../../../text/format/units.ts'
 
 /** Past this share of the room it is said what fills it: the log is shortened from here on. */
 const FILLED = 0.75
@@ -49,11 +49,11 @@ export function fillText(fill: Fill | undefined): string {
   const { server, taken, room, log, statistics, rows, most } = fill
   const percent = Math.round((100 * taken) / Math.max(1, room))
   const hosts = most
-    .map(({ hostname, bytes }) => `${printable(hostname)} (${binaryAmount(bytes)})`)
+    .map(({ hostname, bytes }) => `${toPrintable(hostname)} (${formatBytes(bytes)})`)
     .join(', ')
   return [
-    `\nThe data take ${percent} % of their room on ${server}: the log of changes ${binaryAmount(log)}, the ` +
-      `statistics ${binaryAmount(statistics)}, the rows of now ${binaryAmount(rows)}, of ${binaryAmount(room)}.`,
+    `\nThe data take ${percent} % of their room on ${server}: the log of changes ${formatBytes(log)}, the ` +
+      `statistics ${formatBytes(statistics)}, the rows of now ${formatBytes(rows)}, of ${formatBytes(room)}.`,
     'By themselves the oldest statistics go first, then the oldest changes; rows never do.',
     ...(hosts === '' ? [] : [`Most rows have: ${hosts}.`]),
     'To make room: netq decommission <hostname>, netq config ts set limit mebibytes <n>, or more memory.\n',

@@ -1,5 +1,5 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { FINGERPRINT } from '../../../text/net/fingerprint.ts'
+import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
 import { reportsOf } from '../decide/cluster-facts.ts'
 import type { View } from '../decide/types.ts'
 
@@ -23,6 +23,7 @@ export function certificatesIn(view: View): string {
 }
 
 function fingerprintOf({ redis, fingerprint, outdated }: ServerReport): string | undefined {
-  const offers = redis?.tls === true && !outdated?.includes('sentinel') && FINGERPRINT.test(fingerprint)
+  const offers =
+    redis?.tls === true && !outdated?.includes('sentinel') && FINGERPRINT_PATTERN.test(fingerprint)
   return offers ? fingerprint : undefined
 }

@@ -4,7 +4,7 @@ import type { Services } from '../../../platform/daemon/supervisor.ts'
 import { putFolderAside, replaceFile } from '../../../platform/files.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { count } from '../../../text/format/plural.ts'
+import { pluralize } from '../../../text/format/plural.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import { isDamaged, prepareData } from '../../redis/aof-check.ts'
 import { moveToArchive } from '../../redis/archive.ts'
@@ -59,7 +59,7 @@ export class RedisStarts {
     if (this.unloaded >= LOADS_AT_ONCE && now - this.startedAt < LOAD_AGAIN_MS) {
       this.lookForDamage()
       throw new Error(
-        `Redis has ended ${count(this.unloaded, 'time')} while it loaded its data${this.damaged ? ', which are damaged' : ''}: see ${this.paths.logs.redis}`,
+        `Redis has ended ${pluralize(this.unloaded, 'time')} while it loaded its data${this.damaged ? ', which are damaged' : ''}: see ${this.paths.logs.redis}`,
       )
     }
     this.unloaded++

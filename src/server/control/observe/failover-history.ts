@@ -4,8 +4,8 @@ import { logEntryOf, type RawEntry } from '../../../model/protocol/batch.ts'
 import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
 import { keysUnder } from '../../../store/client/keys.ts'
 import { MARK_STALE_MS } from '../../../store/client/replica-lag.ts'
-import { textTable } from '../../../text/format/table.ts'
-import { type WriteGap, writeGapText } from '../../../text/format/write-gap.ts'
+import { formatTable } from '../../../text/format/table.ts'
+import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
 
 /**
  * One change of master, or its election again after a stop of all: then `from` is `to`. Times are ms since
@@ -62,7 +62,7 @@ export async function masterChanges(redis: Redis, prefix: string, count = 100): 
 
 export function historyText(changes: readonly MasterChange[]): string {
   if (changes.length === 0) return 'The master has never changed.\n'
-  return textTable(
+  return formatTable(
     ['When (UTC)', 'From', 'To', 'Why', 'Epoch', 'Write Gap', 'Batches Sent Again'],
     changes.map((change) => [
       new Date(change.time).toISOString().slice(0, 19).replace('T', ' '),
@@ -70,7 +70,7 @@ export function historyText(changes: readonly MasterChange[]): string {
       change.to,
       change.why,
       String(change.epoch),
-      isKnown(change) ? writeGapText(change) : '-',
+      isKnown(change) ? formatWriteGap(change) : '-',
       String(change.resent),
     ]),
   )

@@ -3,10 +3,10 @@ import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
 import { statuses } from '../../../model/messages/server-status.ts'
 import { unreachable } from '../../../model/messages/unreachable.ts'
 import { reportOnWire } from '../../../model/protocol/peer-report.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { inSeconds } from '../../../text/format/json-times.ts'
-import { count } from '../../../text/format/plural.ts'
-import { binaryAmount } from '../../../text/format/units.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { convertTimesToSeconds } from '../../../text/format/json-times.ts'
+import { pluralize } from '../../../text/format/plural.ts'
+import { formatBytes } from '../../../text/format/units.ts'
 import { datesOf } from '../../pki/validity.ts'
 import { clockOfMarks } from '../decide/cluster-facts.ts'
 import { replicasText, type ServerLine, serversJson } from './server-status.ts'
@@ -24,7 +24,7 @@ export function detailJson(line: ServerLine, seen: Seen): object {
   return {
     ...common,
     report: {
-      ...(inSeconds(said, ['at', 'time', 'markerTime', 'clock']) as object),
+      ...(convertTimesToSeconds(said, ['at', 'time', 'markerTime', 'clock']) as object),
       // `noQuorumMs`, like `lag` above, is the key of build f0105f5.
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
     },
@@ -49,7 +49,7 @@ export function serverDetail(
     ['Master', line.master],
     ['Replicas', replicasText(line)],
     ['Status', statuses.words(line.status)],
-    ['Last Changed', line.since === undefined ? '-' : ago(now - line.since)],
+    ['Last Changed', line.since === undefined ? '-' : formatAge(now - line.since)],
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
   ]
   if (!('report' in seen)) return rows
@@ -90,7 +90,10 @@ export function serverDetail(
       ],
       ['Replicas required for writes', String(redis.minReplicas)],
       ['Epoch, mark', `${redis.epoch}, ${redis.marker}`],
-      ['Age of the last mark', redis.markerTime === 0 ? '-' : ago(Math.max(0, markNow - redis.markerTime))],
+      [
+        'Age of the last mark',
+        redis.markerTime === 0 ? '-' : formatAge(Math.max(0, markNow - redis.markerTime)),
+      ],
       ['Batches applied', String(redis.applied)],
     )
     if (redis.onlyTls)
@@ -99,9 +102,9 @@ export function serverDetail(
       const { memoryUsed, memoryMax, aofBytes, diskFree, diskTotal, connections } = redis.load
       const disk = redis.diskOk ? 'ok' : 'the last write failed'
       rows.push(
-        ['Memory', `${binaryAmount(memoryUsed)} of ${binaryAmount(memoryMax)}`],
-        ['Persistence', `append-only file of ${binaryAmount(aofBytes)}, ${disk}`],
-        ['Disk', `${binaryAmount(diskFree)} of ${binaryAmount(diskTotal)} free`],
+        ['Memory', `${formatBytes(memoryUsed)} of ${formatBytes(memoryMax)}`],
+        ['Persistence', `append-only file of ${formatBytes(aofBytes)}, ${disk}`],
+        ['Disk', `${formatBytes(diskFree)} of ${formatBytes(diskTotal)} free`],
         ['Connections', String(connections)],
       )
     }
@@ -111,7 +114,7 @@ export function serverDetail(
       ['Sentinel', `watches ${sentinel.master}, epoch ${sentinel.epoch}`],
       [
         'Sentinel knows',
-        `${count(sentinel.replicas, 'replica')}, ${count(sentinel.others, 'other Sentinel')}`,
+        `${pluralize(sentinel.replicas, 'replica')}, ${pluralize(sentinel.others, 'other Sentinel')}`,
       ],
       ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
     )

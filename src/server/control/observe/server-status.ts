@@ -3,8 +3,8 @@ import { type Status, statuses, statusSent } from '../../../model/messages/serve
 import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
 import { heardReplicas, MARK_STALE_MS, MAX_LAG_S } from '../../../store/client/replica-lag.ts'
 import type { StoredRole } from '../../../store/client/role.ts'
-import { ago } from '../../../text/format/duration.ts'
-import { textTable } from '../../../text/format/table.ts'
+import { formatAge } from '../../../text/format/duration.ts'
+import { formatTable } from '../../../text/format/table.ts'
 import { clockOfMarks, lacksQuorum, namedBySentinels } from '../decide/cluster-facts.ts'
 
 /** One line of `netq config ts show server`. */
@@ -84,7 +84,7 @@ function replicasOf(
 /** The cell `Replicas`; a replica that is not heard says so, with the age of its last word. */
 export function replicasText({ replicas, silentReplicas }: ServerLine): string {
   const silent = silentReplicas.map(
-    ({ server, silentSeconds }) => `${server} (not heard for ${ago(silentSeconds * 1000)})`,
+    ({ server, silentSeconds }) => `${server} (not heard for ${formatAge(silentSeconds * 1000)})`,
   )
   return [...replicas, ...silent].join(', ') || '-'
 }
@@ -96,7 +96,7 @@ function byAddress(a: string, b: string): number {
 
 /** The page's table. */
 export function serversText(lines: readonly ServerLine[], now: number): string {
-  return textTable(
+  return formatTable(
     ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
     lines.map((line) => [
       line.server,
@@ -104,7 +104,7 @@ export function serversText(lines: readonly ServerLine[], now: number): string {
       line.master,
       replicasText(line),
       statuses.words(line.status),
-      line.since === undefined ? '-' : ago(now - line.since),
+      line.since === undefined ? '-' : formatAge(now - line.since),
     ]),
   )
 }

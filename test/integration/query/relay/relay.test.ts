@@ -9,8 +9,8 @@ import { PassThrough, type Readable } from 'node:stream'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
-import { type Reply, refusal } from '../../../../src/http/reply.ts'
-import { Unread } from '../../../../src/http/response-budget.ts'
+import { type HttpReply, toProblemReply } from '../../../../src/http/reply.ts'
+import { ResponseBudget } from '../../../../src/http/response-budget.ts'
 import { problemOf } from '../../../../src/model/messages/problem.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Log } from '../../../../src/platform/log.ts'
@@ -73,7 +73,7 @@ async function listen(server: Server, address: string): Promise<() => Promise<vo
 /** The netqd of a server; keeps what it was asked. */
 async function netqd(
   address: string,
-  answer: (request: ShowRequest) => Promise<Reply>,
+  answer: (request: ShowRequest) => Promise<HttpReply>,
   { key, certificate }: Identity = one,
 ): Promise<{ asked: ShowRequest[]; close: () => Promise<void> }> {
   const asked: ShowRequest[] = []
@@ -81,12 +81,12 @@ async function netqd(
     asked.push(request)
     return answer(request)
   }
-  const listener = showListener({ show, log, unread: new Unread() })
+  const listener = showListener({ show, log, unread: new ResponseBudget() })
   const close = await listen(createServer({ key, cert: certificate }, listener), address)
   return { asked, close }
 }
 
-const says = (text: string) => async (): Promise<Reply> => ({
+const says = (text: string) => async (): Promise<HttpReply> => ({
   status: 200,
   type: 'application/json',
   body: text,
@@ -94,10 +94,10 @@ const says = (text: string) => async (): Promise<Reply> => ({
 
 /** An answer as the operator sees it. */
 async function shown(
-  reply: Reply,
+  reply: HttpReply,
 ): Promise<{ status: number; type: string; text: string; note: string | undefined }> {
-  const { status, type, body, note } = reply
-  return { status, type, text: typeof body === 'string' ? body : await textOf(body), note }
+  const { status, type, body, warningText } = reply
+  return { status, type, text: typeof body === 'string' ? body : await textOf(body), note: warningText }
 }
 
 describe('a server whose netqd has a key of its own', () => {
@@ -224,7 +224,7 @@ describe('a node asks', () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] })
     const timers = vi.spyOn(globalThis, 'setTimeout')
     try {
-      let reply: Reply | undefined
+      let reply: HttpReply | undefined
       void relayTo(...servers)
         .show(question)
         .then((one) => {
@@ -253,11 +253,11 @@ describe('a node asks', () => {
   it('the next server when one cannot answer, but not when the question was wrong', async () => {
     await netqd(servers[0], () => Promise.reject(new Error('Redis does not answer.')))
     const wrong = problemOf(400, 'bad-argument', '`x` is no address.', { problem: 'x' })
-    await netqd(servers[1], async () => refusal(wrong, { exit: 3 }))
+    await netqd(servers[1], async () => toProblemReply(wrong, { exitStatus: 3 }))
     const { asked } = await netqd(servers[2], says('third'))
     const reply = await relayTo(...servers).show(question)
     expect(reply).toMatchObject({ status: 400, problem: wrong, exit: 3 })
-    expect(reply.note).toContain(
+    expect(reply.warningText).toContain(
       `${servers[0]} does not answer: Redis does not answer.\nThis is the answer of ${servers[1]}`,
     )
     expect(asked).toEqual([])

@@ -12,7 +12,7 @@ import { reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
 import { ask } from '../../../../src/platform/net/rpc-client.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { refusedIn } from '../../../../src/text/parse/problem.ts'
+import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { told } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'
@@ -160,7 +160,7 @@ function asks(path: string, body: string, accept = PROBLEM_TYPE): Promise<string
       response.setEncoding('utf8').on('data', (part: string) => {
         text += part
       })
-      response.on('end', () => resolve(`${response.statusCode} ${refusedIn(text).sentence}`))
+      response.on('end', () => resolve(`${response.statusCode} ${parseProblem(text).sentence}`))
     })
     call.on('error', reject)
     call.end(body)

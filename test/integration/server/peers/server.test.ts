@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
-import { bodyOf, PinnedHttps } from '../../../../src/http/pinned-client.ts'
+import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
 import { LISTS, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
@@ -11,7 +11,7 @@ import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { refusedIn } from '../../../../src/text/parse/problem.ts'
+import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { told } from '../../../support/server/model/reports.ts'
 
@@ -24,7 +24,7 @@ let theirs: Identity
 let state: ClusterState
 let handlers: { [K in keyof PeerHandlers]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
 let server: FastifyInstance<never>
-let https: PinnedHttps
+let https: PinnedHttpsClient
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'psv-'))
@@ -59,7 +59,12 @@ beforeEach(async () => {
   }
   server = peerServer(mine, state, handlers) as never
   await server.listen({ host: a, port: PEER_PORT })
-  https = new PinnedHttps({ identity: theirs, localAddress: b, connectMs: 5000, kept: 1 })
+  https = new PinnedHttpsClient({
+    identity: theirs,
+    localAddress: b,
+    connectMs: 5000,
+    maxKeepAliveSockets: 1,
+  })
 })
 afterEach(async () => {
   https.close()
@@ -68,9 +73,9 @@ afterEach(async () => {
 
 async function ask(path: string, body?: object, from = https) {
   const question = { host: a, port: PEER_PORT, path, body: body && JSON.stringify(body), judge: () => {} }
-  const response = await from.ask(question).response
+  const response = await from.request(question).response
   const { statusCode: status, headers } = response
-  const { sentence: text, code } = refusedIn(await bodyOf(response, 100_000, 'it answered'))
+  const { sentence: text, code } = parseProblem(await readResponseBody(response, 100_000, 'it answered'))
   return { status, lists: headers[LISTS], text, code }
 }
 
@@ -121,7 +126,7 @@ test('what a member asks comes to its handler as it was said, with who asks', as
 })
 
 test('who shows no certificate, another than the known one, or is in no list, is refused', async () => {
-  const nobody = new PinnedHttps({ localAddress: b, connectMs: 5000, kept: 0 })
+  const nobody = new PinnedHttpsClient({ localAddress: b, connectMs: 5000, maxKeepAliveSockets: 0 })
   expect(await ask('/v1/join', {}, nobody)).toMatchObject({
     status: 403,
     code: 'no-certificate',

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest'
-import type { Cable } from '../../../../src/text/net/cable.ts'
+import type { ExpectedCable } from '../../../../src/text/net/cable.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 
 const heard = (hostname: string, own: string, peerHostname: string, peerInterface: string) =>
   stored(hostname, { interface: own, peerHostname, peerInterface })
 const port = (hostname: string, name: string, macAddress: string) =>
   stored(hostname, { interface: name, macAddress })
-const cables: readonly Cable[] = [
+const cables: readonly ExpectedCable[] = [
   ['leaf01', 'swp51', 'spine01', 'swp1'],
   ['leaf02', 'swp51', 'spine01', 'swp2'],
   ['leaf01', 'swp1', 'server01', '44:38:39:00:00:11'],
@@ -14,7 +14,7 @@ const cables: readonly Cable[] = [
 
 async function check(
   lldp: ReturnType<typeof heard>[],
-  blueprint: readonly Cable[] | null = cables,
+  blueprint: readonly ExpectedCable[] | null = cables,
   silent = '',
 ) {
   const hosts = ['leaf01', 'leaf02', 'spine01'].map((name) =>
@@ -75,7 +75,7 @@ it('a cable that is not there has failed, and one of which nobody can tell is no
     ...{ exit: 2, failedNodes: [] },
     unknownNodes: [{ hostname: 'leaf01', interface: 'swp1', peerHostname: 'server01' }],
   })
-  const beyond: Cable = ['server02', 'eth0', 'server03', 'eth0']
+  const beyond: ExpectedCable = ['server02', 'eth0', 'server03', 'eth0']
   expect(await check(right, [...cables, beyond])).toMatchObject({
     exit: 2,
     unknownNodes: [{ hostname: 'server02', reason: 'no agent has this name' }],

@@ -3,7 +3,7 @@ import { type TLSSocket, connect as tlsConnect } from 'node:tls'
 import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import type { Reply } from '../../../../src/http/reply.ts'
+import type { HttpReply } from '../../../../src/http/reply.ts'
 import type { SentRecord } from '../../../../src/model/events/notifications.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { openApi } from '../../../../src/query/rest/openapi.ts'
@@ -86,7 +86,7 @@ past.see(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
 })
 
 /** What the next questions are answered with in the place of the real answer. */
-let instead: ((request: ShowRequest) => Promise<Reply>) | undefined
+let instead: ((request: ShowRequest) => Promise<HttpReply>) | undefined
 let asked: ShowRequest[] = []
 let door: TestDoor
 

@@ -5,7 +5,7 @@ import { Socket } from 'node:net'
 import { PassThrough } from 'node:stream'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import type { Reply } from '../../../../src/http/reply.ts'
+import type { HttpReply } from '../../../../src/http/reply.ts'
 import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
 import { Followed } from '../../../../src/query/rest/watch.ts'
 import { changeOf } from '../../../../src/query/rest/watch-diff.ts'
@@ -135,7 +135,7 @@ it('who does not read is told of all changes as of one', async () => {
   const response = new ServerResponse(new IncomingMessage(new Socket()))
   const long = (n: number) => ({ interfaces: [`${n}${'.'.repeat(100_000)}`] })
   let asked = 0
-  const ask = async (): Promise<Reply> => {
+  const ask = async (): Promise<HttpReply> => {
     const body = JSON.stringify(long(++asked))
     return { status: 200, type: 'application/json', body }
   }
@@ -143,7 +143,7 @@ it('who does not read is told of all changes as of one', async () => {
   followed.begin({ who: 'slow', response, ask, isAllowed: async () => true }, await ask())
   const reading = new ServerResponse(new IncomingMessage(new Socket()))
   reading.assignSocket(new PassThrough().resume() as unknown as Socket)
-  const count = async (): Promise<Reply> => {
+  const count = async (): Promise<HttpReply> => {
     quick.add(quick.size)
     return { status: 200, type: 'application/json', body: `{"n":${quick.size}}` }
   }

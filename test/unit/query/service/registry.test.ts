@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
-import { Unread } from '../../../../src/http/response-budget.ts'
+import { ResponseBudget } from '../../../../src/http/response-budget.ts'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
 import { PROBLEM_TYPE } from '../../../../src/model/messages/problem.ts'
 import { inBothForms } from '../../../../src/model/protocol/legacy-queries.ts'
@@ -25,7 +25,7 @@ it('every line that can be typed has its question, under a name of its own', () 
 
 /** Asks a netqd that answers so. */
 async function asks(show: ShowParts['show'], body: object, headers = {}): Promise<Response> {
-  const listener = showListener({ show, log: makeLog('netqd', 'error'), unread: new Unread() })
+  const listener = showListener({ show, log: makeLog('netqd', 'error'), unread: new ResponseBudget() })
   const server = createServer(listener).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')

@@ -3,7 +3,7 @@ import { notes } from '../../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../../src/tables/index.ts'
-import { fitted } from '../../../../src/text/format/wrap.ts'
+import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {
   agent,
   FakeReader,
@@ -344,7 +344,7 @@ describe('show agents', () => {
     const body = await text(new FakeReader([agent('leaf01', { initialized: since }, old)]), {
       question: 'agents',
     })
-    expect(fitted(body, 80).split('\n').at(-2)).toMatch(
+    expect(wrapText(body, 80).split('\n').at(-2)).toMatch(
       /^leaf01 +Fresh +yes +0\.1\.0 +210d:1h:2m +210d:1h:2m +210d:1h:2m +10s$/,
     )
   })

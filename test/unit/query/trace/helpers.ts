@@ -1,4 +1,4 @@
-import { fitted } from '../../../../src/text/format/wrap.ts'
+import { wrapText } from '../../../../src/text/format/wrap.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
 
@@ -11,7 +11,7 @@ export async function trace(network: MadeUp, to: string, from: string, args = {}
     NOW,
   )
   // As a terminal of 80 columns shows it.
-  return { lines: fitted(body, 80).split('\n'), body, exit }
+  return { lines: wrapText(body, 80).split('\n'), body, exit }
 }
 
 export async function traced(...[network, to, from, args = {}]: Parameters<typeof trace>) {

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { leadingTo } from '../../../../src/query/trace/route-lookup.ts'
-import { covers, parsePrefix } from '../../../../src/text/net/ip.ts'
+import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
 
@@ -172,7 +172,7 @@ it('routes that lead to one of many addresses are told by their keys as by looki
       const leads = leadingTo([...ips, 'nonsense'])
       for (const text of [...prefixes, ...prefixes]) {
         const route = parsePrefix(text)
-        const expected = route !== undefined && ips.some((one) => covers(route, parsePrefix(one)!))
+        const expected = route !== undefined && ips.some((one) => containsPrefix(route, parsePrefix(one)!))
         expect(leads(`default ${text} unicast 20`), text).toBe(expected)
       }
     }),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { together } from '../../../../src/tables/link/bridge-vlans.ts'
-import { has } from '../../../../src/text/parse/ranges.ts'
+import { isInRanges } from '../../../../src/text/parse/ranges.ts'
 
 it.each([
   [
@@ -19,5 +19,5 @@ it.each([
 
 it('a VLAN is among ranges by its number, and not by its digits', () => {
   const vlans = ['1', '20-30']
-  expect([1, 2, 3, 19, 20, 25, 30, 31].filter((number) => has(vlans, number))).toEqual([1, 20, 25, 30])
+  expect([1, 2, 3, 19, 20, 25, 30, 31].filter((number) => isInRanges(vlans, number))).toEqual([1, 20, 25, 30])
 })

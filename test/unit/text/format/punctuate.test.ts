@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { clause, ended } from '../../../../src/text/format/punctuate.ts'
+import { ensurePeriod, stripPeriod } from '../../../../src/text/format/punctuate.ts'
 
 it.each([
   ['The end of that silence is past. Nothing was changed', '.'],
@@ -12,11 +12,11 @@ it.each([
   ['Type: sudo netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7', ''],
   ['Look with: netq config ts show server; nothing was changed', '.'],
 ])('"%s" is ended by "%s"', (text, end) => {
-  expect(ended(text)).toBe(text + end)
+  expect(ensurePeriod(text)).toBe(text + end)
 })
 
 it('what another program says is a part of a sentence, whatever it ends with', () => {
-  expect(['Connection is closed.', 'no room', ''].map(clause)).toEqual([
+  expect(['Connection is closed.', 'no room', ''].map(stripPeriod)).toEqual([
     'Connection is closed',
     'no room',
     '',

@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { textTable } from '../../../../src/text/format/table.ts'
-import { Fitter, fitted } from '../../../../src/text/format/wrap.ts'
+import { formatTable } from '../../../../src/text/format/table.ts'
+import { TextWrapper, wrapText } from '../../../../src/text/format/wrap.ts'
 
 const lines = (...all: string[]) => `${all.join('\n')}\n`
 const widest = (text: string) => Math.max(...text.split('\n').map((line) => [...line].length))
 
-const servers = textTable(
+const servers = formatTable(
   ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
   [
     ['10.0.0.5', 'master', '10.0.0.5', '10.0.0.7, 10.0.0.6', 'ok', '55s'],
@@ -16,15 +16,15 @@ const servers = textTable(
 
 describe('a screen on a terminal', () => {
   it('of the page stays as it is, word for word, where it fits', () => {
-    const page = textTable(
+    const page = formatTable(
       ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
       [['10.0.0.5', 'master', '10.0.0.5', '10.0.0.7, 10.0.0.6', 'ok', '55s']],
     )
-    expect(fitted(page, 80)).toBe(page)
+    expect(wrapText(page, 80)).toBe(page)
   })
 
   it('that does not fit is wrapped within its columns', () => {
-    expect(fitted(servers, 80)).toBe(
+    expect(wrapText(servers, 80)).toBe(
       lines(
         'Server    Role     Master    Replicas   Status                    Last Changed',
         '--------  -------  --------  ---------  ------------------------  ------------',
@@ -38,14 +38,14 @@ describe('a screen on a terminal', () => {
 
   const heads = ['Hostname', 'Interface', 'RX Rate', 'TX Rate', 'RX Bytes', 'TX Bytes', 'RX Packets']
   const statistics = (...rows: string[][]) =>
-    textTable([...heads, 'TX Packets', 'RX Multicast', 'Over'], rows)
+    formatTable([...heads, 'TX Packets', 'RX Multicast', 'Over'], rows)
 
   it('has one space between its columns before a word is broken', () => {
     const table = statistics(
       ['leaf01', 'swp2', '-', '-', '0', '0', '0', '0', '0', '0s'],
       ['leaf01', 'swp10', '1.0 Mbit/s', '0 bit/s', '7500000', '0', '6000', '0', '0', '1m:0s'],
     )
-    expect(fitted(table, 80)).toBe(
+    expect(wrapText(table, 80)).toBe(
       lines(
         'Hostname Interface RX Rate TX    RX      TX    RX      TX      RX        Over',
         '                           Rate  Bytes   Bytes Packets Packets Multicast',
@@ -59,16 +59,16 @@ describe('a screen on a terminal', () => {
 
   it('breaks long words before heads, and heads before numbers', () => {
     const path = `/var/backup/${'a'.repeat(40)}.gz`
-    const table = textTable(['Interface', 'Multicast', 'File'], [['swp10', '12345678901', path]])
-    expect(fitted(table, 50)).toMatch(/^Interface {2}Multicast {4}File\n.*\nswp10 {6}12345678901 {2}\/var/)
+    const table = formatTable(['Interface', 'Multicast', 'File'], [['swp10', '12345678901', path]])
+    expect(wrapText(table, 50)).toMatch(/^Interface {2}Multicast {4}File\n.*\nswp10 {6}12345678901 {2}\/var/)
     const counters = ['12345678901', '98765432109', '12345678', '87654321', '0']
-    const fit = fitted(statistics(['leaf01', 'swp10', '1.0 Mbit/s', '0 bit/s', ...counters, '5m:0s']), 80)
+    const fit = wrapText(statistics(['leaf01', 'swp10', '1.0 Mbit/s', '0 bit/s', ...counters, '5m:0s']), 80)
     expect(widest(fit)).toBeLessThanOrEqual(80)
     for (const number of counters) expect(fit).toContain(number)
   })
 
   it('keeps the heads in their columns, and what comes after the table out of it', () => {
-    const text = `Matching agents records:\n${textTable(
+    const text = `Matching agents records:\n${formatTable(
       [
         'Hostname',
         'Status',
@@ -81,7 +81,7 @@ describe('a screen on a terminal', () => {
       ],
       [['leaf01', 'Fresh', 'yes', '0.1.0', '3d:2h:42m:27s', '2h:15m:36s', '2h:15m:36s', '23s']],
     )}netq-agent said this an hour ago, and nothing since: it may hang\n`
-    const fit = fitted(text, 80)
+    const fit = wrapText(text, 80)
     expect(widest(fit)).toBeLessThanOrEqual(80)
     expect(fit).toMatch(/^Matching agents records:\n/)
     expect(fit).toContain('\nnetq-agent said this an hour ago, and nothing since: it may hang\n')
@@ -92,10 +92,10 @@ describe('a screen on a terminal', () => {
     const cell = fc.stringMatching(/^[a-z:.]{0,30}( [a-z:.]{1,30}){0,3}$/)
     fc.assert(
       fc.property(fc.array(fc.tuple(cell, cell, cell, cell), { maxLength: 5 }), (rows) => {
-        const fit = fitted(textTable(['A', 'B b', 'C', 'D'], rows), 60)
+        const fit = wrapText(formatTable(['A', 'B b', 'C', 'D'], rows), 60)
         expect(widest(fit)).toBeLessThanOrEqual(60)
         const letters = (text: string) => [...text.replace(/[\s-]/g, '')].sort().join('')
-        expect(letters(fit)).toBe(letters(textTable(['A', 'B b', 'C', 'D'], rows)))
+        expect(letters(fit)).toBe(letters(formatTable(['A', 'B b', 'C', 'D'], rows)))
       }),
     )
   })
@@ -103,57 +103,57 @@ describe('a screen on a terminal', () => {
   it('wraps sentences at words; what hangs below begins where the text does', () => {
     const sentence =
       'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s); what is shown of them is from before.'
-    expect(fitted(`${sentence}\n`, 60)).toBe(
+    expect(wrapText(`${sentence}\n`, 60)).toBe(
       lines(
         'ROTTEN: not heard from leaf1 (14m:10s), leaf2 (14m:10s);',
         'what is shown of them is from before.',
       ),
     )
-    expect(fitted('Status      unreachable: cts-auth on 10.0.0.6 is not running\n', 40)).toBe(
+    expect(wrapText('Status      unreachable: cts-auth on 10.0.0.6 is not running\n', 40)).toBe(
       lines('Status      unreachable: cts-auth on', '            10.0.0.6 is not running'),
     )
   })
 
   it('leaves a command whole, so that it can be copied', () => {
     const command = 'netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.8'
-    expect(fitted(`Now run the same command on 10.0.0.8: ${command}\n`, 80)).toBe(
+    expect(wrapText(`Now run the same command on 10.0.0.8: ${command}\n`, 80)).toBe(
       lines('Now run the same command on 10.0.0.8:', command),
     )
-    expect(fitted(`that needs root, and nothing was changed. Type: sudo ${command}\n`, 60)).toContain(
+    expect(wrapText(`that needs root, and nothing was changed. Type: sudo ${command}\n`, 60)).toContain(
       `\nsudo ${command}\n`,
     )
   })
 
   it('breaks a fingerprint after 8 pairs, which are what is compared, and alternatives between them', () => {
     const pairs = Array.from({ length: 32 }, (_, i) => `${i + 10}`)
-    expect(fitted(`Fingerprint                   ${pairs.join(':')}\n`, 80)).toBe(
+    expect(wrapText(`Fingerprint                   ${pairs.join(':')}\n`, 80)).toBe(
       lines(
         `Fingerprint                   ${pairs.slice(0, 16).join(':')}:`,
         `                              ${pairs.slice(16).join(':')}`,
       ),
     )
     const said = `(${pairs.join(':')}) but ${pairs.join(':')}; compare this with what netq config ts show server 10.0.0.6 says, and run: netq config ts trust server 10.0.0.6`
-    const sentence = fitted(`10.0.0.5: the certificate is not the known one ${said}\n`, 80)
+    const sentence = wrapText(`10.0.0.5: the certificate is not the known one ${said}\n`, 80)
     expect(widest(sentence)).toBeLessThanOrEqual(80)
     expect(sentence).toContain('netq config ts trust server 10.0.0.6\n')
     const kinds =
       '(bond|bridge|dummy|eth|geneve|gre|loopback|macvlan|swp|veth|vlan|vrf|vxlan|wireguard|<kind>)'
-    const usage = fitted(`netq [<hostname>] show interfaces type ${kinds} [json]\n`, 80)
+    const usage = wrapText(`netq [<hostname>] show interfaces type ${kinds} [json]\n`, 80)
     expect(widest(usage)).toBeLessThanOrEqual(80)
     expect(usage.replaceAll(/\|\n +/g, '|')).toContain(kinds)
   })
 
   it('breaks alternatives that may be left out, too', () => {
     const tables = `[${Array.from({ length: 20 }, (_, i) => `table${i}`).join('|')}]`
-    const usage = fitted(`netq diff <text-time> <text-endtime> ${tables} [json]\n`, 80)
+    const usage = wrapText(`netq diff <text-time> <text-endtime> ${tables} [json]\n`, 80)
     expect(widest(usage)).toBeLessThanOrEqual(80)
     expect(usage.replace(/\n +/g, '')).toContain(tables)
   })
 
   it('leaves JSON and an unknown width alone', () => {
     const json = `{\n    "notes": ["${'long '.repeat(40)}"]\n}\n`
-    expect(fitted(json, 80)).toBe(json)
-    expect(fitted(servers, 0)).toBe(servers)
+    expect(wrapText(json, 80)).toBe(json)
+    expect(wrapText(servers, 0)).toBe(servers)
   })
 })
 
@@ -163,18 +163,18 @@ describe('a screen that comes in parts', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(text.length), { maxLength: 6 }), (cuts) => {
         const ends = [...cuts.sort((a, b) => a - b), text.length]
-        const fitter = new Fitter(80)
+        const fitter = new TextWrapper(80)
         const parts = ends.map((end, index) =>
           fitter.push(text.slice(index === 0 ? 0 : ends[index - 1], end)),
         )
-        expect(parts.join('') + fitter.end()).toBe(fitted(text, 80))
+        expect(parts.join('') + fitter.end()).toBe(wrapText(text, 80))
       }),
     )
   })
 
   it('shows a step at once, and half a line when the text ends with it', () => {
-    const fitter = new Fitter(80)
+    const fitter = new TextWrapper(80)
     expect(fitter.push('  127.0.0.7 follows 127.0.0.5\n')).toBe('  127.0.0.7 follows 127.0.0.5\n')
-    expect(fitted('Restarting netqd... ', 80)).toBe('Restarting netqd... ')
+    expect(wrapText('Restarting netqd... ', 80)).toBe('Restarting netqd... ')
   })
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { isoMillisecond, momentOf, parseIso, parseSpan } from '../../../../src/text/parse/time.ts'
+import { formatIsoMillis, parseDuration, parseIsoTime, parseTime } from '../../../../src/text/parse/time.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
@@ -16,7 +16,7 @@ describe('a time', () => {
     ['1d12h', 129_600],
     ['1w', 604_800],
   ])('%s is so many seconds ago: %i', (word, seconds) => {
-    expect(momentOf(word, NOW)).toBe(NOW - seconds * 1000)
+    expect(parseTime(word, NOW)).toBe(NOW - seconds * 1000)
   })
 
   it.each([
@@ -30,14 +30,14 @@ describe('a time', () => {
     [String(NOW / 1000 - 0.25), 0.25],
     [String(NOW - 500), 0.5],
   ])('%s is so many seconds ago: %d', (word, seconds) => {
-    expect(momentOf(word, NOW)).toBe(NOW - seconds * 1000)
+    expect(parseTime(word, NOW)).toBe(NOW - seconds * 1000)
   })
 
   it.each([
     ...['', '5', 'm', '5 m', '-5m', '5y', '1.5h', 'Now', '1d:12h', '12h1', 'yesterday'],
     ...['2026-13-01', '2026-02-30', '2026-11-23T25:00Z', '999999999w', '2026-11-23T15', '20261123'],
   ])('%j is none', (word) => {
-    expect(momentOf(word, NOW)).toBeUndefined()
+    expect(parseTime(word, NOW)).toBeUndefined()
   })
 
   it('of ISO 8601 is read as it is written', () => {
@@ -46,7 +46,7 @@ describe('a time', () => {
       max: new Date('9999-12-31T23:59:59Z'),
       noInvalidDate: true,
     })
-    fc.assert(fc.property(date, (at) => parseIso(at.toISOString()) === at.getTime()))
+    fc.assert(fc.property(date, (at) => parseIsoTime(at.toISOString()) === at.getTime()))
   })
 })
 
@@ -56,15 +56,15 @@ describe('a length of time', () => {
     ['90m', 5_400_000],
     ['1h30m', 5_400_000],
   ])('%s', (text, ms) => {
-    expect(parseSpan(text)).toBe(ms)
+    expect(parseDuration(text)).toBe(ms)
   })
 
   it.each(['0s', '1h 30m', 'P1D', '1H', '999999999w', '5300w'])('%j is none', (text) => {
-    expect(parseSpan(text)).toBeUndefined()
+    expect(parseDuration(text)).toBeUndefined()
   })
 })
 
 it('writes a millisecond as Date does, whatever was written before', () => {
   const times = fc.oneof(fc.integer({ min: 0, max: 8e15 }), fc.integer({ min: NOW, max: NOW + 2e8 }))
-  fc.assert(fc.property(times, (ms) => isoMillisecond(ms) === new Date(ms).toISOString()))
+  fc.assert(fc.property(times, (ms) => formatIsoMillis(ms) === new Date(ms).toISOString()))
 })
