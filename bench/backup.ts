@@ -11,8 +11,8 @@ import { HistoryFile } from '../src/history/storage/history-db.ts'
 import { makeLog } from '../src/platform/log.ts'
 import { type Paths, pathsUnder } from '../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
-import { digestStore, keysUnder } from '../src/store/client/keys.ts'
-import { type HistoryBackup, sumBytes } from '../src/store/history-backup.ts'
+import { buildStoreKeys, computeStoreDigest } from '../src/store/client/keys.ts'
+import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup.ts'
 import type { Bench, Findings } from './frame.ts'
 import { somethingNew, writeMonth } from './month.ts'
 
@@ -35,7 +35,7 @@ export const backup: Bench = {
       const startMs = Date.now() - (trials + 1) * INTERVAL_MS
       writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
       using file = open(paths)
-      file.setMarks({ ...file.marks()!, store: digestStore(keysUnder(PREFIX)) })
+      file.setMarks({ ...file.marks()!, store: computeStoreDigest(buildStoreKeys(PREFIX)) })
       findings.add('history database', 'MB', file.bytes() / 1e6)
       let previous = await measureBackup('full backup', paths, undefined, findings)
       for (let trial = 1; trial <= trials; trial++) {
@@ -81,7 +81,7 @@ async function measureBackup(
   findings.add(
     `${name}, written`,
     'MB',
-    sumBytes(made.manifest.files.filter(({ sha256 }) => !existing.has(sha256))) / 1e6,
+    sumFileSizes(made.manifest.files.filter(({ sha256 }) => !existing.has(sha256))) / 1e6,
   )
   return made
 }

@@ -8,7 +8,7 @@ import { AGENTS_ADDRESS, clusterInNamespaces, type LabNetwork, whyNoNetwork } fr
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { readSecrets } from '../src/config/secrets.ts'
-import { keysUnder } from '../src/store/client/keys.ts'
+import { buildStoreKeys } from '../src/store/client/keys.ts'
 import type { Findings } from './frame.ts'
 
 export const ADDRESSES = ['127.0.44.5', '127.0.44.6', '127.0.44.7']
@@ -84,9 +84,9 @@ export async function keepPast(cluster: LabCluster, findings: Findings): Promise
 /** A connection to a server's Redis with all rights, and the names of its keys. The caller disconnects it. */
 export async function adminOf(
   server: LabServer,
-): Promise<{ redis: Redis; keys: ReturnType<typeof keysUnder> }> {
+): Promise<{ redis: Redis; keys: ReturnType<typeof buildStoreKeys> }> {
   const redis = await asAdmin(server)
-  return { redis, keys: keysUnder(readSecrets(server.paths)!.prefix) }
+  return { redis, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
 /** How many changes of master there were so far. */

@@ -5,8 +5,8 @@ import { until } from '../lab/util/until.ts'
 import { KnownServers } from '../src/http/known-servers.ts'
 import { makeLog } from '../src/platform/log.ts'
 import { pathsUnder } from '../src/platform/paths.ts'
-import { REDIS_PORT, tlsPortBeside } from '../src/store/client/constants.ts'
-import { type Dial, dialAsAgent, dialInClear } from '../src/store/ingest/dial.ts'
+import { REDIS_PORT, toTlsPort } from '../src/store/client/constants.ts'
+import { createAgentDialer, type Dialer, dialPlaintext } from '../src/store/ingest/dial.ts'
 import { finish, withAgents } from './agents.ts'
 import { ADDRESSES, adminOf, settled, withFormed } from './clusters.ts'
 import type { Bench } from './frame.ts'
@@ -29,7 +29,7 @@ export const tls: Bench = {
         const measured = []
         for (const way of ['over', 'in-clear', 'only'] as const) {
           if (way === 'only') await refuse(cluster, 'refused')
-          else await listen(cluster.servers, way === 'over' ? tlsPortBeside(REDIS_PORT) : 0)
+          else await listen(cluster.servers, way === 'over' ? toTlsPort(REDIS_PORT) : 0)
           const spec = {
             hosts: Array.from({ length: count }, (_, i) => `${way}-${n}-${i}`),
             folder: `${cluster.folder}/${way}-${n}`,
@@ -56,8 +56,8 @@ export const tls: Bench = {
         findings.add('changes/s with clear text refused, replicas over TLS too', '1/s', only.rate)
         findings.add("master's processor a change then", 'us', only.processor)
         findings.pair(cost[0], over.processor, cost[1], clear.processor, 'us')
-        const secure = await connecting(dialAsAgent(known, REDIS_PORT, undefined), master)
-        const plain = await connecting(dialInClear, master)
+        const secure = await connecting(createAgentDialer(known, REDIS_PORT, undefined), master)
+        const plain = await connecting(dialPlaintext, master)
         findings.pair("master's processor a connection over TLS", secure, 'one in clear text', plain, 'us')
       }
     })
@@ -65,7 +65,7 @@ export const tls: Bench = {
 }
 
 /** What a connection and a first question cost the Redis, in microseconds of its processor. */
-async function connecting(dial: Dial, master: LabServer): Promise<number> {
+async function connecting(dial: Dialer, master: LabServer): Promise<number> {
   const used = sinceNow(new Map([['redis', pidOf(master, 'redis')]]))
   const begun = performance.now()
   for (let i = 0; i < HANDSHAKES; i++) {
@@ -78,7 +78,7 @@ async function connecting(dial: Dial, master: LabServer): Promise<number> {
 
 /** Resolves once it is so everywhere. */
 async function refuse(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
-  await listen(cluster.servers, tlsPortBeside(REDIS_PORT))
+  await listen(cluster.servers, toTlsPort(REDIS_PORT))
   await ok(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))
   await until(`clear text is ${choice} everywhere`, async () => {
     const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text', 'json')

@@ -1,7 +1,7 @@
 import { readSecrets } from '../../src/config/secrets.ts'
 import { timeOfEntry } from '../../src/model/protocol/entry-id.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
-import { keysUnder } from '../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
 import { asAdmin } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
@@ -146,7 +146,7 @@ async function attackAsIs(
 }
 
 async function heldAt(master: LabServer): Promise<Pick<Finding, 'hosts' | 'logMs'>> {
-  const keys = keysUnder(readSecrets(master.paths)!.prefix)
+  const keys = buildStoreKeys(readSecrets(master.paths)!.prefix)
   const redis = await asAdmin(master)
   try {
     const [first] = await redis.xrange(keys.log, '-', '+', 'COUNT', 1)

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { readSecrets } from '../../src/config/secrets.ts'
-import { openAsAdmin } from '../../src/store/client/admin-connection.ts'
+import { connectAsAdmin } from '../../src/store/client/admin-connection.ts'
 import type { LabServer } from './server.ts'
 
 /** The product gives up within a second. A busy machine is later than that, and no test is about it. */
@@ -12,5 +12,5 @@ export function asAdmin(
   service: 'redis' | 'sentinel' = 'redis',
   limits: Partial<typeof PATIENT> = PATIENT,
 ): Promise<Redis> {
-  return openAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
+  return connectAsAdmin({ paths, address, secrets: readSecrets(paths) }, service, limits)
 }

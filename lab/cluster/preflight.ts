@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process'
 import { createServer } from 'node:net'
 import { HEALTH_PORT, SHOW_PORT } from '../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../src/model/protocol/peer.ts'
-import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../src/store/client/constants.ts'
 
-const OF_THE_STORE = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, tlsPortBeside(port)])
+const OF_THE_STORE = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
 const NEEDED = [...OF_THE_STORE, PEER_PORT, SHOW_PORT, HEALTH_PORT]
 
 /** Why the servers cannot run on these addresses, a sentence a reason; none if they can. */

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { readSecrets } from '../../src/config/secrets.ts'
 import type { Batch } from '../../src/model/protocol/batch.ts'
-import { openAsReader } from '../../src/store/client/local-connection.ts'
+import { connectAsReader } from '../../src/store/client/local-connection.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { AgentTruth, monotonic } from './agent-journal.ts'
 import { baseAt, NOTHING, stateFaults, walk } from './log-verifier.ts'
@@ -97,5 +97,5 @@ export class History {
 }
 
 function readerOf({ paths }: LabServer): Promise<Redis> {
-  return openAsReader({ paths, commandMs: 10_000 }, readSecrets(paths)!.reader)
+  return connectAsReader({ paths, commandMs: 10_000 }, readSecrets(paths)!.reader)
 }

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { keysUnder } from '../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { allEntriesOf, type ReadEntry } from './read-log.ts'
 
 /** What one server holds. */
@@ -31,7 +31,7 @@ export async function copyOf(
   hosts: readonly string[],
   after: string,
 ): Promise<Copy> {
-  const keys = keysUnder(prefix)
+  const keys = buildStoreKeys(prefix)
   // First, while agents are quiet: who has applied everything by now has everything that is read after it.
   const applied = Number((await redis.get(keys.applied)) ?? 0)
   const marks = new Map<string, number>()

@@ -8,7 +8,7 @@ import { readIfThere, replaceFile } from '../platform/files.ts'
 import { type Log, sentenceOf } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject } from '../platform/versioned-files.ts'
-import type { Standing } from '../store/ingest/cluster-info.ts'
+import type { ClusterInfo } from '../store/ingest/cluster-info.ts'
 import type { Row, Table } from '../tables/core/table.ts'
 import { shownAs } from '../tables/index.ts'
 import { formatAge } from '../text/format/duration.ts'
@@ -327,7 +327,7 @@ export class Agent {
   }
 
   /** Takes the list of servers from the store, which has to be the one of this agent's cluster. */
-  private believe(standing: Standing): void {
+  private believe(standing: ClusterInfo): void {
     this.requireOwn(standing)
     const { servers, clusterId, certificates } = standing
     const { cluster, learned } = this.known
@@ -343,10 +343,10 @@ export class Agent {
    * Throws if that is not the store of this agent's cluster: a server that lost its disk, or was replaced,
    * may be named as the master for a moment, and what it took would be lost.
    */
-  private requireOwn({ servers, clusterId, former = [] }: Standing): void {
+  private requireOwn({ servers, clusterId, previousClusterIds = [] }: ClusterInfo): void {
     const { cluster, learned } = this.known
     // The same servers may have turned HA off and on again while this agent was away.
-    if (cluster !== '' && clusterId !== cluster && !former.includes(cluster)) {
+    if (cluster !== '' && clusterId !== cluster && !previousClusterIds.includes(cluster)) {
       throw new Error(
         `that server is not of this agent's cluster ${cluster}; if that is right: netq config add server`,
       )

@@ -34,19 +34,19 @@ import type { Paths } from '../platform/paths.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { ChecksFolder } from '../query/checks/custom/loader.ts'
 import { statusOf } from '../query/core/agent-liveness.ts'
-import { stageFor } from '../server/api/cluster/remote-staging.ts'
-import { configurationApi } from '../server/api/routes.ts'
-import { editHere, tokensApi } from '../server/api/settings/api-tokens.ts'
-import { judgedByApi, OwnChecks } from '../server/api/settings/check-inputs.ts'
-import { removeHere } from '../server/api/settings/decommission.ts'
-import { enrolHere, enrolmentApi } from '../server/api/settings/enrollment.ts'
-import { limitHere, limitsApi } from '../server/api/settings/limits.ts'
-import { momentsApi } from '../server/api/settings/named-snapshots.ts'
-import { suppressionsApi } from '../server/api/settings/suppressions.ts'
-import { chooseHere, clearTextApi } from '../server/api/settings/tls-mode.ts'
-import { validationsApi } from '../server/api/settings/validations.ts'
-import { clusterView } from '../server/api/status/cluster-view.ts'
-import type { AgentsSeen } from '../server/api/status/show-servers.ts'
+import { handleStageRequest } from '../server/api/cluster/remote-staging.ts'
+import { createAdminApi } from '../server/api/routes.ts'
+import { applySettingEditLocally, registerApiTokenRoutes } from '../server/api/settings/api-tokens.ts'
+import { CustomCheckPublisher, registerCheckInputRoutes } from '../server/api/settings/check-inputs.ts'
+import { removeHostsLocally } from '../server/api/settings/decommission.ts'
+import { applyEnrollmentEditLocally, registerEnrollmentRoutes } from '../server/api/settings/enrollment.ts'
+import { registerLimitRoutes, writeLimitLocally } from '../server/api/settings/limits.ts'
+import { registerSnapshotRoutes } from '../server/api/settings/named-snapshots.ts'
+import { registerSuppressionRoutes } from '../server/api/settings/suppressions.ts'
+import { registerClearTextRoutes, writeClearTextModeLocally } from '../server/api/settings/tls-mode.ts'
+import { registerValidationRoutes } from '../server/api/settings/validations.ts'
+import { fetchClusterView } from '../server/api/status/cluster-view.ts'
+import type { AgentSummary } from '../server/api/status/show-servers.ts'
 import { onlyAdministratorsChange } from '../server/auth/authorize.ts'
 import { Callers } from '../server/auth/callers.ts'
 import { logInApi } from '../server/auth/login.ts'
@@ -77,7 +77,7 @@ import { outdatedIn } from '../server/redis/config-drift.ts'
 import { influxOf } from '../stats/influx/credentials.ts'
 import { Database } from '../stats/influx/store.ts'
 import { statisticsFor } from '../stats/peer-client.ts'
-import { isAdministeredOverSocket } from '../store/client/admin-connection.ts'
+import { hasAdminSocket } from '../store/client/admin-connection.ts'
 import { pluralize } from '../text/format/plural.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
@@ -172,12 +172,12 @@ async function start(parts: CtsAuthParts): Promise<void> {
 
   const store = new HealthStore({ paths, secrets: () => controller.secrets }, statusOf)
   releasers.add("the health endpoints' connections to Redis", () => store.close())
-  const api = configurationApi({
+  const api = createAdminApi({
     self,
     address,
     paths,
     ownAddresses: () => (given === undefined ? localAddresses() : [given]),
-    startAnew(why) {
+    restart(why) {
       log.info(`restarting: ${why}`)
       parts.end()
     },
@@ -192,7 +192,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const situation = () => situationOf(watch, controller, crowd.figures)
   const notifierStore = new LocalStore(paths)
   releasers.add("the notifier's connections to Redis", () => notifierStore.close())
-  const view = () => clusterView({ self, controller, local })
+  const view = () => fetchClusterView({ self, controller, local })
   const keeper = new SettingsKeeper(paths, log)
   const own = async () => ownMasterStore(await notifierStore.store())
   const master = async (seen: ClusterView) => {
@@ -204,16 +204,16 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const callers = new Callers({ paths, sessions, log, peerOf: await peerReader() })
   const userOf = callers.userOf.bind(callers)
   const tokens = { self, controller, local, peers, view, userOf }
-  tokensApi(api, tokens)
-  momentsApi(api, tokens)
-  suppressionsApi(api, tokens)
-  validationsApi(api, tokens)
+  registerApiTokenRoutes(api, tokens)
+  registerSnapshotRoutes(api, tokens)
+  registerSuppressionRoutes(api, tokens)
+  registerValidationRoutes(api, tokens)
   const folder = new ChecksFolder(paths.checks)
-  const ownChecks = new OwnChecks(tokens, () => folder.checks(), log)
-  judgedByApi(api, tokens, ownChecks)
-  enrolmentApi(api, tokens)
-  limitsApi(api, tokens)
-  clearTextApi(api, tokens)
+  const ownChecks = new CustomCheckPublisher(tokens, () => folder.checks(), log)
+  registerCheckInputRoutes(api, tokens, ownChecks)
+  registerEnrollmentRoutes(api, tokens)
+  registerLimitRoutes(api, tokens)
+  registerClearTextRoutes(api, tokens)
   refused.hearOn(api)
   await openSockets(api, callers, parts)
   const statistics = new Database(influxOf(paths))
@@ -239,7 +239,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     candidates: () => controller.candidates(),
     stage: async (question) => {
       state.member()
-      await stageFor(question, local, controller.secrets.prefix)
+      await handleStageRequest(question, local, controller.secrets.prefix)
     },
     notifier: async (question) => {
       state.member()
@@ -247,23 +247,23 @@ async function start(parts: CtsAuthParts): Promise<void> {
     },
     decommission: async (removal) => {
       state.member()
-      return removeHere({ local, controller }, removal)
+      return removeHostsLocally({ local, controller }, removal)
     },
     token: async (edit) => {
       state.member()
-      return editHere({ local, controller }, edit)
+      return applySettingEditLocally({ local, controller }, edit)
     },
     clearText: async (isRefused) => {
       state.member()
-      await chooseHere({ local, controller }, isRefused)
+      await writeClearTextModeLocally({ local, controller }, isRefused)
     },
     enrolment: async (edit) => {
       state.member()
-      return enrolHere({ local, controller }, edit)
+      return applyEnrollmentEditLocally({ local, controller }, edit)
     },
     limit: async (edit) => {
       state.member()
-      await limitHere({ local, controller }, edit)
+      await writeLimitLocally({ local, controller }, edit)
     },
     stats: (question) => statisticsFor(statistics, question),
     past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
@@ -284,7 +284,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   releasers.add('the look at the connections', () => keepingRoom.stop())
   const backupsLoop = new Loop('the look at the backups', log, () => backups.look())
   releasers.add('the look at the backups', () => backupsLoop.stop())
-  const ownChecksLoop = new Loop('the look at the checks of the operators', log, () => ownChecks.look())
+  const ownChecksLoop = new Loop('the look at the checks of the operators', log, () => ownChecks.poll())
   releasers.add('the look at the checks of the operators', () => ownChecksLoop.stop())
   const policingLoop = new Loop('policing', log, () => policing.look())
   releasers.add('the rules of the kernel', async () => {
@@ -353,19 +353,19 @@ function secretsOfMember(paths: Paths, log: Log): Secrets | undefined {
 async function logInAnew(paths: Paths, services: Services, log: Log): Promise<string> {
   const password = newAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
-    if (!isAdministeredOverSocket(paths, service) || !(await services.running(service))) continue
+    if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
     log.warning(`the log-in to ${service} is lost here (${paths.admin}): it restarts with another`)
     await services.stop(service)
   }
   return password
 }
 
-async function agentsOf(store: HealthStore): Promise<AgentsSeen | undefined> {
+async function agentsOf(store: HealthStore): Promise<AgentSummary | undefined> {
   const figures = await store.figures().catch(() => undefined)
   if (!figures) return undefined
   const { fresh, waiting, rotten } = figures.agents
   return {
-    words: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(figures.spooledSum, 'batch', 'batches')} in their spools`,
+    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(figures.spooledSum, 'batch', 'batches')} in their spools`,
     reporting: figures.reporting,
   }
 }

@@ -14,7 +14,7 @@ import { pastDoor } from '../history/sync/rpc-handler.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
 import { Loop } from '../platform/daemon/loop.ts'
 import { listenForGroup } from '../platform/net/unix-listen.ts'
-import { redisForReader } from '../store/client/local-connection.ts'
+import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
 /** How often it is looked whether something is older than it is to be kept, in milliseconds. */
@@ -32,7 +32,7 @@ export class HistoryDaemon extends Daemon {
     await migrateHistory(paths.history, log, manager)
     let file = openHistory(paths.history, log)
     releasers.add('the past', () => file.close())
-    const own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    const own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     releasers.add('the connection to Redis', () => own.close())
     let follower = new Follower(own, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */

@@ -10,7 +10,7 @@ import {
 import { sentenceOf } from '../platform/log.ts'
 import { ask } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
-import { resultField } from '../store/settings/validations.ts'
+import { formatValidationResultField } from '../store/settings/validations.ts'
 import { CLUSTER } from './observer.ts'
 import type { LocalStore } from './store/connection.ts'
 import type { Observation } from './store/store.ts'
@@ -93,7 +93,7 @@ export class Validations {
 }
 
 function resultsIn(observed: Readonly<Record<string, string>>): Map<string, ValidationResult> {
-  const beginning = resultField('')
+  const beginning = formatValidationResultField('')
   const own = Object.entries(observed).filter(([field]) => field.startsWith(beginning))
   return new Map(
     own.map(([field, text]) => [field.slice(beginning.length), JSON.parse(text) as ValidationResult]),

@@ -1,16 +1,16 @@
 import { serviceSecrets } from '../config/secrets.ts'
 import type { RawEntry } from '../model/protocol/batch.ts'
 import type { Paths } from '../platform/paths.ts'
-import { type OwnRedis, redisForReader } from '../store/client/local-connection.ts'
-import { Portion } from '../store/client/page-size.ts'
-import { readStream, type StreamPart } from '../store/client/stream.ts'
+import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
+import { AdaptivePageSize } from '../store/client/page-size.ts'
+import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
 import type { Entry } from './influx/line-protocol.ts'
 
 /** Entries read and written at once: of a switch with 54 ports 2,700 points. */
 const ENTRIES_AT_ONCE = 50
 
 /** What the local copy of the stream of statistics says. */
-export interface Look extends Omit<StreamPart, 'entries'> {
+export interface Look extends Omit<RedisStreamPage, 'entries'> {
   /** The entries that follow the one that was asked for, in order. */
   readonly entries: readonly Entry[]
   /** Whether none follows them. */
@@ -19,20 +19,20 @@ export interface Look extends Omit<StreamPart, 'entries'> {
 
 /** The stream of statistics in this server's own Redis, read as the reader. */
 export class StatsStream {
-  private readonly own: OwnRedis
-  private readonly portion = new Portion(ENTRIES_AT_ONCE)
+  private readonly own: LocalRedisConnection
+  private readonly portion = new AdaptivePageSize(ENTRIES_AT_ONCE)
 
   constructor(paths: Paths) {
-    this.own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
   }
 
   /** Some of the entries after `id`. Rejects with a sentence if Redis does not answer. */
   async after(id: string): Promise<Look> {
     const opened = await this.own.get()
-    let part: StreamPart | undefined
+    let part: RedisStreamPage | undefined
     const read = await this.portion.read(
       async (count) => {
-        part = await readStream(opened, opened.keys.stats, `(${id}`, count)
+        part = await readStreamPage(opened, opened.keys.stats, `(${id}`, count)
         return part.entries.map(entryOf)
       },
       ({ lines }) => lines.length,

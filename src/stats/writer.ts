@@ -71,8 +71,9 @@ export class Pushd {
     this.ready = true
     const before = (await this.database.progress()) ?? NOTHING
     const look = await this.stream.after(before.id)
-    const { replid, reachesBackTo } = look
-    const gap = reachesBackTo !== undefined && isBefore(before.id, reachesBackTo) ? reachesBackTo : undefined
+    const { replid, oldestRetainedId } = look
+    const gap =
+      oldestRetainedId !== undefined && isBefore(before.id, oldestRetainedId) ? oldestRetainedId : undefined
     const changed = before.replid !== '' && before.replid !== replid
     if (changed)
       this.log.info('the stream has another source now: its last ten minutes are written once more')

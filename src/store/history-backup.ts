@@ -38,7 +38,7 @@ export type HistoryBackupFile = z.infer<typeof backupFileSchema>
 export type HistoryManifest = z.infer<typeof manifestSchema>
 
 /** A directory with one full backup of a history database and the increments since. */
-export interface HistoryChain {
+export interface HistoryBackupChain {
   readonly directory: string
   /** The digest of the store that the history belongs to (`digestStore`). */
   readonly store: string
@@ -46,15 +46,18 @@ export interface HistoryChain {
   readonly startedMs: number
 }
 
-export interface HistoryBackup extends HistoryChain {
+export interface HistoryBackup extends HistoryBackupChain {
   readonly manifest: HistoryManifest
 }
 
-export const formatChainName = ({ store, databaseId, startedMs }: Omit<HistoryChain, 'directory'>): string =>
-  `${store}_${databaseId}_${startedMs}`
+export const formatChainName = ({
+  store,
+  databaseId,
+  startedMs,
+}: Omit<HistoryBackupChain, 'directory'>): string => `${store}_${databaseId}_${startedMs}`
 
 /** Lists the chains below `root`, newest first. */
-export function listChains(root: string): HistoryChain[] {
+export function listBackupChains(root: string): HistoryBackupChain[] {
   return namesIn(root)
     .flatMap((name) => {
       const [, store, databaseId = '', started] = CHAIN_NAME.exec(name) ?? []
@@ -65,14 +68,14 @@ export function listChains(root: string): HistoryChain[] {
 }
 
 /** Lists the file names of a chain's manifests, newest first. A chain without one was never completed. */
-export const listManifests = ({ directory }: HistoryChain): string[] =>
+export const listManifests = ({ directory }: HistoryBackupChain): string[] =>
   namesIn(directory)
     .filter((name) => MANIFEST_NAME.test(name))
     .sort()
     .reverse()
 
 /** Throws if the manifest is invalid, or NewerFormatError if a later release wrote it. */
-function readManifest({ directory }: HistoryChain, name: string): HistoryManifest {
+function readManifest({ directory }: HistoryBackupChain, name: string): HistoryManifest {
   const path = join(directory, name)
   const text = withFile(path, (file) =>
     fstatSync(file).size > MAX_MANIFEST_BYTES ? '' : readFileSync(file, 'utf8'),
@@ -86,7 +89,7 @@ function readManifest({ directory }: HistoryChain, name: string): HistoryManifes
 }
 
 /** Reads a manifest, and throws unless each of its files exists and has the recorded size. */
-export function readCompleteBackup(chain: HistoryChain, manifestName: string): HistoryBackup {
+export function readCompleteBackup(chain: HistoryBackupChain, manifestName: string): HistoryBackup {
   const manifest = readManifest(chain, manifestName)
   for (const { name, bytes } of manifest.files) {
     const path = join(chain.directory, name)
@@ -97,8 +100,8 @@ export function readCompleteBackup(chain: HistoryChain, manifestName: string): H
 }
 
 /** Returns the newest backup below `root` by its manifest alone, for status output. */
-export function findNewestBackup(root: string): HistoryBackup | undefined {
-  for (const chain of listChains(root)) {
+export function findNewestHistoryBackup(root: string): HistoryBackup | undefined {
+  for (const chain of listBackupChains(root)) {
     try {
       const [name] = listManifests(chain)
       if (name !== undefined) return { ...chain, manifest: readManifest(chain, name) }
@@ -109,7 +112,7 @@ export function findNewestBackup(root: string): HistoryBackup | undefined {
   return undefined
 }
 
-export const sumBytes = (files: readonly HistoryBackupFile[]): number =>
+export const sumFileSizes = (files: readonly HistoryBackupFile[]): number =>
   files.reduce((sum, { bytes }) => sum + bytes, 0)
 
 export async function hashFile(path: string): Promise<string> {
@@ -122,7 +125,7 @@ export async function hashFile(path: string): Promise<string> {
  * The name under which cts-auth hands one backup file to netq-history, in the directory of the history
  * database. `job` is `<restore id>_<number of the backup>`; part 0 is the base.
  */
-export const formatStagedName = (job: string, part: number): string =>
+export const formatStagedFileName = (job: string, part: number): string =>
   `restore_${job}.${String(part).padStart(6, '0')}`
 
 /** Lists staged files in the order in which they are applied. */

@@ -9,9 +9,9 @@ import { sentenceOf } from '../platform/log.ts'
 import { ask } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { servicesWhere } from '../platform/service-catalog.ts'
-import { openAsAdmin } from '../store/client/admin-connection.ts'
-import { MASTER_NAME } from '../store/client/constants.ts'
-import { openAsReader } from '../store/client/local-connection.ts'
+import { connectAsAdmin } from '../store/client/admin-connection.ts'
+import { SENTINEL_MASTER_NAME } from '../store/client/constants.ts'
+import { connectAsReader } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
 /** Of a log its last part, in bytes: days of a quiet server, hours of a busy one. */
@@ -68,7 +68,7 @@ function asked(source: Source): Promise<Piece>[] {
     ask<unknown>(source.paths.ctsAuthSocket, path, body, ANSWER_MS).then(json)
   const redis = (...words: string[]) => askRedis(asReader(source), words)
   const sentinel = (...words: string[]) =>
-    askRedis(openAsAdmin(source, 'sentinel', { commandMs: ANSWER_MS }), words)
+    askRedis(connectAsAdmin(source, 'sentinel', { commandMs: ANSWER_MS }), words)
   return [
     piece('cluster/servers.json', () => cts('/v1/servers/show', { json: true })),
     piece('cluster/config.json', () => cts('/v1/servers/config', { json: true })),
@@ -82,13 +82,13 @@ function asked(source: Source): Promise<Piece>[] {
     piece('redis/role.txt', () => redis('ROLE')),
     piece('sentinel/info.txt', () => sentinel('INFO')),
     ...['MASTER', 'REPLICAS', 'SENTINELS', 'CKQUORUM'].map((what) =>
-      piece(`sentinel/${what.toLowerCase()}.txt`, () => sentinel('SENTINEL', what, MASTER_NAME)),
+      piece(`sentinel/${what.toLowerCase()}.txt`, () => sentinel('SENTINEL', what, SENTINEL_MASTER_NAME)),
     ),
   ]
 }
 
 function asReader({ paths, secrets }: Source): Promise<Redis> {
-  return openAsReader({ paths, commandMs: ANSWER_MS }, secrets?.reader ?? '')
+  return connectAsReader({ paths, commandMs: ANSWER_MS }, secrets?.reader ?? '')
 }
 
 async function askRedis(opening: Promise<Redis>, [command = '', ...args]: string[]): Promise<string> {

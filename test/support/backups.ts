@@ -8,8 +8,8 @@ import { allEntriesOf } from '../../lab/verify/read-log.ts'
 import { History } from '../../lab/verify/recorder.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
 import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../src/model/protocol/batch.ts'
-import type { connect } from '../../src/store/client/connection.ts'
-import { keysUnder } from '../../src/store/client/keys.ts'
+import type { connectRedis } from '../../src/store/client/connection.ts'
+import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'
 
 const dist = join(import.meta.dirname, '../../dist')
@@ -89,7 +89,7 @@ export class Remembering extends History {
     return inStore(server, async (redis, prefix) => {
       const marks = new Map<string, number>()
       for (const host of this.batches.keys())
-        marks.set(host, Number(await redis.hget(keysUnder(prefix).agent(host), 'mark')))
+        marks.set(host, Number(await redis.hget(buildStoreKeys(prefix).agent(host), 'mark')))
       return marks
     })
   }
@@ -100,7 +100,7 @@ export class Remembering extends History {
    */
   async faultsIn(server: LabServer, whole: ReadonlyMap<string, number>): Promise<string[]> {
     return inStore(server, async (redis, prefix) => {
-      const entries = await allEntriesOf(redis, keysUnder(prefix).log)
+      const entries = await allEntriesOf(redis, buildStoreKeys(prefix).log)
       const faults: string[] = []
       for (const [host, batches] of this.batches) {
         const own = entries.filter((entry) => entry.host === host)
@@ -123,7 +123,7 @@ export class Remembering extends History {
               faults.push(`${host}: batch ${seq} is not in the log`)
           }
         }
-        const held = await redis.hgetall(keysUnder(prefix).state('link', host))
+        const held = await redis.hgetall(buildStoreKeys(prefix).state('link', host))
         for (const [key, row] of state)
           if (storedIn(held[key] ?? '').row !== row)
             faults.push(`${host}: ${key} is ${held[key]}, not ${row}`)
@@ -142,7 +142,7 @@ export class Remembering extends History {
 
 async function inStore<T>(
   server: LabServer,
-  look: (redis: Awaited<ReturnType<typeof connect>>, prefix: string) => Promise<T>,
+  look: (redis: Awaited<ReturnType<typeof connectRedis>>, prefix: string) => Promise<T>,
 ): Promise<T> {
   const { prefix } = readSecrets(server.paths)!
   const redis = await asAdmin(server)

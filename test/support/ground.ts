@@ -11,7 +11,7 @@ import type { LabServer } from '../../lab/cluster/server.ts'
 import { each, removeFolder } from '../../lab/util/cleanup.ts'
 import { readAdminPassword } from '../../src/config/secrets.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
-import { ADMIN, MASTER_NAME } from '../../src/store/client/constants.ts'
+import { ADMIN_USER, SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
 import { freshAddresses } from './addresses.ts'
 import { Load, type Made } from './load.ts'
 import { until } from './until.ts'
@@ -110,7 +110,7 @@ export class Ground {
     await until('all Sentinels name the master, and none is replacing it', async () => {
       master = await this.settled()
       const said = await Promise.all(
-        this.addresses.map((ip) => this.sentinel(ip, 'SENTINEL', 'MASTER', MASTER_NAME)),
+        this.addresses.map((ip) => this.sentinel(ip, 'SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)),
       )
       return said.every((one) => one.includes(`\nip\n${master}\n`) && one.includes('\nflags\nmaster\n'))
     })
@@ -188,7 +188,9 @@ export class Ground {
 
   /** The master that this server's Sentinel names. */
   async named(address: string): Promise<string> {
-    return (await this.sentinel(address, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', MASTER_NAME)).split('\n')[0]!
+    return (await this.sentinel(address, 'SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME)).split(
+      '\n',
+    )[0]!
   }
 
   /** One field of INFO. */
@@ -236,7 +238,7 @@ export class Ground {
     words: readonly string[],
   ): Promise<string> {
     const { paths } = this.at(address)
-    const argv = ['-e', '-s', paths[socket], '--user', ADMIN, ...words]
+    const argv = ['-e', '-s', paths[socket], '--user', ADMIN_USER, ...words]
     const env = { ...process.env, REDISCLI_AUTH: readAdminPassword(paths) }
     return new Promise((resolve, reject) => {
       execFile('redis-cli', argv, { env, timeout: 5000 }, (error, out, err) => {

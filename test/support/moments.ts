@@ -2,7 +2,7 @@ import { connect, type Socket } from 'node:net'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { type Forget, whenWritten } from '../../lab/util/on-log-line.ts'
 import { readAdminPassword } from '../../src/config/secrets.ts'
-import { ADMIN } from '../../src/store/client/constants.ts'
+import { ADMIN_USER } from '../../src/store/client/constants.ts'
 
 /**
  * Strikes once, at the moment in which cts-auth of this server logs a line that matches: what it decides it
@@ -56,7 +56,7 @@ export function whenAnswers(
           again = setTimeout(next, restMs)
         }
       })
-      socket.write(`AUTH ${ADMIN} ${readAdminPassword(server.paths)}\r\n`)
+      socket.write(`AUTH ${ADMIN_USER} ${readAdminPassword(server.paths)}\r\n`)
     }
     ask()
   })

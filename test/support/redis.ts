@@ -11,10 +11,10 @@ import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../src/server/pki/redis-certificate.ts'
 import { networkRights } from '../../src/server/redis/acl.ts'
 import { redisConfig } from '../../src/server/redis/redis-conf.ts'
-import { ADMIN, NOTIFIER, READER, REDIS_PORT } from '../../src/store/client/constants.ts'
-import { loadLibrary } from '../../src/store/client/functions.ts'
-import { keysUnder } from '../../src/store/client/keys.ts'
-import { LocalReader } from '../../src/store/read/reader.ts'
+import { ADMIN_USER, NOTIFIER_USER, READER_USER, REDIS_PORT } from '../../src/store/client/constants.ts'
+import { loadLuaLibrary } from '../../src/store/client/functions.ts'
+import { buildStoreKeys } from '../../src/store/client/keys.ts'
+import { LocalStoreReader } from '../../src/store/read/reader.ts'
 import { freshAddresses } from './addresses.ts'
 import { connect } from './connection.ts'
 import { until } from './until.ts'
@@ -58,7 +58,7 @@ export async function startStore() {
       await until('Redis answers', async () => {
         found = await connect({
           path: paths.redisSocket,
-          login: { username: ADMIN, password: 'none' },
+          login: { username: ADMIN_USER, password: 'none' },
         })
         open.push(found)
         return true
@@ -68,7 +68,7 @@ export async function startStore() {
     const admin = await answers()
     await admin.call('REPLICAOF', 'NO', 'ONE')
     await admin.call('ACL', 'SETUSER', 'default', ...networkRights(secrets))
-    await loadLibrary(admin, secrets.prefix)
+    await loadLuaLibrary(admin, secrets.prefix)
     return {
       admin,
       secrets,
@@ -84,8 +84,8 @@ export async function startStore() {
       as,
       /** What netqd reads with. */
       reader: async () => {
-        const redis = await as({ username: READER, password: secrets.reader })
-        return new LocalReader({ get: async () => ({ redis, keys: keysUnder(secrets.prefix) }) })
+        const redis = await as({ username: READER_USER, password: secrets.reader })
+        return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(secrets.prefix) }) })
       },
       /**
        * Ends Redis, as a crash does; `start` has another in its place, and answers with its administrator's
@@ -98,8 +98,8 @@ export async function startStore() {
       },
       /** What a notifier works with. */
       notifier: async () => {
-        const redis = await as({ username: NOTIFIER, password: secrets.notifier })
-        return new NotifierStore({ redis, keys: keysUnder(secrets.prefix) })
+        const redis = await as({ username: NOTIFIER_USER, password: secrets.notifier })
+        return new NotifierStore({ redis, keys: buildStoreKeys(secrets.prefix) })
       },
       stop,
     }

@@ -1,4 +1,4 @@
-import { MASTER_NAME, REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { command, type Sockets, type Target } from './sockets.ts'
 
 const CONNECTIONS = 20
@@ -8,7 +8,7 @@ const CONNECTIONS = 20
  * run long, pauses, roles.
  */
 export function forbidden(sockets: Sockets, { servers, from }: Target): Promise<void> {
-  const hello = `${from},26379,${'a'.repeat(40)},99,${MASTER_NAME},${from},6379,99`
+  const hello = `${from},26379,${'a'.repeat(40)},99,${SENTINEL_MASTER_NAME},${from},6379,99`
   const words = [
     command('PUBLISH', '__sentinel__:hello', hello),
     command('SUBSCRIBE', ...Array.from({ length: 500 }, (_, i) => `c${i}`)),
@@ -25,9 +25,9 @@ export function forbidden(sockets: Sockets, { servers, from }: Target): Promise<
     command('FUNCTION', 'FLUSH'),
     command('FLUSHALL'),
     command('CONFIG', 'SET', 'maxmemory', '1'),
-    command('SENTINEL', 'FAILOVER', MASTER_NAME),
-    command('SENTINEL', 'REMOVE', MASTER_NAME),
-    command('SENTINEL', 'SET', MASTER_NAME, 'quorum', '9'),
+    command('SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME),
+    command('SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME),
+    command('SENTINEL', 'SET', SENTINEL_MASTER_NAME, 'quorum', '9'),
     command('PSYNC', '?', '-1'),
     command('MONITOR'),
   ]

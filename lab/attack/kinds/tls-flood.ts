@@ -3,7 +3,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
-import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import type { Sockets, Target } from './sockets.ts'
 
 const AT_ONCE = 20
@@ -26,7 +26,7 @@ async function clientHello(): Promise<Buffer> {
 export async function handshakes(sockets: Sockets, { servers }: Target): Promise<void> {
   const [host = ''] = servers
   const hello = await clientHello()
-  const ports = [PEER_PORT, tlsPortBeside(REDIS_PORT), tlsPortBeside(SENTINEL_PORT)]
+  const ports = [PEER_PORT, toTlsPort(REDIS_PORT), toTlsPort(SENTINEL_PORT)]
   while (!sockets.over) {
     for (const port of ports)
       for (let i = 0; i < AT_ONCE; i++)

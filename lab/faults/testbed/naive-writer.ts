@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { type Batch, lineOf } from '../../../src/model/protocol/batch.ts'
-import { connect } from '../../../src/store/client/connection.ts'
+import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
 
@@ -52,7 +52,7 @@ export class PlainWriter {
       try {
         const { ip, redis } = await finder.find()
         redis.disconnect()
-        patient = await connect({
+        patient = await connectRedis({
           host: ip,
           port: REDIS_PORT,
           commandMs: this.options.resends ? 6000 : 10_000,

@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import { readIfThere, replaceFile } from '../../platform/files.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { Credentials } from '../../store/ingest/session.ts'
+import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
 
 const FORM = /^[\w-]{43}$/
@@ -32,7 +32,7 @@ export class AgentSecret {
    * To present now. Without a secret while the disk does not take one: the name would belong to one that is
    * lost with this process.
    */
-  credentials(): Credentials {
+  credentials(): AgentCredentials {
     try {
       if (!this.foreign) this.secret ??= this.kept()
       this.secret ??= this.made()

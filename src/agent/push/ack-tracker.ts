@@ -1,4 +1,4 @@
-import type { Session } from '../../store/ingest/session.ts'
+import type { IngestSession } from '../../store/ingest/session.ts'
 import type { Spool } from '../spool/spool.ts'
 
 /** What one replica has is kept this long even if the second never confirms it, in milliseconds. */
@@ -27,10 +27,10 @@ export class Acknowledged {
   }
 
   /** Relieves the spool of what both replicas have, or one for long. @returns whether it had any of that */
-  async trim(session: Session): Promise<boolean> {
+  async trim(session: IngestSession): Promise<boolean> {
     const { spool } = this
     const before = spool.count
-    if (this.mark > this.trimmed && (await session.onTwoReplicas())) {
+    if (this.mark > this.trimmed && (await session.isOnTwoReplicas())) {
       this.trimmed = this.mark
       spool.trim(this.trimmed)
     }

@@ -1,14 +1,14 @@
 import type { KnownServers } from '../../http/known-servers.ts'
-import { type Standing, standingAt } from '../../store/ingest/cluster-info.ts'
-import type { Dial } from '../../store/ingest/dial.ts'
+import { type ClusterInfo, fetchClusterInfo } from '../../store/ingest/cluster-info.ts'
+import type { Dialer } from '../../store/ingest/dial.ts'
 
 interface Parts {
   readonly certificates: Pick<KnownServers, 'knows' | 'refuses' | 'acquitted'>
-  readonly dial: Dial
+  readonly dial: Dialer
   /** Where the servers' Redis listens. */
   readonly port: number
   /** Throws if a server that says this is not of the agent's cluster. */
-  requireOwn(standing: Standing): void
+  requireOwn(standing: ClusterInfo): void
 }
 
 /**
@@ -29,7 +29,7 @@ export async function lookForVouchers(
         if (!certificates.isPinned(host)) return undefined
         const dialled = await dial({ host, port })
         try {
-          const standing = await standingAt(dialled)
+          const standing = await fetchClusterInfo(dialled)
           requireOwn(standing)
           return standing
         } finally {
@@ -41,6 +41,8 @@ export async function lookForVouchers(
     }),
   )
   // One that is cut off says what was so before: a certificate of then may be that of a stolen server.
-  const [newest] = answers.filter((one) => one !== undefined).sort((a, b) => b.mark - a.mark)
+  const [newest] = answers
+    .filter((one) => one !== undefined)
+    .sort((a, b) => b.lastAppliedSeq - a.lastAppliedSeq)
   return certificates.acceptConfirmedPins(newest?.certificates ?? new Map())
 }

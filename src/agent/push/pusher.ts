@@ -3,17 +3,22 @@ import type { KnownServers } from '../../http/known-servers.ts'
 import { LOOK_WHEN_WELL_MS } from '../../model/protocol/heartbeat.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
-import type { Standing } from '../../store/ingest/cluster-info.ts'
-import { type Dial, dialAsAgent, offersTls } from '../../store/ingest/dial.ts'
-import { type Found, MasterFinder, NoMaster, type Tries } from '../../store/ingest/master-discovery.ts'
+import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
+import { createAgentDialer, type Dialer, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
-  BatchRefused,
-  type Credentials,
-  NameTaken,
-  NotAdmitted,
-  NotNow,
-  Restoring,
-  Session,
+  type DiscoveryAttempts,
+  type MasterConnection,
+  MasterFinder,
+  MasterNotFoundError,
+} from '../../store/ingest/master-discovery.ts'
+import {
+  type AgentCredentials,
+  ApprovalRequiredError,
+  BatchRejectedError,
+  HostnameConflictError,
+  IngestSession,
+  RestoreInProgressError,
+  RetryLaterError,
 } from '../../store/ingest/session.ts'
 import type { BatchTimes } from '../identity/clock.ts'
 import type { Spool } from '../spool/spool.ts'
@@ -69,17 +74,17 @@ export interface PusherParts {
   /** Those that the operator named: they are looked at where none of the others is left. */
   readonly configured: readonly string[]
   /** What it presents of itself; asked at every hello. */
-  credentials(): Credentials
+  credentials(): AgentCredentials
   /** Whether the agent knows its cluster, and so refuses servers that are not of it. */
   inCluster(): boolean
   info(): AgentInfo
   /** Throws if a server that says this is not of this agent's cluster. */
-  requireOwn(standing: Standing): void
+  requireOwn(standing: ClusterInfo): void
   /**
    * What the store said of itself and its cluster; throws if it is not this agent's. Asked before anything is
    * sent.
    */
-  onStanding(standing: Standing): void
+  onStanding(standing: ClusterInfo): void
   onStatus(status: PushStatus): void
   /**
    * The store's picture of this node cannot be believed any more: everything has to be read and sent again.
@@ -106,7 +111,7 @@ export interface PusherParts {
  */
 export class Pusher {
   private readonly parts: PusherParts
-  private readonly dial: Dial
+  private readonly dial: Dialer
   private readonly stopping = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private wake: () => void = () => {}
@@ -122,7 +127,7 @@ export class Pusher {
 
   constructor(parts: PusherParts) {
     this.parts = parts
-    this.dial = dialAsAgent(parts.certificates, parts.port, parts.vrf)
+    this.dial = createAgentDialer(parts.certificates, parts.port, parts.vrf)
     this.acknowledged = new Acknowledged(parts.spool)
     this.status = new StatusTeller({
       log: parts.log,
@@ -168,16 +173,16 @@ export class Pusher {
     while (!this.stopped) {
       const found = await this.search()
       if (!found) return
-      const session = new Session(found.ip, found.redis, this.parts.host, this.parts.id, found.secure)
+      const session = new IngestSession(found.ip, found.redis, this.parts.host, this.parts.id, found.secure)
       try {
         await this.converse(session, found)
       } catch (error) {
         if (this.stopped) return
-        if (error instanceof NameTaken) {
-          const asks = error instanceof NotAdmitted
+        if (error instanceof HostnameConflictError) {
+          const asks = error instanceof ApprovalRequiredError
           this.status.say('refused', sentenceOf(error), tried(found.ip, error), asks ? { asks } : {})
           await this.pause(NAME_TAKEN_MS)
-        } else if (error instanceof NotNow) {
+        } else if (error instanceof RetryLaterError) {
           this.status.say('refused', sentenceOf(error), tried(found.ip, error))
           // Not all that were sent away are to come again at once.
           await this.pause(error.waitMs * (0.5 + Math.random()))
@@ -187,7 +192,7 @@ export class Pusher {
             `lost the master ${found.ip}: ${sentenceOf(error)}`,
             tried(found.ip, error),
           )
-          await this.pause(error instanceof Restoring ? SEARCH_AT_MOST_MS : SEARCH_MS)
+          await this.pause(error instanceof RestoreInProgressError ? SEARCH_AT_MOST_MS : SEARCH_MS)
         }
       } finally {
         session.close()
@@ -196,7 +201,7 @@ export class Pusher {
   }
 
   /** Until a master is found; undefined only when stopped. */
-  private async search(): Promise<Found | undefined> {
+  private async search(): Promise<MasterConnection | undefined> {
     let wait = SEARCH_MS
     let servers: readonly string[] = []
     let finder: MasterFinder | undefined
@@ -210,7 +215,7 @@ export class Pusher {
         try {
           return await finder!.find()
         } catch (error) {
-          const learned = error instanceof NoMaster ? error.tried : {}
+          const learned = error instanceof MasterNotFoundError ? error.tried : {}
           this.status.say('searching', `no writable server: ${sentenceOf(error)}`, learned)
         }
         const formed = await this.formedSince(servers)
@@ -232,7 +237,7 @@ export class Pusher {
    * master. An agent of a cluster has its servers: in a failover it must not wait for a replaced one, which
    * its configuration still names.
    */
-  private async formedSince(known: readonly string[]): Promise<Found | undefined> {
+  private async formedSince(known: readonly string[]): Promise<MasterConnection | undefined> {
     const { configured, port, inCluster } = this.parts
     if (inCluster() || configured.length < 2 || configured.every((server) => known.includes(server)))
       return undefined
@@ -246,7 +251,7 @@ export class Pusher {
     }
   }
 
-  private async converse(session: Session, found: Found): Promise<void> {
+  private async converse(session: IngestSession, found: MasterConnection): Promise<void> {
     const { spool, log, certificates, port, vrf } = this.parts
     this.heldUntil = undefined
     this.begin(await session.hello(Date.now(), this.parts.credentials()), session, found)
@@ -258,7 +263,7 @@ export class Pusher {
     let sent = this.acknowledged.mark
     let over = false
     let hasTlsNow = false
-    void session.ended().then(() => {
+    void session.waitForClose().then(() => {
       over = true
       this.wake()
     })
@@ -273,7 +278,7 @@ export class Pusher {
         lastBeat = now
         this.beatDue = false
         // An agent that nothing happens to learns by this alone which servers there are now.
-        this.parts.onStanding(await session.beat(Date.now(), this.parts.info()))
+        this.parts.onStanding(await session.sendHeartbeat(Date.now(), this.parts.info()))
         if (this.heldUntil !== undefined) this.status.heard()
         else this.status.connected(found, this.status.last?.tried ?? found.tried)
       }
@@ -282,7 +287,7 @@ export class Pusher {
         asked = this.parts.servers().join()
         void this.lookAround(session).then(async (isWell) => {
           // A connection lasts for months: what kept it from TLS at its beginning may be over.
-          if (!found.secure) hasTlsNow ||= await offersTls(certificates, { host: found.ip, port }, vrf)
+          if (!found.secure) hasTlsNow ||= await probeTlsSupport(certificates, { host: found.ip, port }, vrf)
           else if (isWell) nextLook = now + LOOK_WHEN_WELL_MS
         })
       }
@@ -312,7 +317,7 @@ export class Pusher {
         const standing = await session.push(this.parts.times.byClockOfNow(batches, spool), resentUpTo)
         // The store may have left some of them for another time: those were not taken by anybody, unless
         // before.
-        sent = standing.mark
+        sent = standing.lastAppliedSeq
         this.everSent = Math.max(resentUpTo, sent)
         this.status.heard()
         this.acknowledged.mark = sent
@@ -323,7 +328,7 @@ export class Pusher {
           this.status.connected(found, found.tried)
         }
       } catch (error) {
-        if (error instanceof NotNow) {
+        if (error instanceof RetryLaterError) {
           // Nothing of it was taken, and nothing is wrong with it: it stays where it is.
           this.everSent = resentUpTo
           this.replayed -= again
@@ -336,7 +341,7 @@ export class Pusher {
           )
           continue
         }
-        if (!(error instanceof BatchRefused)) throw error
+        if (!(error instanceof BatchRejectedError)) throw error
         // It would be refused for ever, and hold up all behind it: its loss is written down, and the state
         // read again.
         log.error(`${sentenceOf(error)}; it is recorded as a gap and everything is sent again`)
@@ -347,23 +352,23 @@ export class Pusher {
     }
   }
 
-  private begin(standing: Standing, session: Session, found: Found): void {
+  private begin(standing: ClusterInfo, session: IngestSession, found: MasterConnection): void {
     const { spool } = this.parts
     this.parts.onStanding(standing)
-    const { ready, fullReading, sentence } = spool.reconcile(standing.mark)
+    const { ready, fullReading, sentence } = spool.reconcile(standing.lastAppliedSeq)
     if (!ready) throw new Error(sentence)
-    this.acknowledged.beginAt(standing.mark)
+    this.acknowledged.beginAt(standing.lastAppliedSeq)
     if (fullReading) this.parts.onFullReadingDue()
     this.status.connected(found, found.tried)
-    this.parts.onAcknowledged?.(standing.mark, session.ip)
+    this.parts.onAcknowledged?.(standing.lastAppliedSeq, session.ip)
   }
 
   /**
    * Asks the other servers how they are, beside the work: nothing waits for it.
    * @returns whether all of them name this master
    */
-  private async lookAround({ ip }: Session): Promise<boolean> {
-    const { tried, agree } = await this.finder().others(ip)
+  private async lookAround({ ip }: IngestSession): Promise<boolean> {
+    const { tried, agree } = await this.finder().checkOtherSentinels(ip)
     const { last } = this.status
     // A server that is not asked any more, of a list that was changed meanwhile, is not spoken of.
     if (last?.state === 'connected' && last.master === ip && !this.stopped)
@@ -392,6 +397,6 @@ export class Pusher {
 }
 
 /** A server that failed just now, and why. */
-function tried(ip: string, error: unknown): Tries {
+function tried(ip: string, error: unknown): DiscoveryAttempts {
   return { [ip]: { why: sentenceOf(error), at: Date.now() } }
 }

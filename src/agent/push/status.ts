@@ -1,6 +1,6 @@
 import type { AgentStatus } from '../../model/protocol/local-api.ts'
 import type { Log } from '../../platform/log.ts'
-import type { Found, Tries } from '../../store/ingest/master-discovery.ts'
+import type { DiscoveryAttempts, MasterConnection } from '../../store/ingest/master-discovery.ts'
 import { StartTime } from '../identity/clock.ts'
 
 /**
@@ -54,7 +54,7 @@ export class StatusTeller {
   }
 
   /** The master has just answered, and takes what it is sent. */
-  connected({ ip, secure }: Found, tried: Tries): void {
+  connected({ ip, secure }: MasterConnection, tried: DiscoveryAttempts): void {
     this.heard()
     const sentence = `connected to the master ${ip}${secure ? '' : ' in clear text'}`
     this.say('connected', sentence, tried, { master: ip, secure })
@@ -64,7 +64,7 @@ export class StatusTeller {
   say(
     state: PushStatus['state'],
     sentence: string,
-    tried: Tries,
+    tried: DiscoveryAttempts,
     more: Partial<Pick<PushStatus, 'master' | 'asks' | 'secure'>> = {},
   ): void {
     const { last, parts } = this

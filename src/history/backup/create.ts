@@ -6,14 +6,14 @@ import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format
 import {
   formatChainName,
   type HistoryBackup,
+  type HistoryBackupChain,
   type HistoryBackupFile,
-  type HistoryChain,
   hashFile,
   isImportPending,
-  listChains,
+  listBackupChains,
   listManifests,
   readCompleteBackup,
-  sumBytes,
+  sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { usedBytes } from '../maintenance/size-retention.ts'
@@ -42,7 +42,7 @@ export interface HistoryBackupOptions {
   readSpareBytes(): Promise<number>
 }
 
-interface Source extends Pick<HistoryChain, 'store' | 'databaseId'> {
+interface Source extends Pick<HistoryBackupChain, 'store' | 'databaseId'> {
   readonly bytes: number
   /** Estimates the sizes of the files that an increment after this journal row writes. */
   estimateIncrement(seq: number): { readonly deltaBytes: number; readonly tailBytes: number }
@@ -67,15 +67,15 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
     const source = describeSource(file)
     if (!source) return undefined
     mkdirSync(root, { recursive: true, mode: 0o750 })
-    for (const chain of listChains(root)) if (listManifests(chain).length === 0) removeChain(chain)
-    const isOwn = (chain: HistoryChain): boolean => chain.databaseId === source.databaseId
-    const ownChains = listChains(root).filter(isOwn)
+    for (const chain of listBackupChains(root)) if (listManifests(chain).length === 0) removeChain(chain)
+    const isOwn = (chain: HistoryBackupChain): boolean => chain.databaseId === source.databaseId
+    const ownChains = listBackupChains(root).filter(isOwn)
     const previous = ownChains[0] && readUsableBackup(ownChains[0], log)
     const increment =
       previous && !isChainFull(previous) ? await extendChain(options, source, previous) : undefined
     const backup = increment ?? (await startChain(options, source, ownChains))
     removeSupersededFiles(backup)
-    for (const chain of listChains(root)) {
+    for (const chain of listBackupChains(root)) {
       const isExpired = statSync(chain.directory).mtimeMs < options.expireBeforeMs
       if (chain.directory !== backup.directory && (isOwn(chain) || isExpired)) removeChain(chain)
     }
@@ -84,8 +84,8 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
       ({ name }) => !increment || !previous?.manifest.files.some((old) => old.name === name),
     )
     log.info(
-      `backed up the history ${increment ? 'incrementally' : 'in full'}: wrote ${formatSiUnits(sumBytes(written), 'B')} ` +
-        `of ${formatSiUnits(sumBytes(files), 'B')} in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`,
+      `backed up the history ${increment ? 'incrementally' : 'in full'}: wrote ${formatSiUnits(sumFileSizes(written), 'B')} ` +
+        `of ${formatSiUnits(sumFileSizes(files), 'B')} in ${((Date.now() - startedMs) / 1000).toFixed(1)} s`,
     )
     return backup
   } finally {
@@ -112,7 +112,7 @@ function describeSource(file: HistoryFile): Source | undefined {
 }
 
 /** Returns the chain's newest backup if an increment can build on it. */
-function readUsableBackup(chain: HistoryChain, log: Log): HistoryBackup | undefined {
+function readUsableBackup(chain: HistoryBackupChain, log: Log): HistoryBackup | undefined {
   try {
     const backup = readCompleteBackup(chain, listManifests(chain)[0] ?? '')
     return backup.manifest.historyVersion === FORMAT_VERSIONS.history ? backup : undefined
@@ -128,7 +128,7 @@ const toDeltaLimitBytes = ([base]: readonly HistoryBackupFile[]): number =>
 
 function isChainFull({ startedMs, manifest: { files } }: HistoryBackup): boolean {
   const deltas = files.filter(({ name }) => name.endsWith('.delta'))
-  return sumBytes(deltas) > toDeltaLimitBytes(files) || Date.now() - startedMs > MAX_CHAIN_AGE_MS
+  return sumFileSizes(deltas) > toDeltaLimitBytes(files) || Date.now() - startedMs > MAX_CHAIN_AGE_MS
 }
 
 /** Returns undefined if too much has changed, or if the journal does not continue `previous`. */
@@ -164,7 +164,7 @@ async function extendChain(
 async function startChain(
   options: HistoryBackupOptions,
   { store, databaseId, bytes }: Source,
-  ownChains: readonly HistoryChain[],
+  ownChains: readonly HistoryBackupChain[],
 ): Promise<HistoryBackup> {
   const reclaimableBytes = ownChains
     .flatMap(({ directory }) => namesIn(directory).map((name) => statSync(join(directory, name)).size))
@@ -194,7 +194,7 @@ async function startChain(
 
 /** Publishes the files `<run>.<kind>.new`, then the manifest that makes them part of the backup. */
 async function commitRun(
-  chain: HistoryChain,
+  chain: HistoryBackupChain,
   run: string,
   coverage: Coverage,
   retained: readonly HistoryBackupFile[],
@@ -219,7 +219,7 @@ async function commitRun(
   return { ...chain, manifest }
 }
 
-function removeSupersededFiles(chain: HistoryChain): void {
+function removeSupersededFiles(chain: HistoryBackupChain): void {
   for (const name of listManifests(chain).slice(RETAINED_MANIFESTS))
     for (const file of [name.replace('.json', '.tail'), name])
       rmSync(join(chain.directory, file), { force: true })
@@ -236,4 +236,5 @@ async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, byte
 
 const formatRun = (run: number): string => String(run).padStart(6, '0')
 
-const removeChain = ({ directory }: HistoryChain): void => rmSync(directory, { recursive: true, force: true })
+const removeChain = ({ directory }: HistoryBackupChain): void =>
+  rmSync(directory, { recursive: true, force: true })

@@ -2,8 +2,8 @@ import { OBSERVED } from '../../model/events/system-events.ts'
 import { logEntryOf, type RawEntry, storedIn } from '../../model/protocol/batch.ts'
 import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import type { Opened } from '../../store/client/local-connection.ts'
-import { scanned } from '../../store/client/scan.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { scanHash } from '../../store/client/scan.ts'
 import { packed, type State } from '../storage/chunk.ts'
 import type { HistoryFile, HotEntry, PackedPiece } from '../storage/history-db.ts'
 import { KNOWN } from './compactor.ts'
@@ -22,7 +22,7 @@ interface Base {
  * The rows as they are now, host by host. The log goes on meanwhile: what it says from `newest` on is applied
  * to them again, and as every change has the whole row, all is right by the moment at which this ends.
  */
-export async function baseOf({ redis, keys }: Opened, file: HistoryFile): Promise<Base> {
+export async function baseOf({ redis, keys }: StoreHandle, file: HistoryFile): Promise<Base> {
   const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
   const pieces: PackedPiece[] = []
   const former = Map.groupBy(file.known(), ({ host }) => host)
@@ -63,8 +63,8 @@ function observedIn(fields: Readonly<Record<string, string>>) {
 }
 
 /** What is there from beginning to end comes, once or twice. */
-async function rowsIn({ redis }: Pick<Opened, 'redis'>, key: string): Promise<State> {
+async function rowsIn({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<State> {
   const state: State = new Map()
-  for await (const [field, text] of scanned(redis, key)) state.set(field, storedIn(text))
+  for await (const [field, text] of scanHash(redis, key)) state.set(field, storedIn(text))
   return state
 }

@@ -2,11 +2,11 @@ import type { LogEntry, RawEntry } from '../../model/protocol/batch.ts'
 import { logEntryOf } from '../../model/protocol/batch.ts'
 import { isBefore, timeOfEntry } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
-import { digestStore, requireSupportedStore } from '../../store/client/keys.ts'
-import type { Opened, OwnRedis } from '../../store/client/local-connection.ts'
-import { Portion } from '../../store/client/page-size.ts'
-import { readStream, type StreamPart } from '../../store/client/stream.ts'
-import { LocalReader } from '../../store/read/reader.ts'
+import { computeStoreDigest, requireSupportedStore } from '../../store/client/keys.ts'
+import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
+import { AdaptivePageSize } from '../../store/client/page-size.ts'
+import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
+import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { OtherStore } from '../maintenance/recover.ts'
 import type { HistoryFile, HotEntry } from '../storage/history-db.ts'
@@ -40,17 +40,17 @@ const SEAL_NOISY_MS = 20_000
  * whatever dies, nothing is missing and nothing is there twice.
  */
 export class Follower {
-  private readonly own: Pick<OwnRedis, 'get'>
+  private readonly own: Pick<LocalRedisConnection, 'get'>
   private readonly file: HistoryFile
   private readonly log: Log
   private lookedAtAgents = Number.NEGATIVE_INFINITY
   private sealed = Number.NEGATIVE_INFINITY
   /** Whose entries are to be packed, and up to when. */
   private due: { readonly host: string; readonly until: number }[] = []
-  private readonly portion = new Portion(ENTRIES)
+  private readonly portion = new AdaptivePageSize(ENTRIES)
   private readonly clock = new LogClock()
 
-  constructor(own: Pick<OwnRedis, 'get'>, file: HistoryFile, log: Log) {
+  constructor(own: Pick<LocalRedisConnection, 'get'>, file: HistoryFile, log: Log) {
     this.own = own
     this.file = file
     this.log = log
@@ -68,7 +68,7 @@ export class Follower {
     // A new server has no mark yet, and so no time at which anything is known.
     if (now === 0) return IDLE_MS
     if (!marks) return this.begin(opened, restored ?? '')
-    const store = digestStore(opened.keys)
+    const store = computeStoreDigest(opened.keys)
     if (marks.store !== undefined && marks.store !== store)
       throw new OtherStore('it is of the cluster in which this server was before')
     if (marks.restored !== (restored ?? ''))
@@ -96,23 +96,26 @@ export class Follower {
       return this.begin(opened, marks.restored, 'a part of its past was damaged')
     if (performance.now() - this.lookedAtAgents > AGENTS_MS) {
       // A master's clock may be set back; what is known last stays the last.
-      await agentRecords(new LocalReader(this.own), this.file, Math.max(marks.until, now))
+      await agentRecords(new LocalStoreReader(this.own), this.file, Math.max(marks.until, now))
       this.lookedAtAgents = performance.now()
     }
     return this.sealNext(now) ? 0 : IDLE_MS
   }
 
   /** What follows the entry that was taken last, and that one first. */
-  private async read(opened: Opened, cursor: string): Promise<{ part: StreamPart; isAll: boolean }> {
-    let part: StreamPart | undefined
-    const { isAll } = await this.portion.read(
+  private async read(
+    opened: StoreHandle,
+    cursor: string,
+  ): Promise<{ part: RedisStreamPage; isAll: boolean }> {
+    let part: RedisStreamPage | undefined
+    const { isLastPage } = await this.portion.read(
       async (count) => {
-        part = await readStream(opened, opened.keys.log, cursor, count + 1)
+        part = await readStreamPage(opened, opened.keys.log, cursor, count + 1)
         return part.entries.slice(1)
       },
       ([, fields]) => fields.join('').length,
     )
-    return { part: part!, isAll }
+    return { part: part!, isAll: isLastPage }
   }
 
   private take(entries: readonly LogEntry[], marks: Marks): void {
@@ -130,7 +133,7 @@ export class Follower {
    * What the lost master had given out last, the new one never had: agents send it again, and then it is
    * there under other numbers.
    */
-  private async goBack({ redis, keys }: Opened, marks: Marks): Promise<number> {
+  private async goBack({ redis, keys }: StoreHandle, marks: Marks): Promise<number> {
     for (let offset = 0; ; offset += BACK) {
       const ours = this.file.newest(BACK, offset)
       if (ours.length === 0) return this.begin(await this.own.get(), marks.restored, 'the log is another one')
@@ -153,10 +156,10 @@ export class Follower {
   }
 
   /** Begins with the rows as they are now. @param why what was before is unknown; absent: nothing was */
-  private async begin(opened: Opened, restored: string, why?: string): Promise<number> {
+  private async begin(opened: StoreHandle, restored: string, why?: string): Promise<number> {
     const { pieces, begin, newest, replid } = await baseOf(opened, this.file)
     const before = this.file.marks()
-    await agentRecords(new LocalReader(this.own), this.file, begin)
+    await agentRecords(new LocalStoreReader(this.own), this.file, begin)
     // What came before it is not to be applied to what is now.
     for (const { host } of this.file.hostsBefore(Number.MAX_SAFE_INTEGER))
       seal(this.file, host, Number.MAX_SAFE_INTEGER)
@@ -170,7 +173,7 @@ export class Follower {
       )
       this.file.setMarks({
         ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin },
-        store: digestStore(opened.keys),
+        store: computeStoreDigest(opened.keys),
       })
     })
     if (before)
@@ -203,15 +206,15 @@ export class Follower {
 
 /** What follows the newest entry that is here; or that the log has forgotten it, or never had it. */
 function following(
-  { entries, reachesBackTo }: StreamPart,
+  { entries, oldestRetainedId }: RedisStreamPage,
   newest: HotEntry | undefined,
   cursor: string,
 ): LogEntry[] | 'gap' | 'fork' {
   const [first, ...more] = entries.map(logEntryOf)
   if (!newest) return first ? [first, ...more] : []
   if (isSame(newest, first)) return more
-  if (reachesBackTo === undefined || isBefore(reachesBackTo, cursor)) return 'fork'
-  return first || reachesBackTo !== cursor ? 'gap' : []
+  if (oldestRetainedId === undefined || isBefore(oldestRetainedId, cursor)) return 'fork'
+  return first || oldestRetainedId !== cursor ? 'gap' : []
 }
 
 /** The same id is given twice where two masters wrote in the same millisecond. */

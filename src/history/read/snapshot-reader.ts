@@ -8,7 +8,7 @@ import type {
   StoreReader,
 } from '../../model/queries/store-reader.ts'
 import type { Scheduled } from '../../model/settings/validation.ts'
-import { HeldRows } from '../../store/read/row-buffer.ts'
+import { RowBuffer } from '../../store/read/row-buffer.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { shownAs, shownNames } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -66,17 +66,17 @@ export class PastReader implements StoreReader {
     onMissing?: OnMissing,
     isWanted: (key: string) => boolean = () => true,
   ): Promise<StoredRow[][]> {
-    const held = new HeldRows(tables.length, onMissing)
+    const held = new RowBuffer(tables.length, onMissing)
     let since = performance.now()
     for (const host of hostnames) {
       for (const [table, name] of tables.entries())
         for (const [key, stored] of stateAt(this.file, host, name, this.at))
-          if (isWanted(key)) held.put(host, table, stored)
+          if (isWanted(key)) held.add(host, table, stored)
       if (performance.now() - since < AT_ONCE_MS) continue
       await turnOfLoop()
       since = performance.now()
     }
-    return held.of(hostnames)
+    return held.collect(hostnames)
   }
 
   async health(): Promise<StoreHealth> {

@@ -1,7 +1,7 @@
 import type { SentRecord } from '../../model/events/notifications.ts'
 import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
-import { Portion } from '../../store/client/page-size.ts'
+import { AdaptivePageSize } from '../../store/client/page-size.ts'
 import type { Channel, Event, Notification, Sent } from '../channels/types.ts'
 import type { NotifierStore } from '../store/store.ts'
 import { beyond, type Cursor, cursorText, isWhole, parseCursor, whole } from './cursor.ts'
@@ -58,7 +58,7 @@ export class Lane {
   readonly integration: string
   private readonly parts: LaneParts
   private readonly urgent: Notification[] = []
-  private readonly portion = new Portion(ENTRIES)
+  private readonly portion = new AdaptivePageSize(ENTRIES)
   private readonly floods = new Floods()
   /** Everything up to here was looked at; the store has it up to `saved`. */
   private cursor: Cursor | undefined
@@ -172,7 +172,7 @@ export class Lane {
     cursor: Cursor,
   ): Promise<{ wanted: Placed[]; end: Cursor; more: boolean }> {
     const begun = isWhole(cursor) ? undefined : await store.entry(cursor.entry)
-    const { entries: rest, isAll } = await this.portion.read(
+    const { entries: rest, isLastPage } = await this.portion.read(
       (count) => store.entriesAfter(cursor.entry, count),
       ({ text, before }) => text.length + before.join('').length,
     )
@@ -184,7 +184,7 @@ export class Lane {
     return {
       wanted,
       end: whole(rest[looked - 1]?.id ?? cursor.entry),
-      more: looked < rest.length || !isAll,
+      more: looked < rest.length || !isLastPage,
     }
   }
 

@@ -1,19 +1,19 @@
 import { serviceSecrets } from '../../config/secrets.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { type OwnRedis, redisForNotifier } from '../../store/client/local-connection.ts'
-import { LocalReader } from '../../store/read/reader.ts'
+import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
+import { LocalStoreReader } from '../../store/read/reader.ts'
 import { NotifierStore } from './store.ts'
 
 /** The notifier's connections to the Redis of its own server. */
 export class LocalStore {
-  private readonly forStore: OwnRedis
+  private readonly forStore: LocalRedisConnection
   /** One of its own: on the other, what is read would wait behind each WAIT. */
-  private readonly forReader: OwnRedis
+  private readonly forReader: LocalRedisConnection
 
   constructor(paths: Paths) {
     const secrets = () => serviceSecrets(paths)
-    this.forStore = redisForNotifier({ paths, secrets, commandMs: 3000 })
-    this.forReader = redisForNotifier({ paths, secrets, commandMs: 5000 })
+    this.forStore = createNotifierConnection({ paths, secrets, commandMs: 3000 })
+    this.forReader = createNotifierConnection({ paths, secrets, commandMs: 5000 })
   }
 
   /** Rejects with a sentence if Redis does not answer. */
@@ -21,8 +21,8 @@ export class LocalStore {
     return new NotifierStore(await this.forStore.get())
   }
 
-  reader(): LocalReader {
-    return new LocalReader(this.forReader)
+  reader(): LocalStoreReader {
+    return new LocalStoreReader(this.forReader)
   }
 
   close(): void {

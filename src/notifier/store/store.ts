@@ -3,8 +3,8 @@ import type { SentRecord } from '../../model/events/notifications.ts'
 import { type LogEntry, logEntryOf, type RawEntry } from '../../model/protocol/batch.ts'
 import { isBefore, timeOfEntry } from '../../model/protocol/entry-id.ts'
 import type { Validation } from '../../model/settings/validation.ts'
-import type { Opened } from '../../store/client/local-connection.ts'
-import { validationsIn } from '../../store/settings/validations.ts'
+import type { StoreHandle } from '../../store/client/local-connection.ts'
+import { readValidations } from '../../store/settings/validations.ts'
 import { parseCursor } from '../dispatch/cursor.ts'
 
 /** A row that the servers see: `row` undefined if it is gone. */
@@ -51,9 +51,9 @@ const OBSERVATIONS_AT_ONCE = 500
  */
 export class NotifierStore {
   private readonly redis: Redis
-  private readonly keys: Opened['keys']
+  private readonly keys: StoreHandle['keys']
 
-  constructor({ redis, keys }: Opened) {
+  constructor({ redis, keys }: StoreHandle) {
     this.redis = redis
     this.keys = keys
   }
@@ -140,7 +140,7 @@ export class NotifierStore {
 
   /** The checks that operators have scheduled. */
   validations(): Promise<Validation[]> {
-    return validationsIn({ redis: this.redis, keys: this.keys })
+    return readValidations({ redis: this.redis, keys: this.keys })
   }
 
   async settings(): Promise<SharedSettings> {

@@ -4,7 +4,7 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { shownAs, shownNames, tablesAsked } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -92,7 +92,7 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
   const isCut = found.length < shelf.count
   const gaps = await Promise.all(
     [before, known.store].map(async (store) =>
-      copyNotes({ ...(await store.health()), markerTime: now }, now),
+      buildReplicaWarnings({ ...(await store.health()), markerTime: now }, now),
     ),
   )
   const ofThen = await agentsNotes({ store: before, to: range.from }, tables, fits)

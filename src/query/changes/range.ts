@@ -2,8 +2,8 @@ import { newestOf, type Span, type Transition } from '../../history/read/change-
 import { forgottenAt } from '../../history/read/snapshot-reader.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { type Note, notes } from '../../model/messages/warnings.ts'
-import { ageNotes } from '../../store/read/staleness.ts'
-import { storedRow } from '../../store/read/stored-row.ts'
+import { buildStalenessWarnings } from '../../store/read/staleness.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { shownAs, tableNamed } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -146,7 +146,7 @@ export const timesOf = ({ from, to, server }: Span & Pick<KnownSpan, 'server'>) 
  */
 export function changedIn(
   { hostname, table, at, changed, before, after }: Transition,
-  read = storedRow,
+  read = parseStoredRow,
 ): Changed | undefined {
   const rowOf = (row: string | undefined) =>
     row === undefined ? undefined : read(hostname, { taken: at, changed, row })
@@ -178,7 +178,7 @@ export async function agentsNotes(
   const names = new Set(tables.map(({ name }) => shownAs(name)))
   const unreadable = unreadableOf(agents).filter(({ table, forgotten }) => names.has(table) && !forgotten)
   return [
-    ...ageNotes(health, to),
+    ...buildStalenessWarnings(health, to),
     ...agentNotes(agents, health, to, ['Rotten', 'Waiting']),
     ...unreadableNotes(unreadable, to),
     ...[...names].flatMap((name) => leftOutNotes(agents, name)),

@@ -1,6 +1,6 @@
 import { silentAfter } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { isStale } from '../../store/read/staleness.ts'
+import { isReplicaStale } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 
 /** Who was heard within so many marks of the master, which come every second, is there. */
@@ -23,7 +23,7 @@ export interface Freshness {
  * Waiting now; who was Rotten stays it.
  */
 export function statusOf(agent: AgentRecord, health: StoreHealth, now: number): Freshness {
-  if (!isStale(health, now)) return statusAt(agent, health, now)
+  if (!isReplicaStale(health, now)) return statusAt(agent, health, now)
   const then = statusAt(agent, health, health.markerTime)
   if (then.status === 'Rotten')
     return { status: 'Rotten', reason: `${then.reason}, as of this server's copy` }

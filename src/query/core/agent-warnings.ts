@@ -1,6 +1,6 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { isStale } from '../../store/read/staleness.ts'
+import { isReplicaStale } from '../../store/read/staleness.ts'
 import { type Status, statusOf } from './agent-liveness.ts'
 import { isSkewed } from './clock-skew.ts'
 
@@ -32,7 +32,7 @@ export function agentNotes(
   const rotten = of('Rotten')
   if (rotten.length > 0) found.push(notes.of('rotten', firstFew(rotten, silence)))
   // Of a stale copy the first note has said it, of every agent at once.
-  const waiting = isStale(health, now) ? [] : of('Waiting')
+  const waiting = isReplicaStale(health, now) ? [] : of('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
   if (waiting.length > 0) found.push(notes.of('waiting', { ...firstFew(waiting, silence), writableSeconds }))
   const skewed = agents.filter(isSkewed)

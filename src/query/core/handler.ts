@@ -7,7 +7,7 @@ import type { OwnCheck } from '../../model/settings/custom-check.ts'
 import type { Moment } from '../../model/settings/named-snapshot.ts'
 import type { Suppression } from '../../model/settings/suppression.ts'
 import type { Database } from '../../stats/influx/store.ts'
-import { isStale } from '../../store/read/staleness.ts'
+import { isReplicaStale } from '../../store/read/staleness.ts'
 import type { QuestionLine } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
@@ -159,7 +159,7 @@ function listingJson(
     ...notesJson(known),
     ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
     truncatedResult: listing.isCut === true,
-    ...(isStale(health, at)
+    ...(isReplicaStale(health, at)
       ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
       : {}),
     ...(unreadable.length > 0

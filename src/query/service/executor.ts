@@ -10,13 +10,17 @@ import { ask } from '../../platform/net/rpc-client.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { influxOf } from '../../stats/influx/credentials.ts'
 import { Database } from '../../stats/influx/store.ts'
-import { despiteHangUps, NotConnected } from '../../store/client/connection.ts'
-import { type Opened, type OwnRedis, redisForReader } from '../../store/client/local-connection.ts'
-import { LocalReader } from '../../store/read/reader.ts'
-import { tokenIn } from '../../store/settings/api-tokens.ts'
-import { blueprintIn, operatorsChecksIn } from '../../store/settings/checks.ts'
-import { momentIn, momentsIn } from '../../store/settings/named-snapshots.ts'
-import { suppressionsIn } from '../../store/settings/suppressions.ts'
+import { RedisConnectError, retryOnDisconnect } from '../../store/client/connection.ts'
+import {
+  createReaderConnection,
+  type LocalRedisConnection,
+  type StoreHandle,
+} from '../../store/client/local-connection.ts'
+import { LocalStoreReader } from '../../store/read/reader.ts'
+import { readApiToken } from '../../store/settings/api-tokens.ts'
+import { readBlueprint, readCustomChecks } from '../../store/settings/checks.ts'
+import { readNamedSnapshot, readNamedSnapshots } from '../../store/settings/named-snapshots.ts'
+import { readSuppressions } from '../../store/settings/suppressions.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
 import type { Answer, Sources } from '../core/handler.ts'
@@ -41,14 +45,14 @@ export interface DatedQuestion {
  * with a sentence while the store does not answer.
  */
 export class OwnSources {
-  private readonly own: OwnRedis
+  private readonly own: LocalRedisConnection
   private readonly past: Past
   private readonly statistics: Database
   private readonly servers: Sources['servers']
   private readonly historySocket: string
 
   constructor({ paths, address }: Place) {
-    this.own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
     this.past = new Past(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
     this.statistics = new Database(influxOf(paths))
@@ -60,7 +64,7 @@ export class OwnSources {
     for (const told = new Set<number>(); ; ) {
       try {
         const damages = this.past.damages()
-        const answered = await readable(despiteHangUps(() => this.answerOnce(question)))
+        const answered = await readable(retryOnDisconnect(() => this.answerOnce(question)))
         // A piece that was left out meanwhile is missing in it, and no note says so.
         if (this.past.damages() === damages) return answered
       } catch (error) {
@@ -74,14 +78,14 @@ export class OwnSources {
 
   private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {
     const isPast = at !== now || laneOf(request) === 'past'
-    const store = isPast ? this.past.at(at, now) : new LocalReader(this.own)
+    const store = isPast ? this.past.at(at, now) : new LocalStoreReader(this.own)
     const { past, statistics, servers } = this
     const from = {
       ...{ store, past, statistics, servers },
-      suppressions: () => this.read(suppressionsIn),
-      moments: () => this.read(momentsIn),
-      blueprint: () => this.read(blueprintIn),
-      ownChecks: () => this.read(operatorsChecksIn),
+      suppressions: () => this.read(readSuppressions),
+      moments: () => this.read(readNamedSnapshots),
+      blueprint: () => this.read(readBlueprint),
+      ownChecks: () => this.read(readCustomChecks),
     }
     // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
     return answer(request, from, isPast ? at : Date.now())
@@ -93,7 +97,7 @@ export class OwnSources {
     for (const name of ['text-time', 'text-endtime']) {
       const word = args[name]
       if (typeof word !== 'string' || !isSnapshotName(word)) continue
-      const moment = await this.read((opened) => momentIn(opened, word))
+      const moment = await this.read((opened) => readNamedSnapshot(opened, word))
       if (moment) times[name] = new Date(moment.time).toISOString()
     }
     return { ...asked, args: { ...args, ...times } }
@@ -101,7 +105,7 @@ export class OwnSources {
 
   /** Whose token of the REST API this is, by this copy; undefined: nobody's. */
   token(text: string): Promise<ApiToken | undefined> {
-    return this.read((opened) => tokenIn(opened, text))
+    return this.read((opened) => readApiToken(opened, text))
   }
 
   close(): void {
@@ -109,7 +113,7 @@ export class OwnSources {
     this.past.close()
   }
 
-  private read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
+  private read<T>(reading: (opened: StoreHandle) => Promise<T>): Promise<T> {
     return readable(this.own.read(reading))
   }
 }
@@ -118,7 +122,7 @@ async function readable<T>(reading: Promise<T>): Promise<T> {
   try {
     return await reading
   } catch (error) {
-    if (!(error instanceof NotConnected)) throw error
+    if (!(error instanceof RedisConnectError)) throw error
     throw new Error(
       `the Redis of this server cannot be asked: ${ensurePeriod(error.message)} What is done about it: netq config ts show server config`,
     )

@@ -1,7 +1,7 @@
 import { ownLines } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { type Asking, FORGOTTEN_MS } from '../../model/settings/enrollment.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { statusOf } from '../core/agent-liveness.ts'
@@ -64,7 +64,7 @@ export const agentsQuestion: Question = {
     const [known, asking, health] = all
     const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const notes = [
-      ...copyNotes(health, at),
+      ...buildReplicaWarnings(health, at),
       ...hostNotes(agents, asked.hostname, health),
       ...agentNotes(agents, health, at, ['Waiting']),
       ...unreadableNotes(unreadableOf(agents), at),

@@ -7,7 +7,7 @@ import { sentenceOf } from '../../platform/log.ts'
 import { COUNTERS, type Counter } from '../../stats/influx/constants.ts'
 import type { Database } from '../../stats/influx/store.ts'
 import { type Usage, usageIn } from '../../stats/rates.ts'
-import { copyNotes, isStale } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { nameAsked } from '../../tables/core/filters.ts'
 import { link } from '../../tables/link/link.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -111,8 +111,8 @@ async function showInterfaceStats(
   const unknown =
     usages.length > 0 ? [] : await unknownNotes({ table: link, show: link.shows[0]! }, args, [], links)
   const known = [
-    ...copyNotes(health, now),
-    ...(isStale(health, now) ? [] : behind(end, upTo)),
+    ...buildReplicaWarnings(health, now),
+    ...(isReplicaStale(health, now) ? [] : behind(end, upTo)),
     ...unknown,
     ...aboutAgents(agents, hostname),
   ]

@@ -1,6 +1,6 @@
 import { SEVERITIES, type SentRecord } from '../../model/events/notifications.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { answerOf, fitting, type Question } from '../core/handler.ts'
 import { flag, number, oneOf, seconds, text } from '../core/json-schema.ts'
@@ -35,7 +35,7 @@ export const notificationsQuestion: Question = {
   async answer(asked, { store }, at) {
     const [records, health] = await Promise.all([store.notifications(), store.health()])
     const listing = notificationsListing(records, fitting(asked.hostname), at)
-    return answerOf(listing, asked, copyNotes(health, at), health, at)
+    return answerOf(listing, asked, buildReplicaWarnings(health, at), health, at)
   },
 }
 

@@ -1,6 +1,6 @@
 import type { Note } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { nameAsked, vlanArgument, word } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { address } from '../../tables/l3/address.ts'
@@ -48,7 +48,7 @@ export const ownersQuestion: Question = {
       records: () => found,
     }
     const about = [
-      ...copyNotes(health, at),
+      ...buildReplicaWarnings(health, at),
       ...hostNotes(agents, asked.hostname, health),
       ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.notes,

@@ -2,7 +2,7 @@ import { sizesOf } from '../../history/maintenance/size-retention.ts'
 import { notes } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { GB, pastBytes, pastDays } from '../../model/settings/limits.ts'
-import { ageNotes } from '../../store/read/staleness.ts'
+import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { shownAs, shownNames } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
@@ -59,7 +59,7 @@ export const retentionQuestion: Question = {
     return answerOf(
       listing,
       asked,
-      ageNotes(await past.at(now, now).health(), now),
+      buildStalenessWarnings(await past.at(now, now).health(), now),
       { ...NOTHING, markerTime: now },
       now,
     )
@@ -98,7 +98,7 @@ export const pastQuestion: Question = {
         .map(({ from, until, why }) =>
           notes.of('changes-unknown', { from: formatIsoSeconds(from), until: formatIsoSeconds(until), why }),
         ),
-      ...ageNotes(await past.at(now, now).health(), now),
+      ...buildStalenessWarnings(await past.at(now, now).health(), now),
       ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
     ]
     const listing = {

@@ -2,7 +2,7 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import type { Note } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { sentenceOf } from '../../platform/log.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { keyOf, type Show, type StoredRow, type Table, viewOf } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { link } from '../../tables/link/link.ts'
@@ -39,7 +39,7 @@ export function questionAbout(table: Table, show: Show): Question {
       const unreadable = unreadableOf(agents, shownAs(table.name))
       const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
       const notes = [
-        ...copyNotes(health, at),
+        ...buildReplicaWarnings(health, at),
         ...hostNotes(agents, asked.hostname, health),
         ...unknown,
         ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),

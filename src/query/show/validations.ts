@@ -3,7 +3,7 @@ import { resultIn, VALIDATION } from '../../model/events/validation-events.ts'
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import type { Scheduled } from '../../model/settings/validation.ts'
-import { ageNotes, copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { nameAsked, word } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -39,7 +39,7 @@ export const validationQuestion: Question = {
     const sorted = [...wanted].sort((a, b) => naturalCompare(a.name, b.name))
     const unknown = wanted.length > 0 ? [] : unknownName(name, all)
     const listing = { name: 'validation', count: wanted.length, ...rowsOf(sorted, at) }
-    return answerOf(listing, asked, [...copyNotes(health, at), ...unknown], health, at)
+    return answerOf(listing, asked, [...buildReplicaWarnings(health, at), ...unknown], health, at)
   },
 }
 
@@ -68,7 +68,7 @@ export const validationHistoryQuestion: Question = {
       notes.of('changes', timesOf(known)),
       ...known.notes,
       ...notKept(known, [], (host) => host === OF_SERVERS),
-      ...ageNotes(await known.store.health(), known.to),
+      ...buildStalenessWarnings(await known.store.health(), known.to),
       ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
       ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
     ]

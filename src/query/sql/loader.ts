@@ -1,8 +1,8 @@
 import { eachTransition } from '../../history/read/change-scan.ts'
 import type { Note } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { ageNotes, copyNotes } from '../../store/read/staleness.ts'
-import { storedRow } from '../../store/read/stored-row.ts'
+import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
+import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
@@ -80,7 +80,7 @@ export class Loading {
     const tables = new Set(needed.flatMap(({ table }) => (table ? [shownAs(table.name)] : [])))
     const unreadable = unreadableOf(agents).filter(({ table }) => tables.has(table))
     const notes = [
-      ...copyNotes(health, this.at),
+      ...buildReplicaWarnings(health, this.at),
       ...hostNotes(agents, this.asked.hostname, health),
       ...agentNotes(agents, health, this.at, ['Rotten', 'Waiting']),
       ...unreadableNotes(unreadable, this.at),
@@ -102,7 +102,10 @@ export class Loading {
     const { known, notes } = knownLately(this.asked, tables, this.from.past, this.at)
     // Where netq-history is behind, the rows of now may be fresh all the same.
     const health = await known.store.health()
-    this.notes.push(...notes, ...(this.asked.args.around === true ? [] : ageNotes(health, known.to)))
+    this.notes.push(
+      ...notes,
+      ...(this.asked.args.around === true ? [] : buildStalenessWarnings(health, known.to)),
+    )
     this.changed = known.hosts.filter(fitting(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)
@@ -150,12 +153,12 @@ function rowWith(fields: readonly string[]): (stored: StoredRow) => unknown[] {
  * Reads rows as `storedRow` does, each text once: what flaps sends the same ones again and again. The times
  * of a row are those of the first; a change has its own.
  */
-function readOnce(): typeof storedRow {
+function readOnce(): typeof parseStoredRow {
   const known = new Map<string, StoredRow | undefined>()
   return (hostname, stored) => {
     const before = known.get(stored.row)
     if (before || known.has(stored.row)) return before
-    const read = storedRow(hostname, stored)
+    const read = parseStoredRow(hostname, stored)
     known.set(stored.row, read)
     return read
   }

@@ -1,5 +1,5 @@
 import type { ColumnType } from '../../model/queries/sql-column.ts'
-import { objectOf } from '../../store/read/stored-row.ts'
+import { parseJsonObject } from '../../store/read/stored-row.ts'
 
 /** What SQLite answers with, as JSON has it. */
 export type Value = string | number | null
@@ -23,7 +23,7 @@ const FITS: Readonly<Record<ColumnType, (value: Value) => boolean>> = {
   real: (value) => typeof value === 'number',
   boolean: (value) => value === 0 || value === 1,
   list(value) {
-    const list = objectOf(String(value))
+    const list = parseJsonObject(String(value))
     return Array.isArray(list) && list.every((item) => typeof item === 'string')
   },
   time: (value) => /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/.test(String(value)),
@@ -44,5 +44,5 @@ export function typeOfColumn(declared: string | null, values: readonly Value[]):
 /** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */
 export function inJson(value: Value, type: ColumnType): unknown {
   if (value === null) return null
-  return type === 'boolean' ? value === 1 : type === 'list' ? objectOf(String(value)) : value
+  return type === 'boolean' ? value === 1 : type === 'list' ? parseJsonObject(String(value)) : value
 }

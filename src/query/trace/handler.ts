@@ -2,7 +2,7 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { copyNotes } from '../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { Evidence } from '../checks/engine/snapshot.ts'
@@ -50,7 +50,7 @@ export const traceQuestion: Question = {
       return asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
     })
     const named = agents.filter(({ hostname }) => fits(hostname))
-    const notes = [...copyNotes(health, at), ...hostNotes(named, asked.hostname, health)]
+    const notes = [...buildReplicaWarnings(health, at), ...hostNotes(named, asked.hostname, health)]
     return {
       ...(asked.args.json === true ? { json: traceJson(both, notes, at) } : { text: screensOf(both, asked) }),
       notes,

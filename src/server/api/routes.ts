@@ -27,50 +27,50 @@ import {
 import { questions } from '../../model/protocol/peer.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { findNewestBackup } from '../../store/history-backup.ts'
+import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
 import { backupsJson, backupsText } from '../backup/render.ts'
 import { historyJson, historyText, masterChanges } from '../control/observe/failover-history.ts'
-import { follow, type Taken } from './cluster/add-server.ts'
-import { untilLeft } from './cluster/await-leave.ts'
-import { backUp } from './cluster/backup.ts'
-import { cancelChanges } from './cluster/cancel.ts'
-import { turnOff } from './cluster/disable-ha.ts'
+import { applyServerList, type ServerListChange } from './cluster/add-server.ts'
+import { waitForPendingLeave } from './cluster/await-leave.ts'
+import { runBackupCommand } from './cluster/backup.ts'
+import { cancelPendingChanges } from './cluster/cancel.ts'
+import { disableHa } from './cluster/disable-ha.ts'
 import { resetCluster } from './cluster/reset.ts'
 import { restoreBackup } from './cluster/restore.ts'
 import { stepDown } from './cluster/step-down.ts'
-import { trustServer, whomToTrust } from './cluster/trust.ts'
-import type { Stays } from './core/deps.ts'
-import { showCopy } from './core/master-forward.ts'
-import { pendingChanges, pendingJson, pendingText } from './core/pending.ts'
-import { look } from './core/poll.ts'
-import { tokensHere } from './settings/api-tokens.ts'
-import { acceptAgents, whomToAccept } from './settings/approve-agent.ts'
-import { decommission } from './settings/decommission.ts'
-import { enrolmentHere } from './settings/enrollment.ts'
-import { suppressionsHere } from './settings/suppressions.ts'
-import { validationsHere } from './settings/validations.ts'
-import { clusterView, viewOnWire } from './status/cluster-view.ts'
-import { configLines, configText } from './status/config-view.ts'
-import { consoleView } from './status/console-view.ts'
-import { type Shown, showServers } from './status/show-servers.ts'
+import { parseTrustRequest, trustServer } from './cluster/trust.ts'
+import type { ClientConnectedCheck } from './core/deps.ts'
+import { replyFromLocalStore } from './core/master-forward.ts'
+import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from './core/pending.ts'
+import { pollCluster } from './core/poll.ts'
+import { listApiTokens } from './settings/api-tokens.ts'
+import { acceptAgents, parseAcceptRequest } from './settings/approve-agent.ts'
+import { decommissionHosts } from './settings/decommission.ts'
+import { readEnrollmentStatus } from './settings/enrollment.ts'
+import { listSuppressions } from './settings/suppressions.ts'
+import { listValidations } from './settings/validations.ts'
+import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
+import { buildServerConfigRows, formatServerConfigTable } from './status/config-view.ts'
+import { fetchConsoleOverview } from './status/console-view.ts'
+import { type ServerStatusDeps, showServers } from './status/show-servers.ts'
 
-export interface ApiParts extends Shown {
+export interface AdminApiDeps extends ServerStatusDeps {
   /** The address that this server works with; undefined as long as it knows none. */
   readonly address: string | undefined
   readonly paths: Paths
   /** The addresses that may become its own by an operator's list. */
   ownAddresses(): readonly string[]
   /** Ends this process, so that the next one works with another address. */
-  startAnew(why: string): void
+  restart(why: string): void
   renewSentinel(master: string, epoch: number): Promise<void>
   /** How the servers are as a whole. */
   check(): Checked
 }
 
 /** What `netq config ts ...` asks of cts-auth, on its unix socket. */
-export function configurationApi(parts: ApiParts): FastifyInstance {
+export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
   const decline = (reply: FastifyReply, error: unknown) => {
     const problem = problemForOperator(error)
@@ -86,33 +86,33 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   // The others may take seconds to be asked: who asked is to know that this is at work (cli/core/http-client.ts).
   server.addHook('preHandler', async (_call, reply) => reply.raw.writeProcessing())
   server.post<{ Body: AddServersRequest }>('/v1/servers', async (call, reply) => {
-    await untilLeft(parts)
+    await waitForPendingLeave(parts)
     const taken = configure(parts, call.body)
     if (taken.kind === 'formation' && taken.self !== parts.address) {
       const why = `this server takes the address ${taken.self}`
-      reply.raw.once('close', () => parts.startAnew(why))
+      reply.raw.once('close', () => parts.restart(why))
       throw new Declined(refusals.of('starting-anew', { why }))
     }
-    return streamed(reply, (say, stays) => follow(parts, taken, say, stays), call.body)
+    return streamed(reply, (say, stays) => applyServerList(parts, taken, say, stays), call.body)
   })
   server.post<{ Body: TrustRequest }>('/v1/servers/trust', async (call, reply) => {
-    const asked = whomToTrust(parts, call.body)
+    const asked = parseTrustRequest(parts, call.body)
     return streamed(reply, (say) => trustServer(parts, asked, say), call.body)
   })
   server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (call, reply) => {
     const { hostname, yes } = call.body ?? {}
     if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
-    return streamed(reply, (say) => decommission(parts, { hostname, yes: yes === true }, say), call.body)
+    return streamed(reply, (say) => decommissionHosts(parts, { hostname, yes: yes === true }, say), call.body)
   })
   server.post<{ Body: AcceptRequest }>('/v1/enrolment/accept', async (call, reply) => {
-    const asked = whomToAccept(call.body ?? {})
+    const asked = parseAcceptRequest(call.body ?? {})
     return streamed(reply, (say) => acceptAgents(parts, asked, say), call.body)
   })
   server.post<{ Body: ConfirmRequest }>('/v1/servers/delete', async (call, reply) => {
-    return streamed(reply, (say, stays) => turnOff(parts, call.body?.yes === true, say, stays), call.body)
+    return streamed(reply, (say, stays) => disableHa(parts, call.body?.yes === true, say, stays), call.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/cancel', async (call, reply) => {
-    return streamed(reply, (say) => cancelChanges(parts, say), call.body)
+    return streamed(reply, (say) => cancelPendingChanges(parts, say), call.body)
   })
   server.post<{ Body: ConfirmRequest }>('/v1/reset', async (call, reply) => {
     return streamed(reply, (say) => resetCluster(parts, call.body?.yes === true, say), call.body)
@@ -121,7 +121,7 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
     return streamed(reply, (say) => stepDown(parts, say), call.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/backup', async (call, reply) => {
-    return streamed(reply, (say) => backUp(parts, say), call.body)
+    return streamed(reply, (say) => runBackupCommand(parts, say), call.body)
   })
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
     const { file, yes } = call.body ?? {}
@@ -134,7 +134,7 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   })
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
     const restored = (await parts.controller.report()).redis?.restored
-    const history = findNewestBackup(parts.paths.historyBackups)
+    const history = findNewestHistoryBackup(parts.paths.historyBackups)
     const shown = { made: backupsOf(parts.paths), aside: storesPutAside(parts.paths), history, restored }
     return call.body?.json
       ? backupsJson(shown)
@@ -143,13 +143,15 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   server.post<{ Body: JsonRequest }>('/v1/history', async (call, reply) => {
     const changes = await masterChanges(await parts.local.redis(), parts.controller.secrets.prefix)
     const shown = { json: () => historyJson(changes), text: () => historyText(changes) }
-    return showCopy(parts, reply, call.body, shown)
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
   server.post<{ Body: JsonRequest }>('/v1/servers/config', async (call, reply) => {
-    const { mine, peers, reports } = await look(parts)
-    const [lines, pending] = [configLines(mine, peers), pendingChanges(reports)]
-    if (call.body?.json) return { servers: lines, pending: pendingJson(pending) }
-    return reply.type('text/plain').send(configText(lines) + pendingText(pending, Date.now()))
+    const { mine, peers, reports } = await pollCluster(parts)
+    const [lines, pending] = [buildServerConfigRows(mine, peers), listPendingChanges(reports)]
+    if (call.body?.json) return { servers: lines, pending: toPendingChangesJson(pending) }
+    return reply
+      .type('text/plain')
+      .send(formatServerConfigTable(lines) + formatPendingChanges(pending, Date.now()))
   })
   server.post<{ Body: JsonRequest }>('/v1/check', async (call, reply) => {
     const checked = parts.check()
@@ -158,19 +160,19 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
   })
   server.post('/v1/names', async (): Promise<Names> => {
     const { desired } = parts.state
-    const enrolment = await enrolmentHere(parts, Date.now()).catch(() => undefined)
+    const enrolment = await readEnrollmentStatus(parts, Date.now()).catch(() => undefined)
     return {
       servers: desired?.order ?? [parts.self],
       backups: backupsOf(parts.paths).map(({ name }) => name),
       enrolmentTokens: (enrolment?.tokens ?? []).map(({ name }) => name),
-      asking: (enrolment?.asking ?? []).map(({ hostname }) => hostname),
-      tokens: (await tokensHere(parts).catch(() => [])).map(({ name }) => name),
-      suppressions: (await suppressionsHere(parts).catch(() => [])).map(({ name }) => name),
-      validations: (await validationsHere(parts).catch(() => [])).map(({ name }) => name),
+      asking: (enrolment?.pending ?? []).map(({ hostname }) => hostname),
+      tokens: (await listApiTokens(parts).catch(() => [])).map(({ name }) => name),
+      suppressions: (await listSuppressions(parts).catch(() => [])).map(({ name }) => name),
+      validations: (await listValidations(parts).catch(() => [])).map(({ name }) => name),
     }
   })
-  server.post('/v1/console', async () => consoleView(parts))
-  server.post('/v1/view', async () => viewOnWire(await clusterView(parts)))
+  server.post('/v1/console', async () => fetchConsoleOverview(parts))
+  server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(parts)))
   server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
   server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
     const question = wellFormed(questions.stats, call.body, 'that is no question about statistics')
@@ -195,7 +197,7 @@ export function configurationApi(parts: ApiParts): FastifyInstance {
  */
 function streamed(
   reply: FastifyReply,
-  run: (say: Say, stays: Stays) => Promise<number>,
+  run: (say: Say, stays: ClientConnectedCheck) => Promise<number>,
   asked: JsonRequest | undefined,
 ): FastifyReply {
   const json = asked?.json === true
@@ -228,9 +230,9 @@ function streamed(
 
 /** Takes the operator's list. Throws Declined if it cannot be; then nothing has changed. */
 function configure(
-  { address, ownAddresses, state, controller }: ApiParts,
+  { address, ownAddresses, state, controller }: AdminApiDeps,
   request: AddServersRequest,
-): Taken {
+): ServerListChange {
   const words: unknown = request?.addresses
   if (!Array.isArray(words) || !words.every((word) => typeof word === 'string')) {
     throw new Declined(refusals.of('addresses-missing'))
@@ -258,7 +260,7 @@ function configure(
   if (added[0] !== undefined && order[0] === added[0])
     throw new Declined(refusals.of('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }
-  return { kind: 'change', asked: { order, base: known.generation }, from: known.order }
+  return { kind: 'change', request: { order, base: known.generation }, from: known.order }
 }
 
 /** A question of a service of this server to another one, which is handed on. */
@@ -266,7 +268,7 @@ interface Relayed {
   readonly server?: unknown
 }
 
-function otherNamed(parts: ApiParts, { server }: Relayed) {
+function otherNamed(parts: AdminApiDeps, { server }: Relayed) {
   const ip = String(server)
   if (!parts.peers || !othersOf(parts).includes(ip))
     throw new Declined(refusals.of('no-other-server', { server: ip }))
@@ -274,6 +276,6 @@ function otherNamed(parts: ApiParts, { server }: Relayed) {
 }
 
 /** The other members of the cluster that this server belongs to. */
-function othersOf({ state, self }: ApiParts): string[] {
+function othersOf({ state, self }: AdminApiDeps): string[] {
   return state.desired?.formed ? state.desired.order.filter((ip) => ip !== self) : []
 }

@@ -5,8 +5,8 @@ import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
 import { openTheirs, publishFile } from '../../platform/files.ts'
-import { AOF_DIRECTORY, parseManifest, readManifestText } from '../../store/aof/format.ts'
-import { withoutHoles } from '../../store/aof/repair.ts'
+import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
+import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 
 /** How often the files are reopened because Redis has just put others in their place. */
@@ -63,14 +63,14 @@ export class AofCopy {
     for (let tries = 0; tries < TRIES; tries++) {
       const handles: FileHandle[] = []
       try {
-        const before = readManifestText(folder)
-        for (const name of parseManifest(before)) handles.push(await openIn(folder, name))
+        const before = readAofManifest(folder)
+        for (const name of parseAofManifest(before)) handles.push(await openIn(folder, name))
         const files = await Promise.all(
           handles.map(async (handle) => ({ handle, bytes: (await handle.stat()).size })),
         )
         // What is open stays readable; a manifest that is the same after says that these were the files of
         // one moment.
-        if (handles.length > 0 && readManifestText(folder) === before) return new AofCopy(files)
+        if (handles.length > 0 && readAofManifest(folder) === before) return new AofCopy(files)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
           await closeAll(handles)
@@ -115,7 +115,7 @@ export class AofCopy {
   private async *chunks(): AsyncGenerator<Buffer> {
     const [base, ...increments] = this.files
     if (base) yield* chunksOf(base)
-    for (const file of increments) yield* withoutHoles(chunksOf(file))
+    for (const file of increments) yield* stripAofHoles(chunksOf(file))
   }
 }
 

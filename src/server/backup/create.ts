@@ -7,7 +7,7 @@ import { publishFile, syncFolder } from '../../platform/files.ts'
 import { lockFolder } from '../../platform/lock.ts'
 import { type Log, sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { openAsReader } from '../../store/client/local-connection.ts'
+import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { type BackupFile, backupName, backupsOf, type Role } from './files.ts'
@@ -130,5 +130,5 @@ function move(from: string, to: string): void {
 }
 
 function connectStore({ paths, secrets }: BackupParts): Promise<Redis> {
-  return openAsReader({ paths, commandMs: ANSWER_MS }, secrets.reader)
+  return connectAsReader({ paths, commandMs: ANSWER_MS }, secrets.reader)
 }

@@ -8,17 +8,17 @@ import { openTheirs, syncFolder } from '../../platform/files.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
-import { digestStore, keysUnder } from '../../store/client/keys.ts'
+import { buildStoreKeys, computeStoreDigest } from '../../store/client/keys.ts'
 import {
-  formatStagedName,
+  formatStagedFileName,
   type HistoryBackup,
+  type HistoryBackupChain,
   type HistoryBackupFile,
-  type HistoryChain,
-  listChains,
+  listBackupChains,
   listManifests,
   listStagedFiles,
   readCompleteBackup,
-  sumBytes,
+  sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { roomIn } from './disk-space.ts'
@@ -47,9 +47,9 @@ export function findHistoryBackups(
   backupPath: string,
   prefix: string,
 ): { backups: HistoryBackup[]; problems: string[] } {
-  const store = digestStore(keysUnder(prefix))
+  const store = computeStoreDigest(buildStoreKeys(prefix))
   const chains = listHistoryRoots(paths, backupPath)
-    .flatMap(listChains)
+    .flatMap(listBackupChains)
     .filter((chain) => chain.store === store)
   const problems: string[] = []
   const usable = chains.flatMap((chain) => readNewestComplete(chain, problems) ?? [])
@@ -65,7 +65,7 @@ export function findHistoryBackups(
 }
 
 /** A copy taken while cts-backup ran may lack the files of the newest manifest, but not of the one before. */
-function readNewestComplete(chain: HistoryChain, problems: string[]): HistoryBackup | undefined {
+function readNewestComplete(chain: HistoryBackupChain, problems: string[]): HistoryBackup | undefined {
   let problem = `${chain.directory} has no manifest`
   for (const name of listManifests(chain)) {
     try {
@@ -91,7 +91,7 @@ export async function stageHistory(
   if (backups.length === 0) return
   const directory = dirname(paths.history)
   mkdirSync(directory, { recursive: true, mode: 0o750 })
-  const neededBytes = IMPORT_SPACE_FACTOR * sumBytes(backups.flatMap(({ manifest }) => manifest.files))
+  const neededBytes = IMPORT_SPACE_FACTOR * sumFileSizes(backups.flatMap(({ manifest }) => manifest.files))
   const spareBytes = await roomIn(directory)
   if (spareBytes < neededBytes) {
     throw new Error(
@@ -105,7 +105,7 @@ export async function stageHistory(
         paths,
         backup,
         file,
-        join(directory, formatStagedName(`${restoreId}_${index}`, part)),
+        join(directory, formatStagedFileName(`${restoreId}_${index}`, part)),
       )
   }
   syncFolder(directory)

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { FORMAT, keysUnder } from '../../store/client/keys.ts'
+import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts'
 import { pluralize } from '../../text/format/plural.ts'
 
 /** What is in a store, as far as two copies of it can be compared by it. */
@@ -35,10 +35,10 @@ export async function contentsOfBackup(redis: Redis, path: string): Promise<Cont
   const [prefix, other] = prefixes
   if (prefix === undefined) throw new Error(`${path} is empty: there is nothing in it to restore`)
   if (other !== undefined) throw new Error(`${path} holds the data of more than one cluster`)
-  const format = await redis.hget(keysUnder(prefix).cluster, 'format')
-  if (format !== FORMAT) {
+  const format = await redis.hget(buildStoreKeys(prefix).cluster, 'format')
+  if (format !== STORE_FORMAT_VERSION) {
     throw new Error(
-      `${path} was written by another version of netq (its data have the format ${format ?? 'of before 1'}, and this version reads ${FORMAT})`,
+      `${path} was written by another version of netq (its data have the format ${format ?? 'of before 1'}, and this version reads ${STORE_FORMAT_VERSION})`,
     )
   }
   return contentsOf(redis, prefix)
@@ -46,7 +46,7 @@ export async function contentsOfBackup(redis: Redis, path: string): Promise<Cont
 
 /** What a store holds whose keys begin with this. */
 export async function contentsOf(redis: Redis, prefix: string): Promise<Contents> {
-  const keys = keysUnder(prefix)
+  const keys = buildStoreKeys(prefix)
   const hosts = await redis.smembers(keys.hosts)
   const pipeline = redis.pipeline()
   pipeline.hmget(keys.cluster, 'id', 'marker-n', 'marker-time')

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { readNetqConfig } from '../../config/netq-yml.ts'
 import type { BackupsTold } from '../../model/cluster/report.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { findNewestBackup } from '../../store/history-backup.ts'
+import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { backupsOf } from './files.ts'
 
 /** How often it looks, in milliseconds. */
@@ -25,7 +25,7 @@ export class BackupWatch {
   async look(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)
     const [newest] = backupsOf(this.paths)
-    const historyMs = findNewestBackup(this.paths.historyBackups)?.manifest.createdMs
+    const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
     this.told = {
       ...{ every: backup.intervalMs, since: this.since },
       ...(newest ? { last: newest.time } : {}),

@@ -1,4 +1,4 @@
-import { type HistoryBackup, sumBytes } from '../../store/history-backup.ts'
+import { type HistoryBackup, sumFileSizes } from '../../store/history-backup.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
@@ -34,7 +34,7 @@ function formatHistoryBackup(history: HistoryBackup | undefined, now: number): s
   if (!history) return '\nHistory: not backed up\n'
   const { createdMs, beginMs, untilMs, files } = history.manifest
   const range = `${formatIsoSeconds(beginMs)} to ${formatIsoSeconds(untilMs)}`
-  return `\nHistory: ${range}, ${formatSiUnits(sumBytes(files), 'B')}, backed up ${formatAge(now - createdMs)} ago in ${history.directory}\n`
+  return `\nHistory: ${range}, ${formatSiUnits(sumFileSizes(files), 'B')}, backed up ${formatAge(now - createdMs)} ago in ${history.directory}\n`
 }
 
 /** The JSON of the same: times are seconds since the epoch. */
@@ -54,7 +54,7 @@ export function backupsJson({ made, aside, history, restored }: BackupsShown): o
           made: history.manifest.createdMs / 1000,
           from: history.manifest.beginMs / 1000,
           until: history.manifest.untilMs / 1000,
-          bytes: sumBytes(history.manifest.files),
+          bytes: sumFileSizes(history.manifest.files),
         }
       : null,
     restored: restored ? { name: restored.name, time: restored.time / 1000 } : null,

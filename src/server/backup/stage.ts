@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { Stage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
-import { keysUnder } from '../../store/client/keys.ts'
+import { buildStoreKeys } from '../../store/client/keys.ts'
 import { scan } from './inspect.ts'
 
 /** What is read and written at once: few enough entries that neither Redis is held up. */
@@ -30,7 +30,7 @@ export class StoreStage implements Stage {
    */
   constructor(master: Redis, ownPrefix: string, replicas: boolean) {
     this.master = master
-    this.prefix = keysUnder(ownPrefix).staged
+    this.prefix = buildStoreKeys(ownPrefix).staged
     this.replicas = replicas
   }
 
@@ -75,7 +75,7 @@ class Stager {
 
   async run(): Promise<number> {
     const { from, prefix } = this.staging
-    const left = keysUnder(prefix)
+    const left = buildStoreKeys(prefix)
     // Which cluster this is, who is what in it, and what was being restored then, are no part of what is
     // restored.
     const done = new Set([left.cluster, left.roles])

@@ -18,8 +18,8 @@ import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { type FileOwner, openTheirs } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { processState } from '../../platform/process.ts'
-import { type AofEncoding, checkAofFile, readEncoding } from '../../store/aof/format.ts'
-import { connect } from '../../store/client/connection.ts'
+import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
+import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { roomIn } from './disk-space.ts'
 
@@ -102,7 +102,7 @@ export class Scratch {
         unpackProblem(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
       )
     }
-    this.encoding = readEncoding(this.file)
+    this.encoding = readAofEncoding(this.file)
     if (this.encoding === undefined)
       throw new Error(`${path} is not a backup: what is packed in it are not the data of a Redis`)
     return bytes
@@ -133,7 +133,7 @@ export class Scratch {
     for (;;) {
       if (this.ended) throw new Error(`${path} cannot be loaded: ${this.whyNot()}`)
       try {
-        this.redis ??= await connect({ path: socket, commandMs: ANSWER_MS })
+        this.redis ??= await connectRedis({ path: socket, commandMs: ANSWER_MS })
         if (new RedisInfo(await this.redis.info('persistence')).text('loading') === '0') return this.redis
       } catch {
         this.redis?.disconnect()

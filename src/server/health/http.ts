@@ -2,7 +2,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { PastFigures } from '../../model/protocol/history-stats.ts'
-import { MARK_STALE_MS } from '../../store/client/replica-lag.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
 import { EXPOSITION_TYPE, exposition } from './exposition.ts'
@@ -88,7 +88,7 @@ async function answer(
   call: FastifyRequest,
   reply: FastifyReply,
 ): Promise<FastifyReply> {
-  const maxLagMs = check === 'replica' ? lagAsked(call.query) : MARK_STALE_MS
+  const maxLagMs = check === 'replica' ? lagAsked(call.query) : MASTER_HEARTBEAT_STALE_MS
   if (maxLagMs === undefined) {
     return reply
       .code(400)
@@ -111,7 +111,7 @@ function withoutBody(reply: FastifyReply): FastifyReply {
  */
 function lagAsked(query: unknown): number | undefined {
   const { lag } = query as { lag?: unknown }
-  if (lag === undefined) return MARK_STALE_MS
+  if (lag === undefined) return MASTER_HEARTBEAT_STALE_MS
   if (typeof lag !== 'string') return undefined
   return /^\d{1,9}(\.\d{1,3})?$/.test(lag) ? Number(lag) * 1000 : parseDuration(lag)
 }

@@ -1,6 +1,6 @@
 import { type Finding, findings } from '../../model/messages/health-reasons.ts'
 import { statuses } from '../../model/messages/server-status.ts'
-import { heardReplicas, MARK_STALE_MS } from '../../store/client/replica-lag.ts'
+import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
 import type { Look, RedisSeen, Situation } from './types.ts'
 
 /** What can be asked: each is an endpoint of that name. */
@@ -41,7 +41,7 @@ const ROUND_MS = 10_000
 const LOOK_MS = 5000
 
 /** @param maxLagMs how old a replica's copy may be for `replica`, in milliseconds */
-export function verdictOn(check: Check, situation: Situation, maxLagMs = MARK_STALE_MS): Verdict {
+export function verdictOn(check: Check, situation: Situation, maxLagMs = MASTER_HEARTBEAT_STALE_MS): Verdict {
   if (check === 'liveness') return liveness(situation)
   const current = currentRedis(situation)
   if ('why' in current) return no(current.why)
@@ -134,12 +134,13 @@ export function writesAt(
   if (rival) return no(rival)
   if (!redis.diskOk) return no(findings.of('disk-full', who))
   if (redis.memoryFull) return no(findings.of('memory-full', who))
-  if (heardReplicas(redis.replicas).length < redis.minReplicas) return no(findings.of('replicas-gone', who))
+  if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
+    return no(findings.of('replicas-gone', who))
   // The loop writes a mark every second through the same function library and the same rules as every other
   // write.
   const age = markAge(redis, now)
   if (age === undefined) return no(findings.of('first-mark-due', who))
-  return age > MARK_STALE_MS
+  return age > MASTER_HEARTBEAT_STALE_MS
     ? no(findings.of('writes-stopped', { ...who, seconds: age / 1000 }))
     : yes(findings.of('takes-writes', who))
 }

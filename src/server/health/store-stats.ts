@@ -3,13 +3,13 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { ASKS_NOW_MS } from '../../model/settings/enrollment.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import {
-  type Opened,
-  type OwnRedis,
-  redisForReader,
-  type Service,
+  createReaderConnection,
+  type LocalRedisConnection,
+  type LocalRedisOptions,
+  type StoreHandle,
 } from '../../store/client/local-connection.ts'
-import { roleIn } from '../../store/client/role.ts'
-import { LocalReader } from '../../store/read/reader.ts'
+import { parseStoredRole } from '../../store/client/role.ts'
+import { LocalStoreReader } from '../../store/read/reader.ts'
 import { shownAs, tables } from '../../tables/index.ts'
 import type { Figures } from './types.ts'
 
@@ -30,8 +30,8 @@ export type StatusOf = (
  * ends within a second, whatever Redis does.
  */
 export class HealthStore {
-  private readonly own: OwnRedis
-  private readonly secrets: Service['secrets']
+  private readonly own: LocalRedisConnection
+  private readonly secrets: LocalRedisOptions['secrets']
   private readonly statusOf: StatusOf
   private readonly deadlineMs: number
   private reading: Promise<Figures> | undefined
@@ -39,11 +39,11 @@ export class HealthStore {
   private took: { key: string; since: number } | undefined
 
   constructor(
-    { paths, secrets }: Pick<Service, 'paths' | 'secrets'>,
+    { paths, secrets }: Pick<LocalRedisOptions, 'paths' | 'secrets'>,
     statusOf: StatusOf,
     { deadlineMs, ...limits } = LIMITS,
   ) {
-    this.own = redisForReader({ paths, secrets, ...limits })
+    this.own = createReaderConnection({ paths, secrets, ...limits })
     this.deadlineMs = deadlineMs
     this.secrets = secrets
     this.statusOf = statusOf
@@ -72,7 +72,7 @@ export class HealthStore {
     if (this.took?.key === key) return this.took.since
     try {
       const text = await this.inTime(this.own.read(({ redis, keys }) => redis.hget(keys.roles, ip)))
-      const known = roleIn(text ?? '')
+      const known = parseStoredRole(text ?? '')
       if (known.role !== role) return undefined
       this.took = { key, since: known.since }
       return known.since
@@ -103,9 +103,9 @@ export class HealthStore {
   }
 }
 
-async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures> {
+async function readFigures(opened: StoreHandle, statusOf: StatusOf): Promise<Figures> {
   const { redis, keys } = opened
-  const reader = new LocalReader({ get: async () => opened })
+  const reader = new LocalStoreReader({ get: async () => opened })
   const [memory, logEntries, roles] = await Promise.all([
     redis.info('memory'),
     redis.xlen(keys.log),
@@ -116,7 +116,7 @@ async function readFigures(opened: Opened, statusOf: StatusOf): Promise<Figures>
   const [known, asking] = await Promise.all([reader.agents(), reader.asking()])
   const now = Date.now()
   const agents = { fresh: 0, waiting: 0, rotten: 0 }
-  const masterSince = roles.map(roleIn).find(({ role }) => role === 'master')?.since ?? 0
+  const masterSince = roles.map(parseStoredRole).find(({ role }) => role === 'master')?.since ?? 0
   let reporting = 0
   for (const agent of known) {
     const status = countedAs(statusOf(agent, health, now).status)

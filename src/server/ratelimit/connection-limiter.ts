@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { type Connections, PROGRAMS, type Program } from '../../model/cluster/connections.ts'
 import type { Log } from '../../platform/log.ts'
-import { NotConnected } from '../../store/client/connection.ts'
+import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import type { LocalConnections } from '../redis/admin-connections.ts'
@@ -86,7 +86,7 @@ export class CrowdWatch {
    * then, as that takes a process each time.
    */
   private async makeRoom(program: Program, problem: unknown): Promise<void> {
-    if (problem instanceof NotConnected && problem.isNotRunning) return
+    if (problem instanceof RedisConnectError && problem.isNotRunning) return
     const watched = this.watched[program]
     if (performance.now() - watched.madeRoomAt < MAKE_ROOM_AGAIN_MS) return
     watched.madeRoomAt = performance.now()

@@ -1,6 +1,13 @@
 import { createHash } from 'node:crypto'
 import type { Secrets } from '../../config/secrets.ts'
-import { ADMIN, FORMER_ADMIN, NOTIFIER, READER, REPLICA, SENTINEL } from '../../store/client/constants.ts'
+import {
+  ADMIN_USER,
+  LEGACY_ADMIN_USER,
+  NOTIFIER_USER,
+  READER_USER,
+  REPLICA_USER,
+  SENTINEL_USER,
+} from '../../store/client/constants.ts'
 
 /*
  * Who may do what, in Redis and in the Sentinel, and why: all users there are, as arguments of ACL SETUSER,
@@ -18,21 +25,21 @@ export function redisUsers(secrets: Secrets, admin: string): string[] {
     // and what it may not is left out without a word (7.0.15, measured): the marks, and all of a restore. So
     // nobody is this user and it may everything, until the data are loaded.
     'default reset off ~* &* +@all',
-    may(ADMIN, admin, '~* &* +@all'),
+    may(ADMIN_USER, admin, '~* &* +@all'),
     // netqd, pushd, backup, health: each on its own server, reading.
-    may(READER, secrets.reader, `%R~${prefix}* -@all +@read +@connection +info +role -keys`),
+    may(READER_USER, secrets.reader, `%R~${prefix}* -@all +@read +@connection +info +role -keys`),
     // Reading, and what netq_observe, netq_notified and netq_settings write.
     may(
-      NOTIFIER,
+      NOTIFIER_USER,
       secrets.notifier,
       `%R~${prefix}* ${['observed', 'cursors', 'notifications', 'settings'].map((key) => `~${prefix}c:${key}`).join(' ')} ~${prefix}d:log resetchannels -@all +@read -keys +@connection +role +info +wait +time +fcall +hset +hdel +xadd`,
     ),
     // A replica at its master: the stream of all data.
-    may(REPLICA, secrets.replica, 'resetchannels -@all +psync +replconf +ping'),
+    may(REPLICA_USER, secrets.replica, 'resetchannels -@all +psync +replconf +ping'),
     // The Sentinels: INFO and PING to see how it is, their hellos, and the one transaction that makes a
     // master or a replica. By SLAVEOF the members also send a former one away (evict-removed.ts).
     may(
-      SENTINEL,
+      SENTINEL_USER,
       secrets.sentinel,
       'resetchannels &__sentinel__:hello -@all +multi +exec +slaveof +config|rewrite +client|setname +client|kill +script|kill +ping +info +publish +subscribe',
     ),
@@ -53,7 +60,7 @@ export function networkRights({ prefix }: Secrets): string[] {
  * is such a member.
  */
 export function formerRights(secrets: Secrets): string[] {
-  return may(FORMER_ADMIN, secrets.formerAdmin, 'resetchannels -@all +info +replicaof').split(' ')
+  return may(LEGACY_ADMIN_USER, secrets.formerAdmin, 'resetchannels -@all +info +replicaof').split(' ')
 }
 
 /** Of the Sentinel. */
@@ -61,12 +68,12 @@ export function sentinelUsers(secrets: Secrets, admin: string): string[] {
   return [
     // Anyone on the network may ask who the master is, and nothing else.
     'default reset on nopass resetchannels -@all +ping +sentinel|get-master-addr-by-name',
-    may(ADMIN, admin, '~* &* +@all'),
+    may(ADMIN_USER, admin, '~* &* +@all'),
     // The other Sentinels: their hellos, and whether this one holds the master for lost, which is also how
     // votes are asked for. By REMOVE the members have the Sentinel of a former one forget the cluster
     // (evict-removed.ts).
     may(
-      SENTINEL,
+      SENTINEL_USER,
       secrets.sentinel,
       'resetchannels &__sentinel__:hello -@all +ping +publish +client|setname +sentinel|is-master-down-by-addr +sentinel|remove',
     ),

@@ -1,8 +1,8 @@
 import type { Redis } from 'ioredis'
 import type { Secrets } from '../../config/secrets.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { openAsAdmin } from '../../store/client/admin-connection.ts'
-import { OwnRedis } from '../../store/client/local-connection.ts'
+import { connectAsAdmin } from '../../store/client/admin-connection.ts'
+import { LocalRedisConnection } from '../../store/client/local-connection.ts'
 
 /** Shorter than the others wait for this server's report: a frozen Sentinel is then seen as just that. */
 const LIMITS = { connectMs: 300, commandMs: 500 }
@@ -13,9 +13,9 @@ const PATIENT = { commandMs: 30_000 }
 export class LocalConnections {
   readonly address: string
   readonly paths: Paths
-  private readonly toRedis: OwnRedis<Secrets>
-  private readonly toRedisPatiently: OwnRedis<Secrets>
-  private readonly toSentinel: OwnRedis<Secrets>
+  private readonly toRedis: LocalRedisConnection<Secrets>
+  private readonly toRedisPatiently: LocalRedisConnection<Secrets>
+  private readonly toSentinel: LocalRedisConnection<Secrets>
 
   /**
    * @param secrets those of now: with others, as of a cluster that this server joins, the connections are
@@ -31,9 +31,11 @@ export class LocalConnections {
     this.address = address ?? '127.0.0.1'
     this.paths = paths
     const own = (service: 'redis' | 'sentinel', limits: { connectMs?: number; commandMs: number }) =>
-      new OwnRedis(secrets, (secrets) => openAsAdmin({ paths, address, secrets }, service, limits))
-    this.toRedis = new OwnRedis(secrets, async (secrets) => {
-      const redis = await openAsAdmin({ paths, address, secrets }, 'redis', LIMITS)
+      new LocalRedisConnection(secrets, (secrets) =>
+        connectAsAdmin({ paths, address, secrets }, service, limits),
+      )
+    this.toRedis = new LocalRedisConnection(secrets, async (secrets) => {
+      const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', LIMITS)
       redis.once('end', onRedisLost)
       return redis
     })

@@ -11,10 +11,10 @@ import {
   AOF_MANIFEST,
   checkAofFile,
   isValkeyRdb,
-  parseManifest,
-  readManifestText,
+  parseAofManifest,
+  readAofManifest,
 } from '../../store/aof/format.ts'
-import { holesIn } from '../../store/aof/repair.ts'
+import { findAofHoles } from '../../store/aof/repair.ts'
 import { pluralize } from '../../text/format/plural.ts'
 
 /**
@@ -32,7 +32,7 @@ export async function isDamaged(paths: Paths): Promise<boolean> {
 function listFilesToCheck(directory: string): string[] {
   const manifest = join(directory, AOF_MANIFEST)
   try {
-    const files = parseManifest(readManifestText(directory)).map((name) => join(directory, name))
+    const files = parseAofManifest(readAofManifest(directory)).map((name) => join(directory, name))
     return files.some(isValkeyRdb) ? files : [manifest]
   } catch {
     // The checker reports an unreadable manifest.
@@ -50,7 +50,7 @@ export async function prepareData({ paths, log }: { paths: Paths; log: Log }): P
   const account = servicesAccount(paths)
   const made = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
   if (made && account) chownSync(redisData, account.uid, account.gid)
-  for await (const _ of holesIn(redisData)) {
+  for await (const _ of findAofHoles(redisData)) {
     const [command = '', ...rest] = [
       ...asServices(paths),
       process.execPath,

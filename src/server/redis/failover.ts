@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { MASTER_NAME, REDIS_PORT } from '../../store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
 import { pairs } from './fcall.ts'
 
 /**
@@ -10,7 +10,7 @@ import { pairs } from './fcall.ts'
  * @param from the master that is to be replaced: rejects if this Sentinel watches another one
  */
 export async function failOver(sentinel: Redis, epoch: number, from?: string): Promise<void> {
-  const master = pairs((await sentinel.call('SENTINEL', 'MASTER', MASTER_NAME)) as string[])
+  const master = pairs((await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[])
   const ip = master.get('ip') ?? ''
   if (from !== undefined && ip !== from) throw new Error(`the Sentinel here does not name ${from} but ${ip}`)
   if (Number(master.get('config-epoch')) < epoch) {
@@ -18,5 +18,5 @@ export async function failOver(sentinel: Redis, epoch: number, from?: string): P
     // Asked for its vote in an epoch, for itself, it takes the epoch for the current one.
     await sentinel.call('SENTINEL', 'IS-MASTER-DOWN-BY-ADDR', ip, REDIS_PORT, epoch, id)
   }
-  await sentinel.call('SENTINEL', 'FAILOVER', MASTER_NAME)
+  await sentinel.call('SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)
 }

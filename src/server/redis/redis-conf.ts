@@ -1,8 +1,8 @@
 import { type Secrets, secretsFrom } from '../../config/secrets.ts'
 import { usableMemory } from '../../platform/memory.ts'
 import { type Paths, pathsUnder } from '../../platform/paths.ts'
-import { REDIS_PORT, REPLICA } from '../../store/client/constants.ts'
-import { MAX_LAG_S } from '../../store/client/replica-lag.ts'
+import { REDIS_PORT, REPLICA_USER } from '../../store/client/constants.ts'
+import { MAX_REPLICA_LAG_S } from '../../store/client/replica-lag.ts'
 import { redisUsers } from './acl.ts'
 import { markOf } from './config-hash.ts'
 import { boundAt } from './sockets.ts'
@@ -80,7 +80,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, role: RedisRole
     'appendonly yes',
     'appendfsync everysec',
     `min-replicas-to-write ${role.member ? 1 : 0}`,
-    `min-replicas-max-lag ${MAX_LAG_S}`,
+    `min-replicas-max-lag ${MAX_REPLICA_LAG_S}`,
     'replica-priority 100',
     'replica-serve-stale-data yes',
     `repl-backlog-size ${backlog(memory)}`,
@@ -101,7 +101,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, role: RedisRole
     'maxmemory-policy noeviction',
     `maxclients ${MOST_CONNECTIONS}`,
     'shutdown-timeout 10',
-    `masteruser ${REPLICA}`,
+    `masteruser ${REPLICA_USER}`,
     `masterauth ${secrets.replica}`,
     ...redisUsers(secrets, admin).map((user) => `user ${user}`),
   ]

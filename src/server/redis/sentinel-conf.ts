@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto'
 import { dirname } from 'node:path'
 import { type Secrets, secretsFrom } from '../../config/secrets.ts'
 import { type Paths, pathsUnder } from '../../platform/paths.ts'
-import { MASTER_NAME, REDIS_PORT, SENTINEL, SENTINEL_PORT } from '../../store/client/constants.ts'
+import {
+  REDIS_PORT,
+  SENTINEL_MASTER_NAME,
+  SENTINEL_PORT,
+  SENTINEL_USER,
+} from '../../store/client/constants.ts'
 import { sentinelUsers } from './acl.ts'
 import { markOf } from './config-hash.ts'
 import { MOST_CONNECTIONS } from './redis-conf.ts'
@@ -52,7 +57,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, watch: Watch): 
   const { address, order, master, epoch } = watch
   const others = order.filter((ip) => ip !== address)
   const replicas = order.filter((ip) => ip !== master)
-  const name = MASTER_NAME
+  const name = SENTINEL_MASTER_NAME
   return `${[
     ...portSettings(SENTINEL_PORT, watch.onlyTls, paths),
     `bind ${address}`,
@@ -71,7 +76,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, watch: Watch): 
     `dir ${dirname(paths.sentinelConfig)}`,
     `logfile ${paths.logs.sentinel}`,
     ...sentinelUsers(secrets, admin).map((user) => `user ${user}`),
-    `sentinel sentinel-user ${SENTINEL}`,
+    `sentinel sentinel-user ${SENTINEL_USER}`,
     `sentinel sentinel-pass ${secrets.sentinel}`,
     `sentinel myid ${sentinelId(watch.clusterId, address)}`,
     `sentinel announce-ip ${address}`,
@@ -82,7 +87,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, watch: Watch): 
     `sentinel down-after-milliseconds ${name} ${DOWN_AFTER_MS}`,
     `sentinel failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
     `sentinel parallel-syncs ${name} 1`,
-    `sentinel auth-user ${name} ${SENTINEL}`,
+    `sentinel auth-user ${name} ${SENTINEL_USER}`,
     `sentinel auth-pass ${name} ${secrets.sentinel}`,
     `sentinel config-epoch ${name} ${epoch}`,
     `sentinel leader-epoch ${name} ${Math.max(epoch, watch.votedEpoch)}`,

@@ -1,14 +1,14 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import type { Program } from '../../model/cluster/connections.ts'
-import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
 
 const run = promisify(execFile)
 
 /** The ports of the store, in clear text and over TLS. */
 export function portsOf(program: Program): readonly [number, number] {
   const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
-  return [port, tlsPortBeside(port)]
+  return [port, toTlsPort(port)]
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { Declined, refusals } from '../../model/messages/errors.ts'
-import { connect, type Target } from '../../store/client/connection.ts'
+import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 
@@ -39,7 +39,7 @@ export async function handOver(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
-  judge?: Target['judge'],
+  judge?: RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {
   // A ping to the replicas in between would put the master's offset beyond its successor's: a full copy would
   // follow.
@@ -89,10 +89,10 @@ export async function takeOver(
 const notTakenOver = (problem: string) => new Declined(refusals.of('not-taken-over', { problem }))
 
 /** Whether the Redis of a server says that it is a master; anybody may ask it that. */
-async function isMaster(host: string, judge: Target['judge']): Promise<boolean> {
+async function isMaster(host: string, judge: RedisConnectOptions['verifyCertificate']): Promise<boolean> {
   try {
     const limits = { connectMs: LOOK_MS, commandMs: LOOK_MS, ...(judge ? { judge } : {}) }
-    const redis = await connect({ host, port: REDIS_PORT, ...limits })
+    const redis = await connectRedis({ host, port: REDIS_PORT, ...limits })
     try {
       return ((await redis.call('ROLE')) as string[])[0] === 'master'
     } finally {

@@ -1,5 +1,5 @@
 import type { Paths } from '../../platform/paths.ts'
-import { tlsPortBeside } from '../../store/client/constants.ts'
+import { toTlsPort } from '../../store/client/constants.ts'
 
 /**
  * How Redis and Sentinel listen on the network. They show the certificate that this server's identity vouches
@@ -12,7 +12,7 @@ export function portSettings(port: number, onlyTls: boolean, paths: Paths): stri
   const { storeKey, storeCertificate, storeAuthorities } = paths
   return [
     `port ${onlyTls ? 0 : port}`,
-    `tls-port ${onlyTls ? port : tlsPortBeside(port)}`,
+    `tls-port ${onlyTls ? port : toTlsPort(port)}`,
     `tls-cert-file ${storeCertificate}`,
     `tls-key-file ${storeKey}`,
     'tls-auth-clients no',

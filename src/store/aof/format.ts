@@ -15,7 +15,7 @@ const MAX_CHECKER_OUTPUT_BYTES = 2 ** 24
  * values, such as `file appendonly.aof.2.incr.aof seq 2 type i startoffset 0`; Redis itself ignores unknown
  * keys. Any other line throws, because skipping it would leave a file out of a backup.
  */
-export function parseManifest(manifest: string): string[] {
+export function parseAofManifest(manifest: string): string[] {
   const files = { b: [] as string[], i: [] as string[], h: [] as string[] }
   for (const line of manifest.split('\n')) {
     if (line === '' || line.startsWith('#')) continue
@@ -35,14 +35,14 @@ export function parseManifest(manifest: string): string[] {
 export type AofEncoding = 'redis-rdb' | 'valkey-rdb' | 'commands'
 
 /** Returns undefined for an empty file and for a file that is not an AOF. */
-export function readEncoding(path: string): AofEncoding | undefined {
+export function readAofEncoding(path: string): AofEncoding | undefined {
   const header = readStart(path, HEADER_BYTES)
   if (header.startsWith('REDIS')) return 'redis-rdb'
   if (header.startsWith('VALKEY')) return 'valkey-rdb'
   return /^\*\d/.test(header) ? 'commands' : undefined
 }
 
-export const readManifestText = (directory: string): string =>
+export const readAofManifest = (directory: string): string =>
   readStart(join(directory, AOF_MANIFEST), MAX_MANIFEST_BYTES)
 
 /** Root reads these files in a directory of the service user, so it follows no link and reads little. */
@@ -59,7 +59,7 @@ function readStart(path: string, maxBytes: number): string {
 /** Returns false for a file that cannot be opened: reporting that is the checker's job. */
 export function isValkeyRdb(path: string): boolean {
   try {
-    return readEncoding(path) === 'valkey-rdb'
+    return readAofEncoding(path) === 'valkey-rdb'
   } catch {
     return false
   }

@@ -31,27 +31,27 @@ const LINE_BYTES = 64
  * @param dataFolder Redis' `dir`
  * @returns how many zeros were taken out, in bytes
  */
-export async function closeHoles(dataFolder: string): Promise<number> {
+export async function repairAof(dataFolder: string): Promise<number> {
   let closed = 0
-  for await (const { path, zeros } of holesIn(dataFolder)) {
+  for await (const { path, holeBytes } of findAofHoles(dataFolder)) {
     const { mode } = await stat(path)
     const fresh = `${path}.mended`
     try {
       await rm(fresh, { force: true })
       const target = createWriteStream(fresh, { flags: 'wx', mode, flush: true })
-      await pipeline(withoutHoles(createReadStream(path)), target)
+      await pipeline(stripAofHoles(createReadStream(path)), target)
       publishFile(fresh, path)
     } catch (error) {
       await rm(fresh, { force: true })
       throw error
     }
-    closed += zeros
+    closed += holeBytes
   }
   return closed
 }
 
 /** The increments that have holes, with how many zeros that are, in bytes. */
-export async function* holesIn(dataFolder: string): AsyncGenerator<{ path: string; zeros: number }> {
+export async function* findAofHoles(dataFolder: string): AsyncGenerator<{ path: string; holeBytes: number }> {
   const folder = join(dataFolder, AOF_DIRECTORY)
   const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.incr.aof')) : []
   for (const path of names.map((name) => join(folder, name))) {
@@ -60,7 +60,7 @@ export async function* holesIn(dataFolder: string): AsyncGenerator<{ path: strin
     try {
       // Nearly always there is no zero at all, which is seen as fast as the file can be read.
       const zeros = hasZeros(file) ? fstatSync(file).size - (await lengthWithout(path, file)) : 0
-      if (zeros > 0) yield { path, zeros }
+      if (zeros > 0) yield { path, holeBytes: zeros }
     } finally {
       closeSync(file)
     }
@@ -80,7 +80,7 @@ function increment(path: string): number | undefined {
  * An increment of an append only file without the zeros between its commands; what is not one is left as it
  * is.
  */
-export async function* withoutHoles(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+export async function* stripAofHoles(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const walk = new Walk()
   for await (const chunk of chunks) yield* walk.over(chunk)
 }
@@ -141,7 +141,7 @@ class Walk {
 async function lengthWithout(path: string, file: number): Promise<number> {
   let length = 0
   const all = createReadStream(path, { fd: file, autoClose: false, start: 0, highWaterMark: CHUNK_BYTES })
-  for await (const part of withoutHoles(all)) length += part.length
+  for await (const part of stripAofHoles(all)) length += part.length
   return length
 }
 

@@ -2,11 +2,11 @@ import type { Redis } from 'ioredis'
 import { readAdminPassword, type Secrets } from '../../config/secrets.ts'
 import { readIfFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { connect, type Target } from './connection.ts'
-import { ADMIN, FORMER_ADMIN, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
+import { connectRedis, type RedisConnectOptions } from './connection.ts'
+import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
 
 /** A server whose Redis and Sentinel are administered on its own machine. */
-export interface Administered {
+export interface AdminConnectionContext {
   readonly paths: Paths
   readonly address: string | undefined
   readonly secrets: Pick<Secrets, 'formerAdmin'> | undefined
@@ -17,31 +17,31 @@ export interface Administered {
  * caller disconnects it. What build f0105f5 started, and has not been started since, has no such socket: it
  * is asked over this machine's own address. Rejects with one sentence.
  */
-export async function openAsAdmin(
-  administered: Administered,
+export async function connectAsAdmin(
+  administered: AdminConnectionContext,
   service: 'redis' | 'sentinel',
-  limits: Pick<Target, 'connectMs' | 'commandMs'> = {},
+  limits: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'> = {},
 ): Promise<Redis> {
-  const redis = await connect(placeOf(administered, service, limits))
+  const redis = await connectRedis(placeOf(administered, service, limits))
   // It is not among those that are ended when all connections together take too much memory.
   await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
   return redis
 }
 
 function placeOf(
-  { paths, address, secrets }: Administered,
+  { paths, address, secrets }: AdminConnectionContext,
   service: 'redis' | 'sentinel',
-  limits: Pick<Target, 'connectMs' | 'commandMs'>,
-): Target {
+  limits: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'>,
+): RedisConnectOptions {
   const redis = service === 'redis'
-  if (isAdministeredOverSocket(paths, service)) {
-    const login = { username: ADMIN, password: readAdminPassword(paths) ?? '' }
+  if (hasAdminSocket(paths, service)) {
+    const login = { username: ADMIN_USER, password: readAdminPassword(paths) ?? '' }
     return { path: redis ? paths.redisSocket : paths.sentinelSocket, login, ...limits }
   }
   return {
     host: address ?? '127.0.0.1',
     port: redis ? REDIS_PORT : SENTINEL_PORT,
-    login: { username: FORMER_ADMIN, password: secrets?.formerAdmin ?? '' },
+    login: { username: LEGACY_ADMIN_USER, password: secrets?.formerAdmin ?? '' },
     ...limits,
   }
 }
@@ -51,12 +51,12 @@ function placeOf(
  * whole file without one is that version's: one that is gone or damaged says nothing, and what runs still has
  * its socket.
  */
-export function isAdministeredOverSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
+export function hasAdminSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
   const startedWith = readIfFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
   return /^unixsocket /m.test(startedWith) || !/^port \d+$/m.test(startedWith)
 }
 
 /** Whether the Redis of this server listens for TLS only: what it was started with, or has written since. */
-export function speaksOnlyTls({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
+export function isRedisTlsOnly({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
   return /^port 0$/m.test(readIfFile(redisConfig) ?? '')
 }

@@ -12,7 +12,7 @@ interface Login {
 /** Where a Redis or a Sentinel listens: on the network, or on a unix socket. */
 type Place = { readonly host: string; readonly port: number } | { readonly path: string }
 
-export type Target = Place & Terms
+export type RedisConnectOptions = Place & Terms
 
 interface Terms {
   /** Without it the connection is the network's unauthenticated user. */
@@ -22,7 +22,7 @@ interface Terms {
   /**
    * Over TLS: throws a sentence if what was shown in the handshake is not the server's; nothing is sent then.
    */
-  readonly judge?: (socket: TLSSocket) => void
+  readonly verifyCertificate?: (socket: TLSSocket) => void
   /** Milliseconds until connecting is given up, and after it the handshake of TLS. */
   readonly connectMs?: number
   /** Milliseconds until the answer to a command is given up, and with it the connection. */
@@ -35,7 +35,7 @@ interface Terms {
  * master, and its Sentinel mode left clients dead in 5-6 of 20 kills (measured). Resolves once connected and
  * logged in; rejects with one sentence. Any error later ends the connection, and every command on it rejects.
  */
-export async function connect(target: Target): Promise<Redis> {
+export async function connectRedis(target: RedisConnectOptions): Promise<Redis> {
   const connectMs = target.connectMs ?? 500
   const commandMs = target.commandMs ?? 800
   const place = 'path' in target ? target.path : `${target.host}:${target.port}`
@@ -72,7 +72,7 @@ export async function connect(target: Target): Promise<Redis> {
     redis.disconnect()
     const why = reason ?? (error as Error)
     const said = why instanceof Misjudged ? `: ${why.message}` : ` ${connectionProblem(why)}`
-    throw new NotConnected(`${place}${said}`, { cause: why })
+    throw new RedisConnectError(`${place}${said}`, { cause: why })
   }
 }
 
@@ -100,21 +100,24 @@ function inWords(
 const HANDSHAKE_MS = 800
 
 /** How ioredis is made to connect in a VRF or over TLS; it has no say in it otherwise. */
-function connectorOf(target: Target, connectMs: number): { Connector?: ReturnType<typeof connectorWith> } {
+function connectorOf(
+  target: RedisConnectOptions,
+  connectMs: number,
+): { Connector?: ReturnType<typeof connectorWith> } {
   if ('path' in target) return {}
-  const { vrf, judge, host, port } = target
+  const { vrf, verifyCertificate, host, port } = target
   const open = async (): Promise<Socket> => {
-    if (!judge) return connectIn(vrf!, { host, port })
+    if (!verifyCertificate) return connectIn(vrf!, { host, port })
     const socket = await secured({ host, port }, { vrf, connectMs, handshakeMs: HANDSHAKE_MS })
     try {
-      judge(socket)
+      verifyCertificate(socket)
     } catch (error) {
       socket.destroy()
       throw new Misjudged((error as Error).message)
     }
     return socket
   }
-  return judge || vrf !== undefined ? { Connector: connectorWith(open) } : {}
+  return verifyCertificate || vrf !== undefined ? { Connector: connectorWith(open) } : {}
 }
 
 function connectorWith(open: () => Promise<Socket>) {
@@ -142,7 +145,7 @@ function connectorWith(open: () => Promise<Socket>) {
 class Misjudged extends Error {}
 
 /** There is no connection to a Redis; the message has its place and why. */
-export class NotConnected extends Error {
+export class RedisConnectError extends Error {
   /** Whether it is because no Redis runs there. */
   get isNotRunning(): boolean {
     return isRefused(this.cause as Error)
@@ -159,7 +162,7 @@ const HANG_UPS = 2
  * of its connections (CLIENT KILL TYPE normal), and that Redis answers again at once.
  * @param attempt changes nothing, and connects where it has no connection
  */
-export async function despiteHangUps<T>(attempt: () => Promise<T>): Promise<T> {
+export async function retryOnDisconnect<T>(attempt: () => Promise<T>): Promise<T> {
   for (let hangUps = 0; ; hangUps++) {
     try {
       return await attempt()
@@ -171,7 +174,7 @@ export async function despiteHangUps<T>(attempt: () => Promise<T>): Promise<T> {
 
 /** Whether a command, or the log-in, failed because its connection ended. */
 function isHungUp(error: Error & { code?: string }): boolean {
-  if (error instanceof NotConnected) return isHungUp(error.cause as Error)
+  if (error instanceof RedisConnectError) return isHungUp(error.cause as Error)
   const { code, message } = error
   return code === 'ECONNRESET' || code === 'EPIPE' || /^Connection is closed|^Stream isn't/.test(message)
 }

@@ -2,14 +2,14 @@
 export const REDIS_PORT = 6379
 export const SENTINEL_PORT = 26379
 /** The same over TLS: a step beside them, so that an agent which is told another port finds it, too. */
-export const tlsPortBeside = (port: number) => port + 1
-export const MASTER_NAME = 'netq'
+export const toTlsPort = (port: number) => port + 1
+export const SENTINEL_MASTER_NAME = 'netq'
 /** The network's own user is Redis' `default`, without a password. */
 /** Whoever administers the Redis and the Sentinel of this server: cts-auth, over their unix sockets. */
-export const ADMIN = 'netq-local'
+export const ADMIN_USER = 'netq-local'
 /** The administrator of build f0105f5, with one password for the whole cluster, over the network. */
-export const FORMER_ADMIN = 'netq-admin'
-export const READER = 'netq-reader'
-export const REPLICA = 'netq-replica'
-export const SENTINEL = 'netq-sentinel'
-export const NOTIFIER = 'netq-notifier'
+export const LEGACY_ADMIN_USER = 'netq-admin'
+export const READER_USER = 'netq-reader'
+export const REPLICA_USER = 'netq-replica'
+export const SENTINEL_USER = 'netq-sentinel'
+export const NOTIFIER_USER = 'netq-notifier'

@@ -16,7 +16,7 @@ import prelude from '../lua/prelude.lua'
 import restore from '../lua/restore.lua'
 import tokens from '../lua/settings.lua'
 import openTable from '../lua/table-state.lua'
-import { FORMAT } from './keys.ts'
+import { STORE_FORMAT_VERSION } from './keys.ts'
 
 /** One chunk to Lua: each part sees the locals of those before it. */
 const PARTS = [
@@ -25,13 +25,13 @@ const PARTS = [
 ]
 
 /** The library's text for this cluster. */
-export function librarySource(prefix: string): string {
+export function buildLuaLibrary(prefix: string): string {
   const told = tables.filter(({ happening }) => happening).map(({ name }) => `['${name}'] = true`)
   const named = tables.map(({ name }) => `'${name}'`)
   return PARTS.join('\n')
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
-    .replace('@FORMAT@', FORMAT)
+    .replace('@FORMAT@', STORE_FORMAT_VERSION)
     .replace('@TOLD@', told.join(', '))
     .replace('@TABLES@', named.join(', '))
 }
@@ -42,8 +42,8 @@ export function librarySource(prefix: string): string {
  * again.
  * @returns whether it had to be loaded
  */
-export async function loadLibrary(admin: Redis, prefix: string): Promise<boolean> {
-  const wanted = librarySource(prefix)
+export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<boolean> {
+  const wanted = buildLuaLibrary(prefix)
   const [known] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
   if (known && digest(String(known[known.indexOf('library_code') + 1])) === digest(wanted)) return false
   // A store that is full refuses FUNCTION LOAD, and only the library makes room in it. All three are sent at

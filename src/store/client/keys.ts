@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
 /** How the keys are laid out; lua/cluster.lua writes it into the store. */
-export const FORMAT = String(FORMAT_VERSIONS.store)
+export const STORE_FORMAT_VERSION = String(FORMAT_VERSIONS.store)
 
 /** Throws NewerFormatError for the field `format` of a store that a later release has written. */
 export function requireSupportedStore(format: string | null | undefined): void {
@@ -14,7 +14,7 @@ export function requireSupportedStore(format: string | null | undefined): void {
  * list and what is in them.
  * @param prefix the cluster's secret key prefix (see config/secrets.ts)
  */
-export function keysUnder(prefix: string) {
+export function buildStoreKeys(prefix: string) {
   return {
     hosts: `${prefix}d:hosts`,
     agent: (host: string) => `${prefix}d:agent:${host}`,
@@ -46,5 +46,5 @@ export function keysUnder(prefix: string) {
 }
 
 /** Identifies a store without revealing its secret key prefix. It changes when a server joins a cluster. */
-export const digestStore = ({ log }: { readonly log: string }): string =>
+export const computeStoreDigest = ({ log }: { readonly log: string }): string =>
   createHash('sha256').update(log).digest('hex').slice(0, 16)

@@ -1,17 +1,17 @@
 import type { Redis } from 'ioredis'
 import type { ServiceSecrets } from '../../config/secrets.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { connect, despiteHangUps } from './connection.ts'
-import { NOTIFIER, READER } from './constants.ts'
-import { keysUnder } from './keys.ts'
+import { connectRedis, retryOnDisconnect } from './connection.ts'
+import { NOTIFIER_USER, READER_USER } from './constants.ts'
+import { buildStoreKeys } from './keys.ts'
 
 /**
  * A connection that was open when it was given out, and the keys of the cluster whose secrets it was opened
  * with.
  */
-export interface Opened {
+export interface StoreHandle {
   readonly redis: Redis
-  readonly keys: ReturnType<typeof keysUnder>
+  readonly keys: ReturnType<typeof buildStoreKeys>
 }
 
 /**
@@ -19,7 +19,7 @@ export interface Opened {
  * again once it has ended or the secrets have changed, as when this server joins a cluster. All who ask while
  * it is being opened get that one.
  */
-export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
+export class LocalRedisConnection<S extends { readonly prefix: string } = ServiceSecrets> {
   private readonly secrets: () => S
   private readonly open: (secrets: S) => Promise<Redis>
   private attempt: Attempt | undefined
@@ -36,7 +36,7 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
   }
 
   /** Rejects with one sentence if Redis does not answer. */
-  async get(): Promise<Opened> {
+  async get(): Promise<StoreHandle> {
     if (this.closed) throw new Error(CLOSED)
     const secrets = this.secrets()
     if (this.attempt?.over || this.attempt?.prefix !== secrets.prefix) this.drop()
@@ -45,8 +45,8 @@ export class OwnRedis<S extends { readonly prefix: string } = ServiceSecrets> {
   }
 
   /** What `reading` finds, also through a change of role: see `despiteHangUps`. */
-  read<T>(reading: (opened: Opened) => Promise<T>): Promise<T> {
-    return despiteHangUps(() => this.get().then(reading))
+  read<T>(reading: (opened: StoreHandle) => Promise<T>): Promise<T> {
+    return retryOnDisconnect(() => this.get().then(reading))
   }
 
   /**
@@ -71,7 +71,7 @@ const CLOSED = 'the connection to Redis was closed by this process'
 
 class Attempt {
   readonly prefix: string
-  readonly opened: Promise<Opened>
+  readonly opened: Promise<StoreHandle>
   private redis: Redis | undefined
   private failed = false
   private givenUp = false
@@ -93,10 +93,10 @@ class Attempt {
     this.redis?.disconnect()
   }
 
-  private async finish(opening: Promise<Redis>): Promise<Opened> {
+  private async finish(opening: Promise<Redis>): Promise<StoreHandle> {
     try {
       this.redis = await opening
-      if (!this.givenUp) return { redis: this.redis, keys: keysUnder(this.prefix) }
+      if (!this.givenUp) return { redis: this.redis, keys: buildStoreKeys(this.prefix) }
       this.redis.disconnect()
       throw new Error(CLOSED)
     } catch (error) {
@@ -107,7 +107,7 @@ class Attempt {
 }
 
 /** Where a service finds the Redis of its server, and how long it waits for it. */
-export interface Service {
+export interface LocalRedisOptions {
   readonly paths: Pick<Paths, 'redisSocket'>
   /** Those of now (see `serviceSecrets` in config/secrets.ts). */
   readonly secrets: () => ServiceSecrets
@@ -116,21 +116,21 @@ export interface Service {
   readonly commandMs: number
 }
 
-type Place = Omit<Service, 'secrets'>
+type Place = Omit<LocalRedisOptions, 'secrets'>
 
 /** The Redis of this server for who reads it. */
-export function redisForReader({ secrets, ...service }: Service): OwnRedis {
-  return new OwnRedis(secrets, ({ reader }) => openAsReader(service, reader))
+export function createReaderConnection({ secrets, ...service }: LocalRedisOptions): LocalRedisConnection {
+  return new LocalRedisConnection(secrets, ({ reader }) => connectAsReader(service, reader))
 }
 
 /** One connection for who reads once; the caller disconnects it. Rejects with one sentence. */
-export function openAsReader(service: Place, password: string): Promise<Redis> {
-  return logIn(service, READER, password)
+export function connectAsReader(service: Place, password: string): Promise<Redis> {
+  return logIn(service, READER_USER, password)
 }
 
 /** The Redis of this server for the notifier. */
-export function redisForNotifier({ secrets, ...service }: Service): OwnRedis {
-  return new OwnRedis(secrets, ({ notifier }) => logIn(service, NOTIFIER, notifier))
+export function createNotifierConnection({ secrets, ...service }: LocalRedisOptions): LocalRedisConnection {
+  return new LocalRedisConnection(secrets, ({ notifier }) => logIn(service, NOTIFIER_USER, notifier))
 }
 
 /**
@@ -138,5 +138,5 @@ export function redisForNotifier({ secrets, ...service }: Service): OwnRedis {
  * whether it speaks TLS, which has the log-ins of replication and is hidden from the services.
  */
 function logIn({ paths, ...limits }: Place, username: string, password: string): Promise<Redis> {
-  return connect({ path: paths.redisSocket, login: { username, password }, ...limits })
+  return connectRedis({ path: paths.redisSocket, login: { username, password }, ...limits })
 }

@@ -6,7 +6,7 @@ const LETTERS = 4 * 2 ** 20
  * million letters: 500 of those are more than Redis gives out, and nobody would get past them. So the next
  * portion follows from the last, and what could not be read is tried in smaller parts.
  */
-export class Portion {
+export class AdaptivePageSize {
   private readonly most: number
   private next: number
 
@@ -19,13 +19,13 @@ export class Portion {
   async read<T>(
     read: (count: number) => Promise<readonly T[]>,
     lettersOf: (entry: T) => number,
-  ): Promise<{ readonly entries: readonly T[]; readonly isAll: boolean }> {
+  ): Promise<{ readonly entries: readonly T[]; readonly isLastPage: boolean }> {
     const count = this.next
     this.next = Math.ceil(count / 8)
     const entries = await read(count)
     const letters = entries.reduce((sum, entry) => sum + lettersOf(entry), 1)
     const fitting = Math.ceil(((entries.length + 1) * LETTERS) / letters)
     this.next = Math.min(this.most, 2 * count, fitting)
-    return { entries, isAll: entries.length < count }
+    return { entries, isLastPage: entries.length < count }
   }
 }

@@ -7,13 +7,13 @@
  * The master marks its copy every second; a mark older than this says that it does not, or does not arrive;
  * ms.
  */
-export const MARK_STALE_MS = 5000
+export const MASTER_HEARTBEAT_STALE_MS = 5000
 
 /**
  * A replica that the master has not heard for longer does not count for a write (min-replicas-max-lag), in
  * seconds.
  */
-export const MAX_LAG_S = 3
+export const MAX_REPLICA_LAG_S = 3
 
 /**
  * Of the replicas that a master names, those that it hears, as it counts them before a write itself. A
@@ -21,6 +21,6 @@ export const MAX_LAG_S = 3
  * (repl-timeout).
  * @param replicas `lag`: seconds since the master heard the replica
  */
-export function heardReplicas<R extends { readonly lag: number }>(replicas: readonly R[]): R[] {
-  return replicas.filter(({ lag }) => lag <= MAX_LAG_S)
+export function filterResponsiveReplicas<R extends { readonly lag: number }>(replicas: readonly R[]): R[] {
+  return replicas.filter(({ lag }) => lag <= MAX_REPLICA_LAG_S)
 }

@@ -5,7 +5,7 @@ export interface StoredRole {
   readonly since: number
 }
 
-export function roleIn(text: string): StoredRole {
+export function parseStoredRole(text: string): StoredRole {
   const [role = '', since] = text.split(' ')
   return { role, since: Number(since) }
 }

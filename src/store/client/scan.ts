@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { Portion } from './page-size.ts'
+import { AdaptivePageSize } from './page-size.ts'
 
 /**
  * Rows asked for at a time: Redis answers nobody else meanwhile, its Sentinels and its replicas neither.
@@ -13,8 +13,8 @@ const FIRST = 4
  * The fields of a hash with their values, in portions, so that Redis answers others in between. What is there
  * from beginning to end comes once.
  */
-export async function* scanned(redis: Redis, key: string): AsyncGenerator<readonly [string, string]> {
-  const portion = new Portion(ROWS_AT_ONCE, FIRST)
+export async function* scanHash(redis: Redis, key: string): AsyncGenerator<readonly [string, string]> {
+  const portion = new AdaptivePageSize(ROWS_AT_ONCE, FIRST)
   // One that grows or shrinks meanwhile is told of twice.
   const seen = new Set<string>()
   let cursor = '0'

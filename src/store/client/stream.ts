@@ -1,9 +1,9 @@
 import type { RawEntry } from '../../model/protocol/batch.ts'
 import { RedisInfo } from './info.ts'
-import type { Opened } from './local-connection.ts'
+import type { StoreHandle } from './local-connection.ts'
 
 /** A part of one of the store's streams, as this server's copy has it. */
-export interface StreamPart {
+export interface RedisStreamPage {
   /**
    * Changes with every promotion of a master; the numbers of entries are one line only within one of them.
    */
@@ -13,19 +13,19 @@ export interface StreamPart {
    * The oldest entry that is left, or the newest of those that are gone if none is; undefined while nothing
    * was ever taken out of it.
    */
-  readonly reachesBackTo?: string
+  readonly oldestRetainedId?: string
 }
 
 /**
  * At most `count` entries from `start` on, in order: an id, or `(` and an id for what follows it. Rejects if
  * Redis does not answer.
  */
-export async function readStream(
-  { redis }: Opened,
+export async function readStreamPage(
+  { redis }: StoreHandle,
   key: string,
   start: string,
   count: number,
-): Promise<StreamPart> {
+): Promise<RedisStreamPage> {
   const pipeline = redis.pipeline()
   // In this order: what is read belongs to this replication id or a later one, and what was taken out before
   // the entries were read is seen to be gone.
@@ -40,7 +40,7 @@ export async function readStream(
   return {
     replid: new RedisInfo(info).text('master_replid') ?? '',
     entries: entries as RawEntry[],
-    ...(back === undefined ? {} : { reachesBackTo: back }),
+    ...(back === undefined ? {} : { oldestRetainedId: back }),
   }
 }
 

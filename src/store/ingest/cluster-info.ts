@@ -2,11 +2,11 @@ import { isIPv4 } from 'node:net'
 import { checked } from '../../model/protocol/primitives.ts'
 import { type FunctionAnswer, functionAnswer } from '../../model/protocol/store.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
-import type { Dialled } from './dial.ts'
+import type { DialedConnection } from './dial.ts'
 
 /** What the store said last: the agent's mark, and where the cluster's servers are. */
-export interface Standing {
-  readonly mark: number
+export interface ClusterInfo {
+  readonly lastAppliedSeq: number
   /** The cluster's servers in order; empty while the store belongs to no cluster yet (HA off). */
   readonly servers: readonly string[]
   readonly clusterId: string
@@ -16,19 +16,19 @@ export interface Standing {
    */
   readonly certificates?: ReadonlyMap<string, string>
   /** The clusters that this store was of before HA was turned off, and on again; not said with a batch. */
-  readonly former?: readonly string[]
+  readonly previousClusterIds?: readonly string[]
 }
 
-export const standingOf = ([, mark, servers, clusterId]: FunctionAnswer): Standing => ({
-  mark,
+export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionAnswer): ClusterInfo => ({
+  lastAppliedSeq: mark,
   servers,
   clusterId,
 })
 
 /** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
-export function vouched(answer: FunctionAnswer, secure: boolean): Standing {
+export function parseClusterInfoWithPins(answer: FunctionAnswer, secure: boolean): ClusterInfo {
   const [, , , , , said, former = ''] = answer
-  const known = { ...standingOf(answer), former: former.split(' ') }
+  const known = { ...parseClusterInfo(answer), former: former.split(' ') }
   return secure && said ? { ...known, certificates: certificatesIn(said) } : known
 }
 
@@ -36,9 +36,12 @@ export function vouched(answer: FunctionAnswer, secure: boolean): Standing {
  * What a server has of its cluster, replica or master, without a word of any agent. Rejects where it does not
  * say: build f0105f5 cannot.
  */
-export async function standingAt({ redis, secure }: Dialled): Promise<Standing> {
+export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const reply = await redis.call('FCALL', 'netq_vouched', '0')
-  return vouched(checked(functionAnswer, reply, 'it answered what no telemetry server answers'), secure)
+  return parseClusterInfoWithPins(
+    checked(functionAnswer, reply, 'it answered what no telemetry server answers'),
+    secure,
+  )
 }
 
 /** `<address> <fingerprint> <address> <fingerprint> ...`; anything else is no certificate. */

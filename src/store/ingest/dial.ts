@@ -3,26 +3,26 @@ import type { Redis } from 'ioredis'
 import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
 import { sentenceOf } from '../../platform/log.ts'
 import { signerOn } from '../../platform/net/tls-connect.ts'
-import { connect, despiteHangUps } from '../client/connection.ts'
-import { tlsPortBeside } from '../client/constants.ts'
+import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
+import { toTlsPort } from '../client/constants.ts'
 
 /** The servers' certificates as an agent knows them. */
-export interface KnownCertificates {
-  knows(address: string): boolean
+export interface ServerPinStore {
+  isPinned(address: string): boolean
   /**
    * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
    * known from now on.
    */
-  check(address: string, fingerprint: string | undefined): void
+  verifyOrPin(address: string, fingerprint: string | undefined): void
 }
 
 /** A connection to a server, and whether it is over TLS, with the certificate by which it is known. */
-export interface Dialled {
+export interface DialedConnection {
   readonly redis: Redis
   readonly secure: boolean
 }
 
-export type Dial = (to: { readonly host: string; readonly port: number }) => Promise<Dialled>
+export type Dialer = (to: { readonly host: string; readonly port: number }) => Promise<DialedConnection>
 
 /** How long a search waits for a connection and for the answer to a question, in milliseconds. */
 const LIMITS = { connectMs: 300, commandMs: 800 }
@@ -35,7 +35,10 @@ const SILENT_MS = 60_000
 const LATE_TIMES = 3
 
 /** In clear text: for who is no agent. */
-export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, ...LIMITS }), secure: false })
+export const dialPlaintext: Dialer = async (to) => ({
+  redis: await connectRedis({ ...to, ...LIMITS }),
+  secure: false,
+})
 
 /**
  * As an agent: over TLS wherever it is offered. A server that was ever known by its certificate is spoken
@@ -46,21 +49,21 @@ export const dialInClear: Dial = async (to) => ({ redis: await connect({ ...to, 
  * @param redisPort where the Redis of the servers is in clear text
  * @param vrf the VRF in which the servers are; the default one if left out
  */
-export function dialAsAgent(
-  known: KnownCertificates,
+export function createAgentDialer(
+  known: ServerPinStore,
   redisPort: number,
   vrf: string | undefined,
   timeouts = LIMITS,
-): Dial {
+): Dialer {
   const way = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
   const silentUntil = new Map<string, number>()
   const timesLate = new Map<string, number>()
-  const secure = async (host: string, port: number): Promise<Dialled> => {
-    const judge = (socket: TLSSocket) => known.check(host, voucherOf(socket))
-    return { redis: await connect({ host, port, judge, ...way }), secure: true }
+  const secure = async (host: string, port: number): Promise<DialedConnection> => {
+    const judge = (socket: TLSSocket) => known.verifyOrPin(host, getSignerFingerprint(socket))
+    return { redis: await connectRedis({ host, port, verifyCertificate: judge, ...way }), secure: true }
   }
-  const clear = async (host: string, port: number): Promise<Dialled> => {
-    const redis = await connect({ host, port, ...way })
+  const clear = async (host: string, port: number): Promise<DialedConnection> => {
+    const redis = await connectRedis({ host, port, ...way })
     try {
       // Who speaks TLS only takes the connection, and ends it at the first word.
       await redis.ping()
@@ -77,15 +80,15 @@ export function dialAsAgent(
     const place = `${host}:${port}`
     // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
     // then cost 0.8 s, in a fifth of all failovers (measured).
-    const beside = () => despiteHangUps(() => secure(host, tlsPortBeside(port)))
+    const beside = () => retryOnDisconnect(() => secure(host, toTlsPort(port)))
     const instead = () => secure(host, port)
-    if (known.knows(host)) return orAtOnce(beside, instead)
+    if (known.isPinned(host)) return orAtOnce(beside, instead)
     const begun = performance.now()
     const tries = port === redisPort && begun >= (silentUntil.get(place) ?? 0)
     try {
       if (tries) return await beside()
     } catch (error) {
-      if (known.knows(host)) throw error
+      if (known.isPinned(host)) throw error
       // Refused at once, it costs nothing to ask the next time, too.
       if (performance.now() - begun >= LIMITS.connectMs) {
         timesLate.set(place, (timesLate.get(place) ?? 0) + 1)
@@ -98,12 +101,12 @@ export function dialAsAgent(
 }
 
 /** Whether the Redis of a server speaks TLS now; it is known by its certificate then. Never rejects. */
-export async function offersTls(
-  known: KnownCertificates,
-  to: Parameters<Dial>[0],
+export async function probeTlsSupport(
+  known: ServerPinStore,
+  to: Parameters<Dialer>[0],
   vrf: string | undefined,
 ): Promise<boolean> {
-  const dialled = await dialAsAgent(known, to.port, vrf)(to).catch(() => undefined)
+  const dialled = await createAgentDialer(known, to.port, vrf)(to).catch(() => undefined)
   dialled?.redis.disconnect()
   return dialled?.secure === true
 }
@@ -128,7 +131,7 @@ async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): P
  * The fingerprint of the server whose word this certificate has: the one that its operator sees, and that
  * 9001 shows. Throws a sentence if it is none of a telemetry server.
  */
-export function voucherOf(socket: TLSSocket): string {
+export function getSignerFingerprint(socket: TLSSocket): string {
   const signer = signerOn(socket, STORE_SUBJECT)
   if (signer !== undefined) return signer
   throw new Error('its certificate is none of a telemetry server')

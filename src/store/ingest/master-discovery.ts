@@ -3,16 +3,16 @@ import type { Redis } from 'ioredis'
 import { checked } from '../../model/protocol/primitives.ts'
 import { masterAnswer, roleAnswer } from '../../model/protocol/store.ts'
 import { sentenceOf } from '../../platform/log.ts'
-import { MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
-import { type Dial, type Dialled, dialInClear } from './dial.ts'
+import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
+import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
 
 /** What was learned of servers, by address: a sentence without a full stop, and when (ms since the epoch). */
-export type Tries = Readonly<Record<string, { readonly why: string; readonly at: number }>>
+export type DiscoveryAttempts = Readonly<Record<string, { readonly why: string; readonly at: number }>>
 
 /** No master was found; `tried` says of each server why. */
-export class NoMaster extends Error {
-  readonly tried: Tries
-  constructor(tried: Tries) {
+export class MasterNotFoundError extends Error {
+  readonly tried: DiscoveryAttempts
+  constructor(tried: DiscoveryAttempts) {
     super(
       Object.entries(tried)
         .map(([ip, { why }]) => `${ip}: ${why}`)
@@ -35,18 +35,18 @@ class Learned {
   }
 }
 
-export interface Found {
+export interface MasterConnection {
   readonly ip: string
   readonly redis: Redis
   /** Over TLS, with the certificate by which the server is known. */
   readonly secure: boolean
   /** What was learned of the other servers on the way, e.g. that they do not answer. */
-  readonly tried: Tries
+  readonly tried: DiscoveryAttempts
 }
 
 /** What a server answered when it was asked for its role: that it is the master, or what else. */
 interface Answer {
-  readonly master?: Omit<Found, 'tried'>
+  readonly master?: Omit<MasterConnection, 'tried'>
   readonly why?: string
   /** Whom a replica follows, if that is one of the servers. */
   readonly follows?: string | undefined
@@ -68,9 +68,9 @@ const PATIENCE_MS = 100
 export class MasterFinder {
   private readonly servers: readonly string[]
   private readonly port: number
-  private readonly dial: Dial
+  private readonly dial: Dialer
   private readonly mayBeAlone: () => boolean
-  private readonly connections = new Map<string, Promise<Dialled>>()
+  private readonly connections = new Map<string, Promise<DialedConnection>>()
   /** Those that were asked for their role and have not answered yet, by address: the next search goes on. */
   private readonly asked = new Map<string, Promise<Answer>>()
 
@@ -83,7 +83,7 @@ export class MasterFinder {
   constructor(
     servers: readonly string[],
     port: number,
-    dial: Dial = dialInClear,
+    dial: Dialer = dialPlaintext,
     mayBeAlone: () => boolean = () => false,
   ) {
     this.servers = servers
@@ -93,7 +93,7 @@ export class MasterFinder {
   }
 
   /** One attempt. Rejects with NoMaster. */
-  async find(): Promise<Found> {
+  async find(): Promise<MasterConnection> {
     const learned = new Learned()
     const { ip, silent } = await this.agreedMaster(learned)
     const named = ip ?? this.only(silent)
@@ -103,7 +103,7 @@ export class MasterFinder {
       first.master ??
       (await this.askRole(first.follows, learned, silent)).master ??
       (silent ? undefined : await this.promoted(named))
-    if (!master) throw new NoMaster(learned.tries)
+    if (!master) throw new MasterNotFoundError(learned.tries)
     this.close(master.redis)
     learned.forget(master.ip)
     return { ...master, tried: learned.tries }
@@ -113,7 +113,9 @@ export class MasterFinder {
    * What the Sentinels of the other servers say now, for operators, and whether all of them name this master.
    * Never rejects, ends within 1.1 s, and keeps no connection.
    */
-  async others(master: string): Promise<{ readonly tried: Tries; readonly agree: boolean }> {
+  async checkOtherSentinels(
+    master: string,
+  ): Promise<{ readonly tried: DiscoveryAttempts; readonly agree: boolean }> {
     const learned = new Learned()
     const others = this.servers.filter((server) => server !== master)
     const named = await Promise.all(others.map((server) => this.askSentinel(server, learned)))
@@ -210,7 +212,7 @@ export class MasterFinder {
 
   /** Whom the Sentinel of this server names; that, or why it does not answer, is noted. */
   private async askSentinel(server: string, learned: Learned): Promise<string | undefined> {
-    const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', MASTER_NAME] as const
+    const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
       const { reply } = await this.ask(server, SENTINEL_PORT, ...question)
       if (!reply) throw new Error(`${server}:${SENTINEL_PORT} watches no master`)
@@ -234,7 +236,7 @@ export class MasterFinder {
     server: string,
     port: number,
     ...[name, ...args]: [string, ...string[]]
-  ): Promise<Dialled & { reply: unknown }> {
+  ): Promise<DialedConnection & { reply: unknown }> {
     const key = `${server}:${port}`
     const opening = this.connections.get(key) ?? this.dial({ host: server, port })
     this.connections.set(key, opening)
@@ -256,7 +258,7 @@ export class MasterFinder {
   }
 }
 
-function disconnect(opening: Promise<Dialled>): void {
+function disconnect(opening: Promise<DialedConnection>): void {
   opening.then(
     ({ redis }) => redis.disconnect(),
     () => {},

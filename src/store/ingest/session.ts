@@ -7,10 +7,10 @@ import { checked } from '../../model/protocol/primitives.ts'
 import { type FunctionAnswer, functionAnswer, parseStoreProtocol } from '../../model/protocol/store.ts'
 import { PROTOCOL } from '../../model/protocol/version.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
-import { type Standing, standingOf, vouched } from './cluster-info.ts'
+import { type ClusterInfo, parseClusterInfo, parseClusterInfoWithPins } from './cluster-info.ts'
 
 /** The store will never take this batch; `reason` says why. Nothing of it was applied. */
-export class BatchRefused extends Error {
+export class BatchRejectedError extends Error {
   readonly seq: number
   readonly reason: string
   constructor(seq: number, reason: string) {
@@ -21,13 +21,13 @@ export class BatchRefused extends Error {
 }
 
 /** A backup is being restored there: it takes a while, and asking at once again is of no use. */
-export class Restoring extends Error {}
+export class RestoreInProgressError extends Error {}
 
 /**
  * The store takes nothing of this agent now, and says when to try again, on the same connection. Nothing that
  * was sent with this call was applied.
  */
-export class NotNow extends Error {
+export class RetryLaterError extends Error {
   readonly waitMs: number
   constructor(sentence: string, waitMs: number) {
     super(sentence)
@@ -36,13 +36,13 @@ export class NotNow extends Error {
 }
 
 /** Another agent has this host name. */
-export class NameTaken extends Error {}
+export class HostnameConflictError extends Error {}
 
 /** An operator has to let this agent have its host name. */
-export class NotAdmitted extends NameTaken {}
+export class ApprovalRequiredError extends HostnameConflictError {}
 
 /** What an agent presents to be let in (agent/identity/secret.ts). */
-export interface Credentials {
+export interface AgentCredentials {
   readonly secret?: string | undefined
   /** Where new hosts are let in with a token. */
   readonly token?: string | undefined
@@ -64,7 +64,7 @@ const AWAY_MS = 60_000
  * NameTaken, means that it is over: close it, find the master again, say hello, and go on from the mark that
  * it answers.
  */
-export class Session {
+export class IngestSession {
   readonly ip: string
   private readonly redis: Redis
   private readonly secure: boolean
@@ -89,13 +89,13 @@ export class Session {
    * itself a write, so that the WAIT behind it on the same connection covers what came before (a WAIT as a
    * connection's first command returned 2 at once for an unreplicated write, measured).
    */
-  async hello(now: number, { secret, token }: Credentials = {}): Promise<Standing> {
+  async hello(now: number, { secret, token }: AgentCredentials = {}): Promise<ClusterInfo> {
     // Redis tells its functions nothing of a connection: where the agent is, it says itself.
     const presented = secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
     const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...presented]
     const [reply] = await this.run([hello])
     const answer = answerIn(reply)
-    const standing = vouched(answer, this.secure)
+    const standing = parseClusterInfoWithPins(answer, this.secure)
     this.protocol = parseStoreProtocol(answer)
     this.highAvailability = standing.servers.length > 1
     if (this.highAvailability) this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
@@ -109,22 +109,22 @@ export class Session {
    * @param batches at least one
    * @param resentUpTo batches up to this number were sent before, on another connection
    */
-  async push(batches: readonly Batch[], resentUpTo: number): Promise<Standing> {
+  async push(batches: readonly Batch[], resentUpTo: number): Promise<ClusterInfo> {
     const calls =
       this.protocol >= PROTOCOL.localAdministration
         ? [this.callFor(batches, resentUpTo)]
         : batches.map((batch) => this.callForOne(batch, resentUpTo))
     const replies = await this.run(calls, this.highAvailability ? 1 : 0)
     const replicas = this.highAvailability ? Number(replies.pop()) : 0
-    let standing: Standing | undefined
+    let standing: ClusterInfo | undefined
     for (const [i, reply] of replies.entries()) {
       const answer = answerIn(reply, batches[i])
       if (answer[0] === 'REFUSED') throw refusalOf(answer, batches)
-      standing = standingOf(answer)
+      standing = parseClusterInfo(answer)
       if (answer[0] === 'GAP') {
-        const { mark } = standing
+        const { lastAppliedSeq } = standing
         throw new Error(
-          `batch ${batches.find(({ seq }) => seq > mark)?.seq} does not follow the store's mark ${mark}`,
+          `batch ${batches.find(({ seq }) => seq > lastAppliedSeq)?.seq} does not follow the store's mark ${lastAppliedSeq}`,
         )
       }
     }
@@ -137,9 +137,9 @@ export class Session {
   }
 
   /** "I live", with what the agent says of itself. */
-  async beat(now: number, info: AgentInfo): Promise<Standing> {
+  async sendHeartbeat(now: number, info: AgentInfo): Promise<ClusterInfo> {
     const [reply] = await this.run([['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]])
-    const standing = vouched(answerIn(reply), this.secure)
+    const standing = parseClusterInfoWithPins(answerIn(reply), this.secure)
     // The cluster may have been formed since the hello: what comes from now on has to be confirmed.
     this.highAvailability ||= standing.servers.length > 1
     return standing
@@ -149,7 +149,7 @@ export class Session {
    * Whether everything that was sent so far is known to be on two replicas. It waits for nothing, and has
    * nobody asked: the replicas say each second how far they are, and whenever anybody waits.
    */
-  async onTwoReplicas(): Promise<boolean> {
+  async isOnTwoReplicas(): Promise<boolean> {
     return this.highAvailability && Number(await this.redis.call('WAIT', 0, 1)) >= 2
   }
 
@@ -158,7 +158,7 @@ export class Session {
   }
 
   /** Resolves when the connection has ended, by whatever cause. */
-  ended(): Promise<void> {
+  waitForClose(): Promise<void> {
     if (this.redis.status === 'end') return Promise.resolve()
     return new Promise((resolve) => this.redis.once('end', () => resolve()))
   }
@@ -202,13 +202,17 @@ function answerIn(reply: unknown, one?: Batch): FunctionAnswer {
   if (!(reply instanceof Error))
     return checked(functionAnswer, reply, 'it answered what no telemetry server answers')
   const { message } = reply
-  if (one && /REFUSED/.test(message)) throw new BatchRefused(one.seq, message.replace(/^.*REFUSED /, ''))
-  if (/NAMEINUSE|FOREIGN/.test(message)) throw new NameTaken(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
-  if (/^NOTADMITTED /.test(message)) throw new NotAdmitted(message.replace('NOTADMITTED ', ''))
-  if (/^RESTORING /.test(message)) throw new Restoring(message.replace('RESTORING ', ''))
+  if (one && /REFUSED/.test(message))
+    throw new BatchRejectedError(one.seq, message.replace(/^.*REFUSED /, ''))
+  if (/NAMEINUSE|FOREIGN/.test(message))
+    throw new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
+  if (/^NOTADMITTED /.test(message)) throw new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
+  if (/^RESTORING /.test(message)) throw new RestoreInProgressError(message.replace('RESTORING ', ''))
   const [, code, limit, wait] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
-  if (code !== undefined) throw new NotNow(limitedWords(code, Number(limit)), Math.min(Number(wait), AWAY_MS))
-  if (message.startsWith('OOM')) throw new NotNow('the master takes no rows now: its memory is full', FULL_MS)
+  if (code !== undefined)
+    throw new RetryLaterError(limitedWords(code, Number(limit)), Math.min(Number(wait), AWAY_MS))
+  if (message.startsWith('OOM'))
+    throw new RetryLaterError('the master takes no rows now: its memory is full', FULL_MS)
   throw new Error(refusalWords(message))
 }
 
@@ -216,7 +220,7 @@ function answerIn(reply: unknown, one?: Batch): FunctionAnswer {
 function refusalOf([, , , , , number, reason = '']: FunctionAnswer, batches: readonly Batch[]): Error {
   const refused = batches.find(({ seq }) => seq === Number(number))
   return refused
-    ? new BatchRefused(refused.seq, reason)
+    ? new BatchRejectedError(refused.seq, reason)
     : new Error('it refused a batch that it was not given')
 }
 

@@ -17,11 +17,11 @@ import type { Scheduled } from '../../model/settings/validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStore } from '../client/keys.ts'
-import type { Opened, OwnRedis } from '../client/local-connection.ts'
-import { scanned } from '../client/scan.ts'
-import { scheduledIn } from '../settings/validations.ts'
-import { HeldRows } from './row-buffer.ts'
-import { objectOf } from './stored-row.ts'
+import type { LocalRedisConnection, StoreHandle } from '../client/local-connection.ts'
+import { scanHash } from '../client/scan.ts'
+import { readValidationResults } from '../settings/validations.ts'
+import { RowBuffer } from './row-buffer.ts'
+import { parseJsonObject } from './stored-row.ts'
 
 /**
  * Commands in one pipeline: bounds what is in memory at a time without costing round trips that matter.
@@ -44,11 +44,11 @@ const RECORDS = 1000
  * is read. One reader is for one question: what it reads is of one cluster, whatever this server joins
  * meanwhile.
  */
-export class LocalReader implements StoreReader {
-  private readonly own: Pick<OwnRedis, 'get'>
-  private first: Promise<Opened> | undefined
+export class LocalStoreReader implements StoreReader {
+  private readonly own: Pick<LocalRedisConnection, 'get'>
+  private first: Promise<StoreHandle> | undefined
 
-  constructor(own: Pick<OwnRedis, 'get'>) {
+  constructor(own: Pick<LocalRedisConnection, 'get'>) {
     this.own = own
   }
 
@@ -63,7 +63,7 @@ export class LocalReader implements StoreReader {
 
   async asking(fits: (hostname: string) => boolean = () => true): Promise<Asking[]> {
     const { redis, keys } = await this.opened()
-    return askingIn(await redis.hgetall(keys.asking)).filter(({ hostname }) => fits(hostname))
+    return parsePendingAgents(await redis.hgetall(keys.asking)).filter(({ hostname }) => fits(hostname))
   }
 
   async rows(
@@ -79,14 +79,14 @@ export class LocalReader implements StoreReader {
     const sizes = await this.each<Place, number | null>(places, (pipeline, { key }) =>
       pipeline.memory('USAGE', key, 'SAMPLES', SAMPLES),
     )
-    const held = new HeldRows(tables.length, onMissing)
+    const held = new RowBuffer(tables.length, onMissing)
     for (const portion of portions(places.map((place, i) => ({ ...place, bytes: sizes[i] ?? 0 })))) {
       const [first] = portion as [Sized]
       // Who comes now has more than the one that had to give way.
-      if (held.isFull) for (const { host } of portion) held.leaveOut(host)
+      if (held.isFull) for (const { host } of portion) held.skipHost(host)
       else if (first.bytes > BYTES_AT_ONCE)
-        for await (const [key, text] of scanned(redis, first.key)) {
-          if (isWanted?.(key) !== false) held.put(first.host, first.table, storedIn(text))
+        for await (const [key, text] of scanHash(redis, first.key)) {
+          if (isWanted?.(key) !== false) held.add(first.host, first.table, storedIn(text))
           if (held.isFull) break
         }
       else {
@@ -94,10 +94,10 @@ export class LocalReader implements StoreReader {
           ? this.wanted(portion, isWanted)
           : this.each<Place, string[]>(portion, (pipeline, { key }) => pipeline.hvals(key))
         for (const [i, values] of (await texts).entries())
-          for (const text of values) held.put(portion[i]!.host, portion[i]!.table, storedIn(text))
+          for (const text of values) held.add(portion[i]!.host, portion[i]!.table, storedIn(text))
       }
     }
-    return held.of(hostnames)
+    return held.collect(hostnames)
   }
 
   async health(): Promise<StoreHealth> {
@@ -124,7 +124,7 @@ export class LocalReader implements StoreReader {
   }
 
   async validations(): Promise<Scheduled[]> {
-    return scheduledIn(await this.opened())
+    return readValidationResults(await this.opened())
   }
 
   async statsEnd(): Promise<number | undefined> {
@@ -133,7 +133,7 @@ export class LocalReader implements StoreReader {
     return entry ? timeOfEntry(entry[0]) : undefined
   }
 
-  private opened(): Promise<Opened> {
+  private opened(): Promise<StoreHandle> {
     this.first ??= this.own.get()
     return this.first
   }
@@ -207,7 +207,7 @@ function portions(places: readonly Sized[]): Sized[][] {
 }
 
 /** The list of who asks, as lua/admission.lua writes it. */
-export function askingIn(list: Readonly<Record<string, string>>): Asking[] {
+export function parsePendingAgents(list: Readonly<Record<string, string>>): Asking[] {
   const all = Object.entries(list).map(([hostname, text]) => {
     const [since, asked, , digest, address] = text.split(' ')
     return {
@@ -222,7 +222,7 @@ export function askingIn(list: Readonly<Record<string, string>>): Asking[] {
 }
 
 function agentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
-  const said = objectOf(hash.info ?? '{}') ?? {}
+  const said = parseJsonObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentInfo) => (typeof said[name] === 'number' ? said[name] : 0)
   const unreadable = unreadableIn(said.unreadable)
   const leftOut = Object.entries(said.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))

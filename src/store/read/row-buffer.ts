@@ -1,7 +1,7 @@
 import type { Stored } from '../../model/protocol/batch.ts'
 import type { OnMissing } from '../../model/queries/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { storedRow } from './stored-row.ts'
+import { parseStoredRow } from './stored-row.ts'
 
 /** Letters of the rows that are read for an answer, at most; in memory they take some eight times as much. */
 const LETTERS = 64 * 2 ** 20
@@ -17,7 +17,7 @@ interface Held {
  * of its rows: any may push a quarter of a gigabyte, and whoever asks is to be shown the others. One that is
  * asked for alone keeps what there is room for.
  */
-export class HeldRows {
+export class RowBuffer {
   private readonly tables: number
   private readonly onMissing: OnMissing
   private readonly hosts = new Map<string, Held>()
@@ -35,9 +35,9 @@ export class HeldRows {
   }
 
   /** @param table its place among those that were asked for */
-  put(hostname: string, table: number, stored: Stored): void {
+  add(hostname: string, table: number, stored: Stored): void {
     if (this.closed.has(hostname)) return
-    const row = storedRow(hostname, stored)
+    const row = parseStoredRow(hostname, stored)
     if (!row) {
       this.onMissing(hostname, 'no-row')
       return
@@ -50,12 +50,12 @@ export class HeldRows {
   }
 
   /** Its rows are not looked at, as there would be no room for them. */
-  leaveOut(hostname: string): void {
+  skipHost(hostname: string): void {
     if (!this.closed.has(hostname)) this.close(hostname)
   }
 
   /** By their tables; those of each host together, in this order. */
-  of(hostnames: readonly string[]): StoredRow[][] {
+  collect(hostnames: readonly string[]): StoredRow[][] {
     return Array.from({ length: this.tables }, (_, table) =>
       hostnames.flatMap((hostname) => this.hosts.get(hostname)?.rows[table] ?? []),
     )

@@ -1,7 +1,7 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { MARK_STALE_MS } from '../client/replica-lag.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../client/replica-lag.ts'
 
 type Copy = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
 
@@ -9,13 +9,13 @@ type Copy = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
  * Whether this server's copy is too old to be taken for the state of now. Times in milliseconds since the
  * epoch.
  */
-export function isStale(copy: Pick<Copy, 'markerTime'>, now: number): boolean {
-  return now - copy.markerTime > MARK_STALE_MS
+export function isReplicaStale(copy: Pick<Copy, 'markerTime'>, now: number): boolean {
+  return now - copy.markerTime > MASTER_HEARTBEAT_STALE_MS
 }
 
 /** What an operator has to know before believing the answer, of this server's copy and its clock. */
-export function copyNotes(copy: Copy, now: number): Note[] {
-  return [...(copy.past ? pastNotes(copy.past) : []), ...ageNotes(copy, now)]
+export function buildReplicaWarnings(copy: Copy, now: number): Note[] {
+  return [...(copy.past ? pastNotes(copy.past) : []), ...buildStalenessWarnings(copy, now)]
 }
 
 function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
@@ -32,12 +32,14 @@ function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
 }
 
 /** Of that, only whether the copy reaches up to this moment. */
-export function ageNotes(copy: Copy, now: number): Note[] {
+export function buildStalenessWarnings(copy: Copy, now: number): Note[] {
   const seconds = (now - copy.markerTime) / 1000
-  if (copy.isMaster && isStale(copy, now))
+  if (copy.isMaster && isReplicaStale(copy, now))
     return [notes.of('no-writes', copy.markerTime > 0 ? { seconds } : {})]
   if (copy.markerTime <= 0) return [notes.of('no-copy')]
-  if (isStale(copy, now)) return [notes.of('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
-  if (copy.markerTime - now > MARK_STALE_MS) return [notes.of('clock-behind', { seconds: -seconds })]
+  if (isReplicaStale(copy, now))
+    return [notes.of('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
+  if (copy.markerTime - now > MASTER_HEARTBEAT_STALE_MS)
+    return [notes.of('clock-behind', { seconds: -seconds })]
   return []
 }

@@ -5,8 +5,11 @@ import type { Row, StoredRow, Value } from '../../tables/core/table.ts'
  * A row as it is shown; undefined if what is stored is none. The store does not look into
  * rows, anybody on the network can push one, and one that is none must not hide all the others.
  */
-export function storedRow(hostname: string, { taken, changed, row: json }: Stored): StoredRow | undefined {
-  const row = objectOf(json)
+export function parseStoredRow(
+  hostname: string,
+  { taken, changed, row: json }: Stored,
+): StoredRow | undefined {
+  const row = parseJsonObject(json)
   if (!row || !Object.values(row).every(isValue)) return undefined
   return {
     hostname,
@@ -17,7 +20,7 @@ export function storedRow(hostname: string, { taken, changed, row: json }: Store
 }
 
 /** The object in a text of anybody; undefined if that is none. */
-export function objectOf(json: string): Record<string, unknown> | undefined {
+export function parseJsonObject(json: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(json)
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined

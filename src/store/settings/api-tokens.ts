@@ -1,31 +1,34 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { ApiToken, TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
-import type { Opened } from '../client/local-connection.ts'
-import { isConfirmed } from '../client/wait-replica.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 const FORM = /^netq_[\w-]{43}$/
 
 /** A token that nobody can guess: 32 bytes by chance. */
-export const newToken = () => `netq_${randomBytes(32).toString('base64url')}`
+export const generateApiToken = () => `netq_${randomBytes(32).toString('base64url')}`
 
 /**
  * What the servers keep of a token. No salt and no slow hash, as for passwords: there are 2^256 of them, and
  * nobody chose it.
  */
-export const digestOf = (token: string) => createHash('sha256').update(token).digest('hex')
+export const hashApiToken = (token: string) => createHash('sha256').update(token).digest('hex')
 
 /**
  * The token as this copy has it; undefined: it is none, or it was deleted. Rejects if Redis does not answer.
  */
-export async function tokenIn({ redis, keys }: Opened, token: string): Promise<ApiToken | undefined> {
+export async function readApiToken(
+  { redis, keys }: StoreHandle,
+  token: string,
+): Promise<ApiToken | undefined> {
   // It is looked up by its digest: how long that takes says nothing of it.
-  const text = FORM.test(token) ? await redis.hget(keys.tokens, digestOf(token)) : null
+  const text = FORM.test(token) ? await redis.hget(keys.tokens, hashApiToken(token)) : null
   return text === null ? undefined : (JSON.parse(text) as ApiToken)
 }
 
 /** All, without what would let anybody in. */
-export async function tokensIn({ redis, keys }: Opened): Promise<ApiToken[]> {
+export async function readApiTokens({ redis, keys }: StoreHandle): Promise<ApiToken[]> {
   return (await redis.hvals(keys.tokens)).map((text) => JSON.parse(text) as ApiToken)
 }
 
@@ -33,10 +36,14 @@ export async function tokensIn({ redis, keys }: Opened): Promise<ApiToken[]> {
  * Carries out an edit on the master, and returns once a replica has it, where there are any. Rejects if that
  * cannot be proven.
  */
-export async function editTokens(redis: Redis, servers: number, edit: TokenEdit): Promise<TokenOutcome> {
+export async function applySettingEdit(
+  redis: Redis,
+  servers: number,
+  edit: TokenEdit,
+): Promise<TokenOutcome> {
   const [kind, ...args] = argumentsOf(edit)
   const outcome = (await redis.call('FCALL', 'netq_token', 0, kind, ...args)) as TokenOutcome
-  if (!(await isConfirmed(redis, servers)))
+  if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
       `no replica has confirmed it within a second, so it is not known whether it is kept; look with: netq config ts show ${SHOWN[kind]}`,
     )

@@ -1,14 +1,14 @@
 import type { OwnCheck } from '../../model/settings/custom-check.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
-import type { Opened } from '../client/local-connection.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
 
 /** Under which names there is what checks judge by: the blueprint, and the checks of each server's folder. */
-export const BLUEPRINT = 'blueprint'
-export const checksOf = (server: string) => `own ${server}`
+export const BLUEPRINT_FIELD = 'blueprint'
+export const formatCustomChecksField = (server: string) => `own ${server}`
 
 /** How the cables should be; undefined: nobody has said it. Rejects if Redis does not answer. */
-export async function blueprintIn({ redis, keys }: Opened): Promise<ExpectedCable[] | undefined> {
-  const text = await redis.hget(keys.checks, BLUEPRINT)
+export async function readBlueprint({ redis, keys }: StoreHandle): Promise<ExpectedCable[] | undefined> {
+  const text = await redis.hget(keys.checks, BLUEPRINT_FIELD)
   return text === null ? undefined : (JSON.parse(text) as ExpectedCable[])
 }
 
@@ -17,13 +17,13 @@ export async function blueprintIn({ redis, keys }: Opened): Promise<ExpectedCabl
  * of others with its name each says whose it is. Those of a server that has left the cluster do not count.
  * Rejects like `blueprintIn`.
  */
-export async function operatorsChecksIn({ redis, keys }: Opened): Promise<OwnCheck[]> {
+export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<OwnCheck[]> {
   const [all, list] = await Promise.all([redis.hgetall(keys.checks), redis.hget(keys.cluster, 'servers')])
   const servers = list?.split(' ') ?? []
   const found = new Map<string, OwnCheck>()
   for (const [name, text] of Object.entries(all).sort()) {
-    const server = name.slice(checksOf('').length)
-    if (name === BLUEPRINT || (servers.length > 1 && !servers.includes(server))) continue
+    const server = name.slice(formatCustomChecksField('').length)
+    if (name === BLUEPRINT_FIELD || (servers.length > 1 && !servers.includes(server))) continue
     for (const check of JSON.parse(text) as OwnCheck[]) {
       const other = found.get(check.name)
       if (JSON.stringify(other) === JSON.stringify(check)) continue

@@ -7,17 +7,20 @@ import {
   type EnrolmentEdit,
   type EnrolmentOutcome,
 } from '../../model/settings/enrollment.ts'
-import type { Opened } from '../client/local-connection.ts'
-import { isConfirmed } from '../client/wait-replica.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
+import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 /** A token that lets new hosts in; nobody can guess it: 32 bytes by chance. */
-export const newEnrolmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`
+export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`
 
 /** What the store keeps of one: its functions can make no other digest. */
-export const enrolmentDigestOf = (token: string) => createHash('sha1').update(token).digest('hex')
+export const hashEnrollmentToken = (token: string) => createHash('sha1').update(token).digest('hex')
 
 /** How new hosts are let in, as this copy has it, and with which tokens. Rejects if Redis does not answer. */
-export async function enrolmentIn({ redis, keys }: Opened): Promise<{ choice: Choice; tokens: ApiToken[] }> {
+export async function readEnrollmentSettings({
+  redis,
+  keys,
+}: StoreHandle): Promise<{ choice: Choice; tokens: ApiToken[] }> {
   const [said, tokens] = await Promise.all([
     redis.hget(keys.enrolment, 'choice'),
     redis.hvals(keys.enrolmentTokens),
@@ -30,13 +33,13 @@ export async function enrolmentIn({ redis, keys }: Opened): Promise<{ choice: Ch
  * Carries an edit out on the master, and returns once a replica has it, where there are any. Rejects if that
  * cannot be proven.
  */
-export async function editEnrolment(
+export async function applyEnrollmentEdit(
   redis: Redis,
   servers: number,
   edit: EnrolmentEdit,
 ): Promise<EnrolmentOutcome> {
   const outcome = await carriedOut(redis, edit)
-  if (!(await isConfirmed(redis, servers)))
+  if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show enrolment',
     )

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { RemovedHosts } from '../../model/protocol/peer.ts'
-import { isConfirmed } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 /** Keys that are looked at in one call: Redis answers others in between. */
 const KEYS_AT_ONCE = 1000
@@ -25,7 +25,7 @@ export async function removeHosts(
     if (answer === 'OK') gone.push(host)
     else if (answer === 'HEARD') heard.push(host)
   }
-  if (gone.length > 0 && !(await isConfirmed(redis, servers)))
+  if (gone.length > 0 && !(await waitForReplicaAck(redis, servers)))
     throw new Error('no replica has confirmed it within a second, so it is not known whether it lasts')
   return { gone, heard }
 }

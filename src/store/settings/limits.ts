@@ -1,14 +1,14 @@
 import type { Redis } from 'ioredis'
 import { fieldOf, type LimitEdit } from '../../model/settings/limits.ts'
-import { isConfirmed } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 /**
  * Sets a limit on the master, and returns once a replica has it, where there are any. Rejects if that cannot
  * be proven.
  */
-export async function setLimit(redis: Redis, servers: number, edit: LimitEdit): Promise<void> {
+export async function writeLimit(redis: Redis, servers: number, edit: LimitEdit): Promise<void> {
   await redis.call('FCALL', 'netq_limit', 0, fieldOf(edit), String(edit.amount ?? ''))
-  if (!(await isConfirmed(redis, servers)))
+  if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show limits',
     )

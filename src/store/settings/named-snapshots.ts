@@ -1,14 +1,17 @@
 import type { Moment } from '../../model/settings/named-snapshot.ts'
-import type { Opened } from '../client/local-connection.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
 
 /** The moment of this name in this copy; undefined: there is none. Rejects if Redis does not answer. */
-export async function momentIn({ redis, keys }: Opened, name: string): Promise<Moment | undefined> {
+export async function readNamedSnapshot(
+  { redis, keys }: StoreHandle,
+  name: string,
+): Promise<Moment | undefined> {
   const text = await redis.hget(keys.moments, name)
   return text === null ? undefined : (JSON.parse(text) as Moment)
 }
 
 /** All, the earliest first. Rejects like `momentIn`. */
-export async function momentsIn({ redis, keys }: Opened): Promise<Moment[]> {
+export async function readNamedSnapshots({ redis, keys }: StoreHandle): Promise<Moment[]> {
   const all = (await redis.hvals(keys.moments)).map((text) => JSON.parse(text) as Moment)
   return all.sort((a, b) => a.time - b.time)
 }

@@ -5,22 +5,22 @@ import {
   type ValidationResult,
   withBuiltIn,
 } from '../../model/settings/validation.ts'
-import type { Opened } from '../client/local-connection.ts'
+import type { StoreHandle } from '../client/local-connection.ts'
 
 /** The field of what the servers have observed last that has what came of this one. */
-export const resultField = (name: string) => `cluster\tcluster\t${VALIDATION}${name}`
+export const formatValidationResultField = (name: string) => `cluster\tcluster\t${VALIDATION}${name}`
 
 /** Those of the operators, the oldest first. Rejects if Redis does not answer. */
-export async function validationsIn({ redis, keys }: Opened): Promise<Validation[]> {
+export async function readValidations({ redis, keys }: StoreHandle): Promise<Validation[]> {
   const all = (await redis.hvals(keys.validations)).map((text) => JSON.parse(text) as Validation)
   return all.sort((a, b) => a.created - b.created)
 }
 
 /** All that are made, with what came of them the last time. Rejects like `validationsIn`. */
-export async function scheduledIn(opened: Opened): Promise<Scheduled[]> {
-  const all = withBuiltIn(await validationsIn(opened))
+export async function readValidationResults(opened: StoreHandle): Promise<Scheduled[]> {
+  const all = withBuiltIn(await readValidations(opened))
   const { redis, keys } = opened
-  const texts = await redis.hmget(keys.observed, ...all.map(({ name }) => resultField(name)))
+  const texts = await redis.hmget(keys.observed, ...all.map(({ name }) => formatValidationResultField(name)))
   return all.map(({ name, check, every }, i) => ({
     ...{ name, check, every },
     ...(texts[i] ? { result: JSON.parse(texts[i]) as ValidationResult } : {}),

@@ -9,7 +9,7 @@ import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { turnsOf } from '../../../src/history/storage/row-changes.ts'
 import { logEntryOf, type RawEntry } from '../../../src/model/protocol/batch.ts'
 import { timeOfEntry } from '../../../src/model/protocol/entry-id.ts'
-import { redisForReader } from '../../../src/store/client/local-connection.ts'
+import { createReaderConnection } from '../../../src/store/client/local-connection.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { spoil } from '../../support/history/copies.ts'
 import { sample } from '../../support/thorough.ts'
@@ -79,7 +79,7 @@ interface Moment {
 /** What the log says of each moment: nothing of it is shortened here. */
 async function truth(name: string): Promise<Map<number, Moment>> {
   const { paths } = cluster.named(name)
-  const own = redisForReader({ paths, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
+  const own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
   try {
     const { redis, keys } = await own.get()
     const rows = new Map<string, string>()

@@ -3,8 +3,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { readStatus } from '../../../src/notifier/status.ts'
 import { readIfThere } from '../../../src/platform/files.ts'
-import { READER, REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
 import { Nodes } from '../../support/nodes.ts'
@@ -50,11 +50,11 @@ async function everywhere(text: string): Promise<void> {
 async function observed(servers: readonly string[]): Promise<void> {
   const { paths, address } = cluster.named('ts01')
   const secrets = readSecrets(paths)!
-  const login = { username: READER, password: secrets.reader }
+  const login = { username: READER_USER, password: secrets.reader }
   const redis = await connect({ host: address, port: REDIS_PORT, login })
   try {
     await until('the servers were seen', async () => {
-      const rows = await redis.hgetall(keysUnder(secrets.prefix).observed)
+      const rows = await redis.hgetall(buildStoreKeys(secrets.prefix).observed)
       return servers.every((ip) => /"status":"ok"/.test(rows[`cluster\t${ip}\tserver ${ip}`] ?? ''))
     })
   } finally {

@@ -7,7 +7,7 @@ import {
   type ValidationResult,
   withBuiltIn,
 } from '../../../src/model/settings/validation.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { ntp } from '../../../src/tables/host/ntp.ts'
 import { adminOf } from '../../support/admin.ts'
@@ -100,7 +100,7 @@ test('a scheduled check goes on through the loss of the master, and is told once
 
   const [master] = cluster.servers
   const { prefix } = readSecrets(master!.paths)!
-  const { validations, log } = keysUnder(prefix)
+  const { validations, log } = buildStoreKeys(prefix)
   await adminOf(master!, 'redis', 'HSET', validations, 'watch', JSON.stringify(watch))
   expect(await shows('ts02', 'passed')).toMatchObject({
     judged: 1,
@@ -158,7 +158,7 @@ test('all checks are made without being asked for, and tell nobody; each server 
 
   // As if it had been the master since yesterday: the full hour is past.
   const [master] = cluster.servers
-  const { cluster: state } = keysUnder(readSecrets(master!.paths)!.prefix)
+  const { cluster: state } = buildStoreKeys(readSecrets(master!.paths)!.prefix)
   await adminOf(master!, 'redis', 'HSET', state, 'writable-since', '1')
   await until('all are made', async () => {
     const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')

@@ -3,7 +3,7 @@ import { createConnection } from 'node:net'
 import { dirname } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { Session } from '../../../src/store/ingest/session.ts'
+import { IngestSession } from '../../../src/store/ingest/session.ts'
 import { connect } from '../../support/connection.ts'
 import { Ground } from '../../support/ground.ts'
 import { ground, groundForAll } from '../../support/grounds.ts'
@@ -36,7 +36,7 @@ test('trap 14: what no replica has is not acknowledged, though a WAIT alone woul
   const [writer, agent] = await Promise.all([1, 2].map(() => connect({ host: a, port: REDIS_PORT })))
   await writer!.call('FCALL', 'netq_hello', 0, 'sw1', 'aa', 'bb', 1)
   expect(await firstAnswer(a, 'WAIT 2 600')).toBe(':2')
-  await expect(new Session(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
+  await expect(new IngestSession(a, agent!, 'sw2', 'aa').hello(Date.now())).rejects.toThrow(
     `no replica of ${a} confirmed within 600 ms`,
   )
   for (const redis of [writer, agent]) redis!.disconnect()

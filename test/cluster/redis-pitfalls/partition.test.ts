@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
-import { MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { ground, groundInNamespacesForAll, network } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
@@ -91,7 +91,7 @@ test('trap 4, without the protection: a priority promotes the replica that lacks
   await ground.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
   await until('the Sentinels know the priority', async () => {
     const known = await Promise.all(
-      [b, c].map((ip) => ground.sentinel(ip, 'SENTINEL', 'REPLICAS', MASTER_NAME)),
+      [b, c].map((ip) => ground.sentinel(ip, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)),
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })

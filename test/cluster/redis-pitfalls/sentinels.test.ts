@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { ground, groundForAll } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
@@ -32,7 +32,7 @@ test('trap 9: Sentinels that do not exist are named and forgotten, and a failove
   const [a, b, c] = await ground.places()
   const load = await ground.load({ kind: 'agent', count: 3 })
   for (const [i, ip] of [b, c].entries()) {
-    const ghost = `${a.replace(/\.\d+$/, `.20${i}`)},26379,${String(i).repeat(40)},0,${MASTER_NAME},${a},6379,0`
+    const ghost = `${a.replace(/\.\d+$/, `.20${i}`)},26379,${String(i).repeat(40)},0,${SENTINEL_MASTER_NAME},${a},6379,0`
     await ground.redis(ip, 'PUBLISH', '__sentinel__:hello', ghost)
   }
   // The screen says so for a moment only (test/unit/server/control/observe/server-status.test.ts); what was done about it is written down.
@@ -54,7 +54,7 @@ test('trap 10: a RESET by hand while the master is down does not end the cluster
   const [a, b, c] = await ground.places()
   const load = await ground.load({ kind: 'agent', count: 3 })
   await ground.at(a).kill()
-  await Promise.all([b, c].map((ip) => ground.sentinel(ip, 'SENTINEL', 'RESET', MASTER_NAME)))
+  await Promise.all([b, c].map((ip) => ground.sentinel(ip, 'SENTINEL', 'RESET', SENTINEL_MASTER_NAME)))
   await ground.promoted(b, c)
   await ground.at(a).start()
   await ground.settled()

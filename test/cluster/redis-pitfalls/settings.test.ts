@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MASTER_NAME, REPLICA, SENTINEL } from '../../../src/store/client/constants.ts'
+import { REPLICA_USER, SENTINEL_MASTER_NAME, SENTINEL_USER } from '../../../src/store/client/constants.ts'
 import { ground, groundForAll } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
@@ -18,7 +18,7 @@ async function expectNothingDenied(): Promise<void> {
       await ground.redis(address, 'ACL', 'LOG'),
       await ground.sentinel(address, 'ACL', 'LOG'),
     ])
-      for (const user of [SENTINEL, REPLICA]) expect(denied).not.toContain(user)
+      for (const user of [SENTINEL_USER, REPLICA_USER]) expect(denied).not.toContain(user)
   }
 }
 
@@ -34,7 +34,7 @@ test('trap 16: every server refuses writes without a replica, and the check is n
 test('trap 18: with their limited users Sentinels and replicas may do all that they try', async () => {
   for (const address of ground.addresses) {
     await until('every Sentinel hears the others', async () => {
-      const text = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', MASTER_NAME)
+      const text = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
       const ages = [...text.matchAll(/^last-hello-message\n(\d+)$/gm)].map(([, age]) => Number(age))
       return ages.length === 2 && ages.every((age) => age < 4000)
     })
@@ -47,9 +47,9 @@ test('trap 24: servers that share a machine are known by their own addresses', a
   const online = await ground.redis(a, 'INFO', 'replication')
   expect([...online.matchAll(/^slave\d+:ip=([^,]+)/gm)].map(([, ip]) => ip).sort()).toEqual([b, c])
   for (const address of ground.addresses) {
-    const replicas = await ground.sentinel(address, 'SENTINEL', 'REPLICAS', MASTER_NAME)
+    const replicas = await ground.sentinel(address, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
     expect([...replicas.matchAll(/^ip\n(.*)$/gm)].map(([, ip]) => ip).sort()).toEqual([b, c])
-    const sentinels = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', MASTER_NAME)
+    const sentinels = await ground.sentinel(address, 'SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
     const others = ground.addresses.filter((ip) => ip !== address)
     expect([...sentinels.matchAll(/^ip\n(.*)$/gm)].map(([, ip]) => ip).sort()).toEqual(others)
   }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
 import { handOver, takeOver } from '../../../src/server/redis/switchover.ts'
-import { MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { ground, groundForAll } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
 
@@ -51,7 +51,7 @@ test('trap 2: a hand-over whose controllers die in the middle ends with the serv
   await ground.redis(b, 'CONFIG', 'SET', 'replica-priority', '1')
   await until('every Sentinel knows which one is wanted', async () => {
     const known = await Promise.all(
-      ground.addresses.map((ip) => ground.sentinel(ip, 'SENTINEL', 'REPLICAS', MASTER_NAME)),
+      ground.addresses.map((ip) => ground.sentinel(ip, 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)),
     )
     return known.every((replicas) => /^slave-priority\n1$/m.test(replicas))
   })
@@ -80,7 +80,7 @@ test('trap 3: writes that stay paused too long cost a failover at most, and no c
 test('trap 1: nothing is lost either when somebody forces the Sentinels to replace a master that lives', async () => {
   const [, b, c] = await ground.places()
   const load = await ground.load({ kind: 'agent', count: 3 })
-  await ground.sentinel(c, 'SENTINEL', 'FAILOVER', MASTER_NAME)
+  await ground.sentinel(c, 'SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)
   await ground.promoted(b, c)
   await ground.settled()
   await ground.expectWhole(load)
@@ -89,7 +89,7 @@ test('trap 1: nothing is lost either when somebody forces the Sentinels to repla
 test('trap 1, without the protection: writers that trust WAIT lose what the live master took meanwhile', async () => {
   const [, b, c] = await ground.places()
   const load = await ground.load({ kind: 'plain', count: 10, replicas: 1 })
-  await ground.sentinel(c, 'SENTINEL', 'FAILOVER', MASTER_NAME)
+  await ground.sentinel(c, 'SENTINEL', 'FAILOVER', SENTINEL_MASTER_NAME)
   await ground.promoted(b, c)
   const master = await ground.settled()
   await load.quiet()

@@ -4,7 +4,12 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readAdminPassword, readSecrets } from '../../../src/config/secrets.ts'
 import { readIfThere } from '../../../src/platform/files.ts'
 import { backupsOf } from '../../../src/server/backup/files.ts'
-import { ADMIN, FORMER_ADMIN, NOTIFIER, REDIS_PORT } from '../../../src/store/client/constants.ts'
+import {
+  ADMIN_USER,
+  LEGACY_ADMIN_USER,
+  NOTIFIER_USER,
+  REDIS_PORT,
+} from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
 import { runOn } from '../../support/backups.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -22,7 +27,7 @@ afterAll(() => cluster.end())
 
 const three = ['ts01', 'ts02', 'ts03']
 /** A line of CLIENT LIST of an administrator that has come over the network. */
-const OVER_NETWORK = new RegExp(`^.* addr=[0-9.]+:\\d+ .* user=(${ADMIN}|${FORMER_ADMIN}) .*$`, 'm')
+const OVER_NETWORK = new RegExp(`^.* addr=[0-9.]+:\\d+ .* user=(${ADMIN_USER}|${LEGACY_ADMIN_USER}) .*$`, 'm')
 
 /**
  * Watches, again and again, who is connected to Redis and Sentinel of these servers.
@@ -45,7 +50,7 @@ async function watched(servers: readonly LabServer[]) {
 }
 
 /** On the master only its own cts-auth has one connection as this user; the notifier does not run here. */
-const TWO_AS_NOTIFIER = new RegExp(`user=${NOTIFIER} [^]* user=${NOTIFIER} `)
+const TWO_AS_NOTIFIER = new RegExp(`user=${NOTIFIER_USER} [^]* user=${NOTIFIER_USER} `)
 
 test('the notifier is configured on a replica, and nobody logs in to the master for it', async () => {
   const { master } = await cluster.agreed(three)
@@ -69,7 +74,7 @@ test('the notifier is configured on a replica, and nobody logs in to the master 
   }
   expect(seen).toBe(0)
   // It is seen where it is so.
-  const login = { username: NOTIFIER, password: readSecrets(ofMaster.paths)!.notifier }
+  const login = { username: NOTIFIER_USER, password: readSecrets(ofMaster.paths)!.notifier }
   const redis = await connect({ host: master, port: REDIS_PORT, login })
   await until('that one is seen', () => seen > 0)
   redis.disconnect()
@@ -86,11 +91,11 @@ test('each server has an administrator of its own, with a password that no other
     for (const socket of [paths.redisSocket, paths.sentinelSocket])
       expect(statSync(socket).mode & 0o077).toBe(0)
     for (const service of ['redis', 'sentinel'] as const)
-      expect(await adminOf(server, service, 'ACL', 'USERS')).not.toContain(FORMER_ADMIN)
+      expect(await adminOf(server, service, 'ACL', 'USERS')).not.toContain(LEGACY_ADMIN_USER)
     const [other] = passwords.filter((one) => one !== readAdminPassword(paths))
-    const login = { username: ADMIN, password: other! }
+    const login = { username: ADMIN_USER, password: other! }
     await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('refused the log-in')
-    const former = { username: FORMER_ADMIN, password: readSecrets(paths)!.formerAdmin }
+    const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.formerAdmin }
     await expect(connect({ host: server.address, port: REDIS_PORT, login: former })).rejects.toThrow(
       'refused the log-in',
     )
@@ -108,7 +113,7 @@ test('a master that has lost its log-in for administration makes another, is its
     const password = readAdminPassword(paths)
     if (password === undefined || password === before) return false
     for (const path of [paths.redisSocket, paths.sentinelSocket])
-      (await connect({ path, login: { username: ADMIN, password } })).disconnect()
+      (await connect({ path, login: { username: ADMIN_USER, password } })).disconnect()
     return true
   })
   expect(statSync(paths.admin).mode & 0o777).toBe(0o600)
@@ -131,7 +136,7 @@ test('nobody administers over the network: not to hand over, and not to restore'
   expect(seen).toEqual([])
   // It is seen where it is so.
   const former = cluster.servers.find(({ address }) => address === a)!
-  const login = { username: ADMIN, password: readAdminPassword(former.paths)! }
+  const login = { username: ADMIN_USER, password: readAdminPassword(former.paths)! }
   const redis = await connect({ host: a, port: REDIS_PORT, login })
   await until('that one is seen', () => seen.includes(`${former.name} redisSocket`))
   redis.disconnect()

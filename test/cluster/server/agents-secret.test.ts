@@ -9,8 +9,8 @@ import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { readIfThere, replaceFile } from '../../../src/platform/files.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
-import { Session } from '../../../src/store/ingest/session.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { IngestSession } from '../../../src/store/ingest/session.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -71,7 +71,7 @@ function node(host: string, folder: string, ifname: string) {
 async function masterServer() {
   const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
-  return { server, keys: keysUnder(readSecrets(server.paths)!.prefix) }
+  return { server, keys: buildStoreKeys(readSecrets(server.paths)!.prefix) }
 }
 
 /** The interfaces that a server shows of a host. */
@@ -98,9 +98,9 @@ test('attack 3: who takes the name of a silent host is refused, and its rows and
   onTestFinished(() => rogue.disconnect())
   for (const host of ['leaf01', 'LEAF01', 'leaf01.'])
     for (const secret of [undefined, 'x'.repeat(43)])
-      await expect(new Session('', rogue, host, randomUUID()).hello(Date.now(), { secret })).rejects.toThrow(
-        'leaf01 belongs to another agent',
-      )
+      await expect(
+        new IngestSession('', rogue, host, randomUUID()).hello(Date.now(), { secret }),
+      ).rejects.toThrow('leaf01 belongs to another agent')
   expect(await adminOf(server, 'redis', 'HGET', keys.agent('leaf01'), 'mark')).toBe(before)
   const again = node('leaf01', 'silent', 'swp2')
   await everywhere('leaf01', 'swp2')
@@ -166,7 +166,7 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   const id = randomUUID()
   const old = await connect({ host: server.address, port: REDIS_PORT })
   onTestFinished(() => old.disconnect())
-  await new Session('', old, 'Leaf03', id).hello(Date.now())
+  await new IngestSession('', old, 'Leaf03', id).hello(Date.now())
   expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
   const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
   replaceFile(pathsUnder(root).agentState, JSON.stringify(state))
@@ -174,7 +174,9 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   await everywhere('leaf03', 'swp3')
   expect(upgraded.status()).toMatchObject({ state: 'connected' })
   expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toMatch(/^[0-9a-f]{40}$/)
-  await expect(new Session('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow('leaf03 belongs to')
+  await expect(new IngestSession('', old, 'Leaf03', id).hello(Date.now())).rejects.toThrow(
+    'leaf03 belongs to',
+  )
 })
 
 test('new hosts wait for an operator, or come with a token, as is chosen; those that are known stay', async () => {

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { lineOf } from '../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
@@ -20,7 +20,7 @@ async function hosts(names: readonly string[], silent: number): Promise<void> {
   const { master } = await cluster.agreed(['ts01', 'ts02', 'ts03'])
   const server = cluster.servers.find(({ address }) => address === master)!
   const redis = await connect({ host: master, port: REDIS_PORT })
-  const keys = keysUnder(readSecrets(server.paths)!.prefix)
+  const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   try {
     for (const [i, name] of names.entries()) {
       await redis.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())

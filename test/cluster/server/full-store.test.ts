@@ -8,7 +8,7 @@ import { lineOf } from '../../../src/model/protocol/batch.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
@@ -40,7 +40,7 @@ const statuses = async () => (await cluster.shown('ts02')).map((line) => line.sp
 const masterSays = (status: string) =>
   until(`the master says ${status}`, async () => (await statuses())[0] === status)
 
-const keysOf = ({ paths }: LabServer) => keysUnder(readSecrets(paths)!.prefix)
+const keysOf = ({ paths }: LabServer) => buildStoreKeys(readSecrets(paths)!.prefix)
 
 /** A host that pushes as much as it may. */
 class Rogue {

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
 import { handOver, takeOver } from '../../../src/server/redis/switchover.ts'
-import { MASTER_NAME } from '../../../src/store/client/constants.ts'
+import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
 import {
   cutShort,
@@ -101,7 +101,7 @@ describe('a change of master', () => {
         const [from, to] = await Promise.all([asAdmin(at(master)), asAdmin(at(next))])
         try {
           if (((await from.role()) as string[])[0] === 'master') {
-            const known = await adminOf(at(next), 'sentinel', 'SENTINEL', 'REPLICAS', MASTER_NAME)
+            const known = await adminOf(at(next), 'sentinel', 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
             expect(String(known)).toContain('slave-priority,1,')
             await handOver(from, next, (offset) => takeOver(to, next, master, offset))
           }
@@ -186,12 +186,12 @@ describe('the command', () => {
     await server.services.start('cts-auth')
     await until('all Sentinels name the master in that epoch', async () => {
       const known = await Promise.all(
-        cluster.servers.map((one) => adminOf(one, 'sentinel', 'SENTINEL', 'MASTER', MASTER_NAME)),
+        cluster.servers.map((one) => adminOf(one, 'sentinel', 'SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)),
       )
       return (known as string[][]).every((fields) => fields[fields.indexOf('config-epoch') + 1] === epoch)
     })
     expect(await cluster.agreed(three)).toEqual(before)
-    await adminOf(cluster.named('ts02'), 'sentinel', 'SENTINEL', 'REMOVE', MASTER_NAME)
+    await adminOf(cluster.named('ts02'), 'sentinel', 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
     expect(await cluster.agreed(three)).toEqual(before)
     expect(await cluster.verdict(three)).toBe('')
   })

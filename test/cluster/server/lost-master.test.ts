@@ -1,7 +1,7 @@
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
 import { MasterWatch } from '../../../src/server/control/observe/master-probe.ts'
-import { MASTER_NAME, REDIS_PORT } from '../../../src/store/client/constants.ts'
+import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { Ground } from '../../support/ground.ts'
 import { groundInNamespaces, network } from '../../support/grounds.ts'
@@ -15,7 +15,14 @@ import { until } from '../../support/until.ts'
 async function withSlowSentinels(): Promise<Ground> {
   const ground = await groundInNamespaces()
   for (const address of ground.addresses)
-    await ground.sentinel(address, 'SENTINEL', 'SET', MASTER_NAME, 'down-after-milliseconds', '60000')
+    await ground.sentinel(
+      address,
+      'SENTINEL',
+      'SET',
+      SENTINEL_MASTER_NAME,
+      'down-after-milliseconds',
+      '60000',
+    )
   return ground
 }
 

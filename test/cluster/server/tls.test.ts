@@ -11,8 +11,8 @@ import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../../src/server/pki/redis-certificate.ts'
-import { REDIS_PORT, SENTINEL_PORT, tlsPortBeside } from '../../../src/store/client/constants.ts'
-import { dialAsAgent } from '../../../src/store/ingest/dial.ts'
+import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
+import { createAgentDialer } from '../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -49,7 +49,7 @@ async function portsUsed(name: string): Promise<string[]> {
  */
 const expectTlsOnly = (name: string) =>
   until(`all speak TLS with ${name}`, async () => {
-    expect(await portsUsed(name)).toEqual([String(tlsPortBeside(REDIS_PORT))])
+    expect(await portsUsed(name)).toEqual([String(toTlsPort(REDIS_PORT))])
     return true
   })
 
@@ -134,7 +134,7 @@ test('a server that is not the known one is told nothing; screen and log say wha
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }
   const servers = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [
     { port, server: createServer(heard) },
-    { port: tlsPortBeside(port), server: createTlsServer(pair, heard).on('tlsClientError', () => {}) },
+    { port: toTlsPort(port), server: createTlsServer(pair, heard).on('tlsClientError', () => {}) },
   ])
   try {
     await lost.kill()
@@ -187,13 +187,13 @@ test('without TLS an agent goes on as before, until there is TLS; one that has s
   try {
     const { secure } = await fresh.status('it is connected', ({ state }) => state === 'connected')
     expect(secure).toBe(false)
-    const refused = `:${tlsPortBeside(REDIS_PORT)} refused the connection`
+    const refused = `:${toTlsPort(REDIS_PORT)} refused the connection`
     await old.status(
       'it searches',
       ({ state, sentence }) => state === 'searching' && sentence.includes(refused),
     )
   } finally {
-    await listen(tlsPortBeside(REDIS_PORT))
+    await listen(toTlsPort(REDIS_PORT))
   }
   for (const agent of [fresh, old]) await agent.status('it speaks TLS', ({ secure }) => secure === true)
 })
@@ -205,14 +205,14 @@ test('a handshake that is late once is no reason for clear text; a port that nev
   // The page's port leads to a real Redis.
   const clear = createServer((socket) => pipeline(socket, connect(REDIS_PORT, address), socket, () => {}))
   onTestFinished(() => void [silent, clear].map((server) => server.close()))
-  await once(silent.listen(tlsPortBeside(REDIS_PORT), host), 'listening')
+  await once(silent.listen(toTlsPort(REDIS_PORT), host), 'listening')
   await once(clear.listen(REDIS_PORT, host), 'listening')
-  const dial = dialAsAgent({ knows: () => false, check: () => {} }, REDIS_PORT, undefined)
+  const dial = createAgentDialer({ isPinned: () => false, verifyOrPin: () => {} }, REDIS_PORT, undefined)
   const isClear = async () => {
     const { redis, secure } = await dial({ host, port: REDIS_PORT })
     redis.disconnect()
     return !secure
   }
-  await expect(isClear()).rejects.toThrow(`:${tlsPortBeside(REDIS_PORT)} did not answer in time`)
+  await expect(isClear()).rejects.toThrow(`:${toTlsPort(REDIS_PORT)} did not answer in time`)
   await until('it goes on in clear text', isClear)
 })

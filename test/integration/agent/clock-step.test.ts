@@ -3,8 +3,8 @@ import { Agent } from '../../../src/agent/agent.ts'
 import { readIfThere } from '../../../src/platform/files.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
-import type { LocalReader } from '../../../src/store/read/reader.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
 import { link } from '../../../src/tables/link/link.ts'
 import { freshFolder, recordingLog } from '../../support/agent/helpers.ts'
@@ -14,7 +14,7 @@ import { inCase } from '../../support/tables/fixtures.ts'
 
 const often = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
-let reader: LocalReader
+let reader: LocalStoreReader
 
 beforeAll(async () => {
   store = await startStore()
@@ -28,7 +28,7 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   let wrong = clockAtStart - now()
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + wrong)
   onTestFinished(() => clock.mockRestore())
-  const keys = keysUnder(store.secrets.prefix)
+  const keys = buildStoreKeys(store.secrets.prefix)
   const paths = pathsUnder(freshFolder())
   const log = recordingLog()
   let take: (table: Table, rows: readonly Row[]) => void = () => {}

@@ -5,7 +5,7 @@ import { Agent } from '../../../src/agent/agent.ts'
 import { readIfThere } from '../../../src/platform/files.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshFolder, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
 
@@ -54,7 +54,7 @@ function cloneOf(paths: Paths): Paths {
 }
 
 const portsOf = async (host: string) =>
-  Object.keys(await store.admin.hgetall(keysUnder(store.secrets.prefix).state('port', host)))
+  Object.keys(await store.admin.hgetall(buildStoreKeys(store.secrets.prefix).state('port', host)))
 
 test('76: of two machines of one image and one name the second is refused, and its rows are not taken', async () => {
   const first = agentOn('one', 'leaf01', 'swp1')
@@ -79,7 +79,7 @@ test('76: of two machines of one image and one name the second is refused, and i
 test('a name that nodes have until they are named is nobody’s own', async () => {
   const first = agentOn('one', 'localhost', 'swp1')
   await expect.poll(() => portsOf('localhost'), often).toEqual(['swp1'])
-  const keys = keysUnder(store.secrets.prefix)
+  const keys = buildStoreKeys(store.secrets.prefix)
   expect(await store.admin.hexists(keys.owners, 'localhost')).toBe(0)
   // It is named, and the next one comes.
   await first.stop()

@@ -6,7 +6,7 @@ import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { freshFolder } from '../../support/agent/helpers.ts'
 import { startStore } from '../../support/redis.ts'
@@ -35,17 +35,19 @@ test('an agent to which nothing happens learns the new list of servers, and find
   onTestFinished(() => fresh.stop())
   startIdle([old.address!])
   const heard = (store: typeof old) =>
-    store.admin.hget(keysUnder(store.secrets.prefix).agent('leaf01'), 'info')
+    store.admin.hget(buildStoreKeys(store.secrets.prefix).agent('leaf01'), 'info')
   await until('the old server hears it', async () => (await heard(old)) !== null)
-  const connected = await old.admin.hget(keysUnder(old.secrets.prefix).agent('leaf01'), 'connected')
+  const connected = await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'connected')
 
   await old.admin.call('FCALL', 'netq_cluster', 0, 'c1', '2', fresh.address!)
   const beats = async () =>
-    Number(await old.admin.hget(keysUnder(old.secrets.prefix).agent('leaf01'), 'seen'))
+    Number(await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'seen'))
   const then = await beats()
   await until('it has been answered twice since', async () => (await beats()) > then + 400)
   // It was never anything but idle: no new connection, no batch.
-  expect(await old.admin.hget(keysUnder(old.secrets.prefix).agent('leaf01'), 'connected')).toBe(connected)
+  expect(await old.admin.hget(buildStoreKeys(old.secrets.prefix).agent('leaf01'), 'connected')).toBe(
+    connected,
+  )
   await old.stop()
   await until('the new server hears it', async () => (await heard(fresh)) !== null)
 })

@@ -15,8 +15,8 @@ import { metricsOf } from '../../../src/server/health/metrics.ts'
 import { HealthStore } from '../../../src/server/health/store-stats.ts'
 import type { Figures } from '../../../src/server/health/types.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
-import type { LocalReader } from '../../../src/store/read/reader.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
 import { bgp, bgpPrefixes } from '../../../src/tables/routing/bgp.ts'
 import { freshFolder } from '../../support/agent/helpers.ts'
@@ -28,7 +28,7 @@ import { until } from '../../support/until.ts'
 
 const often = { interval: 20 }
 let store: Awaited<ReturnType<typeof startStore>>
-let reader: LocalReader
+let reader: LocalStoreReader
 let hosts = 0
 
 beforeAll(async () => {
@@ -82,8 +82,12 @@ function node() {
   const ask = async (question: string, more: Record<string, true> = {}) => {
     // The master of a cluster signs every second; this store has none.
     const health = { markerTime: Date.now(), writableSince: 1 }
-    await store.admin.hset(keysUnder(store.secrets.prefix).cluster, 'marker-time', health.markerTime)
-    await store.admin.hset(keysUnder(store.secrets.prefix).cluster, 'writable-since', health.writableSince)
+    await store.admin.hset(buildStoreKeys(store.secrets.prefix).cluster, 'marker-time', health.markerTime)
+    await store.admin.hset(
+      buildStoreKeys(store.secrets.prefix).cluster,
+      'writable-since',
+      health.writableSince,
+    )
     return show({ question, hostname: host, args: more }, reader, Date.now())
   }
   /**

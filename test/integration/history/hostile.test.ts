@@ -4,27 +4,27 @@ import type { Secrets } from '../../../src/config/secrets.ts'
 import { Follower } from '../../../src/history/ingest/log-consumer.ts'
 import { PastReader } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
-import { READER, REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
-import { OwnRedis } from '../../../src/store/client/local-connection.ts'
+import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { LocalRedisConnection } from '../../../src/store/client/local-connection.ts'
 import { connect } from '../../support/connection.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let file: HistoryFile
-let own: OwnRedis<Secrets>
+let own: LocalRedisConnection<Secrets>
 const open: Redis[] = []
 const log = { info() {}, warning() {}, error() {}, debug() {} }
 
 beforeEach(async () => {
   store = await startStore()
   file = new HistoryFile(':memory:')
-  own = new OwnRedis(
+  own = new LocalRedisConnection(
     () => store.secrets,
-    ({ reader }) => patient({ username: READER, password: reader }),
+    ({ reader }) => patient({ username: READER_USER, password: reader }),
   )
-  await store.admin.hset(keysUnder(store.secrets.prefix).cluster, 'marker-time', Date.now())
+  await store.admin.hset(buildStoreKeys(store.secrets.prefix).cluster, 'marker-time', Date.now())
 })
 afterEach(async () => {
   own.close()

@@ -25,7 +25,7 @@ import { serversNow } from '../../../src/query/relay/upstreams.ts'
 import { observe } from '../../../src/server/control/observe/probe.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensurePassword } from '../../../src/stats/influx/credentials.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import {
   createLog,
@@ -140,7 +140,7 @@ test('a newer store is not reported to the control loop, queried, or copied into
   const store = await startStore()
   onTestFinished(store.stop)
   const { admin, secrets } = store
-  const keys = keysUnder(secrets.prefix)
+  const keys = buildStoreKeys(secrets.prefix)
   const services = { running: async (name: string) => (name === 'redis' ? { pid: 1 } : undefined) }
   const report = () => observe(services as never, { redis: async () => admin } as never, secrets.prefix)
   await admin.hset(keys.cluster, 'format', '1')

@@ -33,8 +33,8 @@ import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensureDoorCertificate } from '../../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { ensurePassword } from '../../../src/stats/influx/credentials.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
-import { findNewestBackup, hashFile } from '../../../src/store/history-backup.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
+import { findNewestHistoryBackup, hashFile } from '../../../src/store/history-backup.ts'
 import {
   createLog,
   createRoot,
@@ -106,7 +106,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const redis = await scratch.load(backup)
     const { prefix, marks } = await contentsOfBackup(redis, backup)
     expect(Object.fromEntries(marks)).toEqual(captured.marks)
-    const keys = keysUnder(prefix)
+    const keys = buildStoreKeys(prefix)
     const entries = await allEntriesOf(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {
       const stored = Object.entries(await redis.hgetall(keys.state('link', host)))
@@ -119,7 +119,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expectScenarioHistory(paths.history)
   },
   async 'history-backup'(paths) {
-    const { directory, manifest } = findNewestBackup(paths.historyBackups)!
+    const { directory, manifest } = findNewestHistoryBackup(paths.historyBackups)!
     const [base, ...increments] = manifest.files.map(({ name }) => join(directory, name))
     for (const { name, sha256 } of manifest.files) expect(await hashFile(join(directory, name))).toBe(sha256)
     expect(increments).toHaveLength(2)

@@ -11,7 +11,7 @@ import { allEntriesOf } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { changesIn, isOfRow } from '../../../src/model/protocol/batch.ts'
 import { ask } from '../../../src/platform/net/rpc-client.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
 import { checkout, WatchedFabric } from '../../support/fabric.ts'
 import { sample } from '../../support/thorough.ts'
@@ -129,7 +129,7 @@ function story() {
   async function cut(port: string, ends: readonly [string, string], tables: readonly string[]) {
     const redis = await asAdmin(server)
     try {
-      const { log } = keysUnder(readSecrets(server.paths)!.prefix)
+      const { log } = buildStoreKeys(readSecrets(server.paths)!.prefix)
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)
       const at = Number(await fabric.named(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
       const told = ends.map(() => new Map<string, number>())

@@ -13,7 +13,7 @@ import { boundVrf } from '../../../src/platform/native/vrf.ts'
 import { pathsUnder } from '../../../src/platform/paths.ts'
 import { Relay } from '../../../src/query/relay/relay.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
-import { connect } from '../../../src/store/client/connection.ts'
+import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 
 const [what, first = '', second = '', third = ''] = process.argv.slice(2)
@@ -28,7 +28,7 @@ async function ask(vrf: string, host: string, folder: string): Promise<void> {
   const way = boundVrf(vrf)
   const redis = async () => {
     const target = { host, port: REDIS_PORT, ...(way === undefined ? {} : { vrf: way }) }
-    const connection = await connect(target)
+    const connection = await connectRedis(target)
     const said = await connection.get('name')
     connection.disconnect()
     return said

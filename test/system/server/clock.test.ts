@@ -6,7 +6,7 @@ import { LabCluster } from '../../../lab/cluster/cluster.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { Clocks } from '../../../lab/faults/testbed/clocks.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { Ground } from '../../support/ground.ts'
@@ -33,7 +33,7 @@ async function formed() {
   stage = here
   await here.form()
   const [master] = here.addresses
-  const { cluster } = keysUnder(readSecrets(here.at(master).paths)!.prefix)
+  const { cluster } = buildStoreKeys(readSecrets(here.at(master).paths)!.prefix)
   /** By how much its newest mark is ahead of the right time, in milliseconds. */
   const marked = async () => Number(await here.redis(master, 'HGET', cluster, 'marker-time')) - Date.now()
   return { ground: here, clocks, master, cluster, marked, load: await here.load({ kind: 'agent', count: 2 }) }

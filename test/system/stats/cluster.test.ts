@@ -4,7 +4,7 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { influxOf } from '../../../src/stats/influx/credentials.ts'
 import { Database } from '../../../src/stats/influx/store.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { Ground } from '../../support/ground.ts'
 import { hasInflux, needsInflux } from '../../support/influx.ts'
 import { SampledHosts } from '../../support/sampled.ts'
@@ -109,7 +109,7 @@ test('a server that was down for longer than the stream reaches takes it from th
     const counts = await Promise.all(others.map(async (one) => (await held(one)).length))
     return hosts.acknowledged() && counts.every((count) => count === hosts.made.length)
   })
-  const { stats } = keysUnder(readSecrets(ground.at(master).paths)!.prefix)
+  const { stats } = buildStoreKeys(readSecrets(ground.at(master).paths)!.prefix)
   await ground.redis(master, 'XTRIM', stats, 'MAXLEN', '3')
   hosts.goOn()
   await more(100)

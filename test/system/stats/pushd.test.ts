@@ -11,7 +11,7 @@ import { pointsOf, pointsOfCsv } from '../../../src/stats/influx/line-protocol.t
 import { Database } from '../../../src/stats/influx/store.ts'
 import { StatsStream } from '../../../src/stats/stream.ts'
 import { Pushd } from '../../../src/stats/writer.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
@@ -119,7 +119,7 @@ describe('netq-stats-pushd', () => {
       onGap: () => {},
       log,
     })
-  const key = () => keysUnder(store.secrets.prefix).stats
+  const key = () => buildStoreKeys(store.secrets.prefix).stats
   const add = (id: string, time: number, port = 'swp1') =>
     store.admin.xadd(key(), id, 'h', 'leaf01', 't', String(time), 'd', `${port}\t{"rx_bytes":${time}}`)
   const times = async () => {

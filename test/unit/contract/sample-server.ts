@@ -10,20 +10,20 @@ import { notifierApi } from '../../../src/notifier/api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status.ts'
 import { makeLog } from '../../../src/platform/log.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
-import { configurationApi } from '../../../src/server/api/routes.ts'
-import { tokensApi } from '../../../src/server/api/settings/api-tokens.ts'
-import { judgedByApi } from '../../../src/server/api/settings/check-inputs.ts'
-import { enrolmentApi } from '../../../src/server/api/settings/enrollment.ts'
-import { limitsApi } from '../../../src/server/api/settings/limits.ts'
-import { momentsApi } from '../../../src/server/api/settings/named-snapshots.ts'
-import { suppressionsApi } from '../../../src/server/api/settings/suppressions.ts'
-import { clearTextApi } from '../../../src/server/api/settings/tls-mode.ts'
-import { validationsApi } from '../../../src/server/api/settings/validations.ts'
+import { createAdminApi } from '../../../src/server/api/routes.ts'
+import { registerApiTokenRoutes } from '../../../src/server/api/settings/api-tokens.ts'
+import { registerCheckInputRoutes } from '../../../src/server/api/settings/check-inputs.ts'
+import { registerEnrollmentRoutes } from '../../../src/server/api/settings/enrollment.ts'
+import { registerLimitRoutes } from '../../../src/server/api/settings/limits.ts'
+import { registerSnapshotRoutes } from '../../../src/server/api/settings/named-snapshots.ts'
+import { registerSuppressionRoutes } from '../../../src/server/api/settings/suppressions.ts'
+import { registerClearTextRoutes } from '../../../src/server/api/settings/tls-mode.ts'
+import { registerValidationRoutes } from '../../../src/server/api/settings/validations.ts'
 import { logInApi } from '../../../src/server/auth/login.ts'
 import { backupName } from '../../../src/server/backup/files.ts'
 import { checkOf } from '../../../src/server/health/cluster-check.ts'
 import { RefusedAddresses } from '../../../src/server/ratelimit/throttled-clients.ts'
-import { keysUnder } from '../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { formatChainName } from '../../../src/store/history-backup.ts'
 import { master, situation } from '../../support/server/health/situations.ts'
 import {
@@ -79,10 +79,17 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
     check: () => checkOf(situation(master)),
   } as never
-  const api = configurationApi(parts)
-  const modules = [notifierApi, tokensApi, momentsApi, suppressionsApi, validationsApi, enrolmentApi]
-  for (const addRoutes of [...modules, limitsApi, clearTextApi]) addRoutes(api, parts)
-  judgedByApi(api, parts, { mistakes: MISTAKES } as never)
+  const api = createAdminApi(parts)
+  const modules = [
+    notifierApi,
+    registerApiTokenRoutes,
+    registerSnapshotRoutes,
+    registerSuppressionRoutes,
+    registerValidationRoutes,
+    registerEnrollmentRoutes,
+  ]
+  for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextRoutes]) addRoutes(api, parts)
+  registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
   logInApi(api, paths, parts)
   new RefusedAddresses().hearOn(api)
   return api
@@ -156,7 +163,7 @@ function createMasterReport(now: number): ServerReport {
 
 /** The Redis commands that the `config ts show` routes use, over data in the stored format. */
 function createSampleStore(now: number): object {
-  const keys = keysUnder('')
+  const keys = buildStoreKeys('')
   const named = (name: string, fields: object = {}) => ({
     [name]: JSON.stringify({ name, created: now, by: 'alice on ts01', ...fields }),
   })

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
-import { librarySource } from '../../../src/store/client/functions.ts'
+import { buildLuaLibrary } from '../../../src/store/client/functions.ts'
 import prelude from '../../../src/store/lua/prelude.lua'
 
 const folder = join(resolve(import.meta.dirname, '../../..'), 'src/store/lua')
@@ -11,7 +11,7 @@ it('an imported .lua file is its text', () => {
 })
 
 it('the library has every file, its name in the first line, and what stands for names in place of them', () => {
-  const text = librarySource('nq:1:')
+  const text = buildLuaLibrary('nq:1:')
   expect(text).toMatch(/^#!lua name=netq\n/)
   expect(text).not.toMatch(/@[A-Z]+@/)
   expect(text).toMatch(/^local TOLD = \{ \['link'\] = true, .*\['bgp'\] = true/m)

@@ -1,6 +1,6 @@
 import { eachHost, eachTransition } from '../../../history/read/change-scan.ts'
 import { stateAt } from '../../../history/read/snapshot-reader.ts'
-import { storedRow } from '../../../store/read/stored-row.ts'
+import { parseStoredRow } from '../../../store/read/stored-row.ts'
 import { link } from '../../../tables/link/link.ts'
 import { linkHappening } from '../../../tables/link/link-events.ts'
 import { formatAge } from '../../../text/format/duration.ts'
@@ -91,7 +91,7 @@ function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSp
   const begin = Math.max(...begins.filter((ms) => ms <= to))
   if (begin <= from) return undefined
   const changes = [...stateAt(file, hostname, link.name, begin).values()].flatMap(({ changed, row }) => {
-    const stored = storedRow(hostname, { taken: begin, changed, row })
+    const stored = parseStoredRow(hostname, { taken: begin, changed, row })
     return stored && isPort(stored) ? changed : []
   })
   // No link was lost unseen where all ports were the same since before the hour, or all came with the past.

@@ -1,6 +1,6 @@
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import { checkNameOf } from '../../../model/queries/check-specs.ts'
-import { copyNotes } from '../../../store/read/staleness.ts'
+import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import { nameAsked, word } from '../../../tables/core/filters.ts'
 import { link } from '../../../tables/link/link.ts'
 import { lldp } from '../../../tables/link/lldp.ts'
@@ -92,7 +92,7 @@ export async function judgement(
       ...(checks.every(isOfServers)
         ? []
         : [
-            ...copyNotes(health, at),
+            ...buildReplicaWarnings(health, at),
             ...hostNotes(here, asked.hostname, health),
             ...notAskedNotes(hostnames.length, agents.length),
           ]),

@@ -3,13 +3,18 @@ import type { Reason } from '../../../model/messages/controller-reasons.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
 import { listToldTo, masterOf } from '../../control/decide/cluster-facts.ts'
-import { followed } from '../core/await-outcome.ts'
-import { absentFrom, agreement, isUntold, lacking } from '../core/convergence.ts'
-import type { ServerParts, Stays } from '../core/deps.ts'
-import { type Looked, look, within } from '../core/poll.ts'
-import { Telling } from '../core/progress.ts'
-import { foresee } from './dry-run.ts'
-import { type Asked, propose } from './propose.ts'
+import { awaitChangeOutcome } from '../core/await-outcome.ts'
+import {
+  buildConvergedStep,
+  findConvergenceGap,
+  isAwaitingServerList,
+  listAbsentServers,
+} from '../core/convergence.ts'
+import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import { type ClusterPoll, createDeadlineCheck, pollCluster } from '../core/poll.ts'
+import { ProgressReporter } from '../core/progress.ts'
+import { dryRunServerList } from './dry-run.ts'
+import { type ProposalRequest, proposeChange } from './propose.ts'
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
 const FOLLOW_MS = 60_000
@@ -22,39 +27,44 @@ const ABSENT_MS = 5000
 const UNTOLD_MS = 1500
 
 /** What became of an operator's list. */
-export type Taken =
+export type ServerListChange =
   /** `self` is the one of the list that is this server. */
   | { readonly kind: 'formation'; readonly order: readonly string[]; readonly self: string }
   | { readonly kind: 'same'; readonly order: readonly string[] }
   | { readonly kind: 'plan'; readonly order: readonly string[] }
-  | { readonly kind: 'change'; readonly asked: Asked; readonly from: readonly string[] }
+  | { readonly kind: 'change'; readonly request: ProposalRequest; readonly from: readonly string[] }
 
 /**
  * Tells the operator what is done and how it goes on, each step once, and ends when there is nothing more to
  * do on this server. @returns the exit status of the command
  */
-export async function follow(parts: ServerParts, taken: Taken, tell: Say, stays: Stays): Promise<number> {
-  const telling = new Telling(tell)
-  const { say } = telling
+export async function applyServerList(
+  parts: CommandDeps,
+  taken: ServerListChange,
+  tell: Say,
+  stays: ClientConnectedCheck,
+): Promise<number> {
+  const telling = new ProgressReporter(tell)
+  const { emit } = telling
   if (taken.kind === 'formation') return followFormation(parts, taken.order, telling)
-  const { reports, peers } = await look(parts)
+  const { reports, peers } = await pollCluster(parts)
   const master = masterOf(reports)?.ip
   if (taken.kind === 'same') {
-    say(steps.of('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }))
-    return sayNotBelieved(peers, say) ? EXIT.no : EXIT.done
+    emit(steps.of('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }))
+    return sayNotBelieved(peers, emit) ? EXIT.no : EXIT.done
   }
   if (taken.kind === 'plan') {
-    for (const step of planOf(parts.state.desired?.order, taken.order, reports)) say(step)
-    const able = await foresee(parts, taken.order, say)
-    say(steps.of('dry-run'))
+    for (const step of planOf(parts.state.desired?.order, taken.order, reports)) emit(step)
+    const able = await dryRunServerList(parts, taken.order, emit)
+    emit(steps.of('dry-run'))
     return able ? EXIT.done : EXIT.no
   }
-  const proposed = await propose(parts, taken.asked, stays)
+  const proposed = await proposeChange(parts, taken.request, stays)
   if ('obstacle' in proposed) {
-    say(steps.of('refused', { why: proposed.obstacle }))
+    emit(steps.of('refused', { why: proposed.blocker }))
     return EXIT.no
   }
-  for (const step of planOf(taken.from, taken.asked.order, proposed.reports)) say(step)
+  for (const step of planOf(taken.from, taken.request.order, proposed.reports)) emit(step)
   return followChange(parts, proposed.proposal, telling)
 }
 
@@ -87,91 +97,96 @@ function planOf(
   return plan.length > 0 ? plan : [steps.of('order-only', { master: first })]
 }
 
-async function followChange(parts: ServerParts, proposal: Proposal, telling: Telling): Promise<number> {
+async function followChange(
+  parts: CommandDeps,
+  proposal: Proposal,
+  telling: ProgressReporter,
+): Promise<number> {
   const { controller, state } = parts
   const { order } = proposal
-  const { say } = telling
+  const { emit } = telling
   const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
   let absentSince = new Map<string, number>()
   let lack: Reason | undefined
   let untold: number | undefined
-  const exit = await followed({
+  const exit = await awaitChangeOutcome({
     controller,
-    id: proposal.id,
-    telling,
-    goesOn: () => telling.quietMs < FOLLOW_MS,
-    told(looked, made) {
+    proposalId: proposal.id,
+    progress: telling,
+    shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
+    onPoll(looked, made) {
       const { reports } = looked
       const now = performance.now()
       if (!state.desired?.formed) {
-        say(steps.of('change-lost'))
+        emit(steps.of('change-lost'))
         return EXIT.no
       }
       if (made) {
-        const absent = absentFrom(order, reports)
+        const absent = listAbsentServers(order, reports)
         // One report that is late makes no server absent, however long ago the change was made.
         absentSince = new Map(absent.map((ip) => [ip, absentSince.get(ip) ?? now]))
-        lack = lacking(reports, order, absent)
+        lack = findConvergenceGap(reports, order, absent)
         if ([...absentSince.values()].every((since) => now - since > ABSENT_MS) && !lack) {
-          say(agreement(reports, order, absent))
+          emit(buildConvergedStep(reports, order, absent))
           return EXIT.done
         }
       }
       const missing = lack
-      if (missing) telling.still((so) => steps.of('doing', { server: parts.self, reason: missing, ...so }))
-      const waits = !made && newcomer !== undefined && isUntold(newcomer, order, looked)
+      if (missing)
+        telling.remindIfQuiet((so) => steps.of('doing', { server: parts.self, reason: missing, ...so }))
+      const waits = !made && newcomer !== undefined && isAwaitingServerList(newcomer, order, looked)
       untold = waits ? (untold ?? now) : undefined
       if (untold !== undefined && newcomer !== undefined && now - untold > UNTOLD_MS) {
-        say(steps.of('run-there', { server: newcomer, order }))
-        say(steps.of('made-later'))
+        emit(steps.of('run-there', { server: newcomer, order }))
+        emit(steps.of('made-later'))
         return EXIT.done
       }
-      if (!made && !waits) telling.progress(reports)
+      if (!made && !waits) telling.reportMasterActivity(reports)
       return undefined
     },
   })
   if (exit !== undefined) return exit
-  say(steps.of('incomplete', { reason: lack ?? controller.doing }))
-  say(steps.of('goes-on-or-back'))
+  emit(steps.of('incomplete', { reason: lack ?? controller.doing }))
+  emit(steps.of('goes-on-or-back'))
   return EXIT.unjudged
 }
 
 async function followFormation(
-  parts: ServerParts,
+  parts: CommandDeps,
   order: readonly string[],
-  telling: Telling,
+  telling: ProgressReporter,
 ): Promise<number> {
   const { self, controller } = parts
-  const { say } = telling
-  const isEarly = within(ABSENT_MS)
-  const exit = await followed({
+  const { emit } = telling
+  const isEarly = createDeadlineCheck(ABSENT_MS)
+  const exit = await awaitChangeOutcome({
     controller,
-    telling,
-    goesOn: () => telling.quietMs < FOLLOW_MS,
-    told(looked) {
+    progress: telling,
+    shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
+    onPoll(looked) {
       // A server that is late may well have the list: the operator would be sent there for nothing.
-      const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, say)
+      const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, emit)
       if (ended === undefined)
-        telling.still((so) => steps.of('doing', { server: self, reason: controller.doing, ...so }))
+        telling.remindIfQuiet((so) => steps.of('doing', { server: self, reason: controller.doing, ...so }))
       return ended
     },
   })
   if (exit !== undefined) return exit
-  const { reports } = await look(parts)
-  const lack = parts.state.desired?.formed ? lacking(reports, order) : undefined
-  say(steps.of('cluster-incomplete', { reason: lack ?? controller.doing }))
-  say(steps.of('goes-on'))
+  const { reports } = await pollCluster(parts)
+  const lack = parts.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
+  emit(steps.of('cluster-incomplete', { reason: lack ?? controller.doing }))
+  emit(steps.of('goes-on'))
   return EXIT.unjudged
 }
 
-const isOneLate = ({ peers }: Looked) =>
+const isOneLate = ({ peers }: ClusterPoll) =>
   [...peers.values()].some((seen) => 'unreachable' in seen && seen.unreachable.code === 'no-answer')
 
 /** @returns the exit status of the command, if it ends here */
 function tellFormation(
-  { self, state }: ServerParts,
+  { self, state }: CommandDeps,
   order: readonly string[],
-  looked: Looked,
+  looked: ClusterPoll,
   say: Say,
 ): number | undefined {
   const { mine, reports } = looked
@@ -182,7 +197,7 @@ function tellFormation(
   const replacing = reports.some((r) => r.desired?.formed && r.proposal?.order.join() === order.join())
   if (replacing && !state.desired?.formed) say(steps.of('cluster-told'))
   else if (missing.length > 0 && !state.desired?.formed) return tellMissing(order, missing, looked, say)
-  if (!lacking(reports, order) && mine.desired?.formed) {
+  if (!findConvergenceGap(reports, order) && mine.desired?.formed) {
     const master = masterOf(reports)?.ip ?? ''
     say(steps.of('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT.done
@@ -205,7 +220,7 @@ function tellFormation(
 function tellMissing(
   order: readonly string[],
   missing: readonly string[],
-  { peers, reports }: Looked,
+  { peers, reports }: ClusterPoll,
   say: Say,
 ): number {
   say(steps.of('configured', { told: order.length - missing.length, servers: order.length }))
@@ -224,7 +239,7 @@ function tellMissing(
  * Says what servers do not believe each other by their certificates: this server one of them, or one of them
  * this server. @returns whether there are any
  */
-function sayNotBelieved(peers: Looked['peers'], say: Say): boolean {
+function sayNotBelieved(peers: ClusterPoll['peers'], say: Say): boolean {
   let any = false
   for (const [server, seen] of peers) {
     if (!('unreachable' in seen) || seen.unreachable.code !== 'other-certificate') continue

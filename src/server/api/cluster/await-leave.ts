@@ -1,6 +1,6 @@
 import { Declined, refusals } from '../../../model/messages/errors.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { looks, within } from '../core/poll.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { createDeadlineCheck, pollClusterWhile } from '../core/poll.ts'
 
 /** How long this server may take to leave, in milliseconds: its Redis and its Sentinel have to end. */
 const PATIENCE_MS = 10_000
@@ -10,10 +10,10 @@ const PATIENCE_MS = 10_000
  * another server. A list that is typed meanwhile is for the time after that: it was taken for the list that
  * is there already, and forgotten with it. Throws Declined where it takes too long.
  */
-export async function untilLeft(parts: ServerParts): Promise<void> {
+export async function waitForPendingLeave(parts: CommandDeps): Promise<void> {
   const { self, controller, state } = parts
   if (!state.desired?.formed) return
-  for await (const { peers } of looks(parts, within(PATIENCE_MS))) {
+  for await (const { peers } of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
     const isOut = [...peers.values()].some(
       ({ newer }) => newer !== undefined && (newer.order.length === 1 || !newer.order.includes(self)),
     )

@@ -4,10 +4,10 @@ import { type Say, steps } from '../../../model/messages/progress.ts'
 import { sentenceOf } from '../../../platform/log.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 import { isRestored } from '../../control/decide/restore.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { type Pending, pendingChanges, wordsOf } from '../core/pending.ts'
-import { look, looks, within } from '../core/poll.ts'
-import { Telling } from '../core/progress.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { formatProposalCommand, listPendingChanges, type PendingChange } from '../core/pending.ts'
+import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { ProgressReporter } from '../core/progress.ts'
 
 /** How long the command stays for the master to agree; it goes on without it. Milliseconds. */
 const FOLLOW_MS = 20_000
@@ -18,21 +18,21 @@ const FOLLOW_MS = 20_000
  * written it down already.
  * @returns the exit status of the command
  */
-export async function cancelChanges(parts: ServerParts, tell: Say): Promise<number> {
-  const telling = new Telling(tell)
-  const { say } = telling
-  const { mine, peers, reports } = await look(parts)
+export async function cancelPendingChanges(parts: CommandDeps, tell: Say): Promise<number> {
+  const telling = new ProgressReporter(tell)
+  const { emit } = telling
+  const { mine, peers, reports } = await pollCluster(parts)
   // A server of no list may still be asked for a moment: nothing waits on it.
   const silent = (mine.desired?.order ?? []).filter((ip) => {
     const seen = peers.get(ip)
     return seen && 'unreachable' in seen
   })
-  const pending = pendingChanges(reports)
+  const pending = listPendingChanges(reports)
   if (pending.length === 0) {
     const { desired } = mine
-    if (desired && !desired.formed) say(steps.of('waiting-for-others'))
-    else say(steps.of('nothing-waits'))
-    if (silent.length > 0) say(steps.of('asked-there-unknown', { servers: silent }))
+    if (desired && !desired.formed) emit(steps.of('waiting-for-others'))
+    else emit(steps.of('nothing-waits'))
+    if (silent.length > 0) emit(steps.of('asked-there-unknown', { servers: silent }))
     return silent.length > 0 ? EXIT.unjudged : EXIT.done
   }
   const results: number[] = []
@@ -40,23 +40,27 @@ export async function cancelChanges(parts: ServerParts, tell: Say): Promise<numb
   return Math.max(...results)
 }
 
-async function cancel(parts: ServerParts, { proposal, origin }: Pending, telling: Telling): Promise<number> {
+async function cancel(
+  parts: CommandDeps,
+  { proposal, origin }: PendingChange,
+  telling: ProgressReporter,
+): Promise<number> {
   const { self, controller, peers } = parts
-  const { say } = telling
+  const { emit } = telling
   try {
     if (origin === self) controller.cancel(proposal.id, self)
     else await peers!.cancel(origin, proposal.id)
   } catch (error) {
     const problem = sentenceOf(error)
     if (origin === self) {
-      say(steps.of('not-taken-back', { problem }))
+      emit(steps.of('not-taken-back', { problem }))
       return EXIT.no
     }
     // An answer that is lost, or late, is none that says no.
-    say(steps.of('taking-back-unconfirmed', { server: origin, problem }))
+    emit(steps.of('taking-back-unconfirmed', { server: origin, problem }))
     return EXIT.unjudged
   }
-  for await (const { mine, reports } of looks(parts, within(FOLLOW_MS))) {
+  for await (const { mine, reports } of pollClusterWhile(parts, createDeadlineCheck(FOLLOW_MS))) {
     const there = reports.find((r) => r.ip === origin)
     const list = (masterOf(reports) ?? mine).desired?.order.join()
     if (there && there.proposal?.id !== proposal.id) {
@@ -64,19 +68,19 @@ async function cancel(parts: ServerParts, { proposal, origin }: Pending, telling
         ? isRestored(proposal.id, reports, there.desired?.formed === true)
         : list === proposal.order.join() || (proposal.order.length === 1 && !there.desired?.formed)
       if (made) {
-        say(steps.of('made-already', { change: wordsOf(proposal) }))
+        emit(steps.of('made-already', { change: formatProposalCommand(proposal) }))
         return EXIT.no
       }
-      say(steps.of('taken-back', { change: wordsOf(proposal) }))
+      emit(steps.of('taken-back', { change: formatProposalCommand(proposal) }))
       const master = masterOf(reports)
-      if (master && handedOver(master, proposal)) say(steps.of('master-changed', { server: master.ip }))
+      if (master && handedOver(master, proposal)) emit(steps.of('master-changed', { server: master.ip }))
       return EXIT.done
     }
-    telling.still((so) =>
+    telling.remindIfQuiet((so) =>
       there ? steps.of('waiting-for-refusal', so) : steps.of('waiting-for-origin', { server: origin, ...so }),
     )
   }
-  say(steps.of('taken-back-unconfirmed'))
+  emit(steps.of('taken-back-unconfirmed'))
   return EXIT.unjudged
 }
 

@@ -1,15 +1,19 @@
 import type { Seen } from '../../../model/cluster/report.ts'
 import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { look } from '../core/poll.ts'
-import { changeBefore, obstacleTo } from './propose.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { pollCluster } from '../core/poll.ts'
+import { findChangeBlocker, findConflictingChange } from './propose.ts'
 
 /** Says what would keep a list from coming true now. @returns whether it could begin at once */
-export async function foresee(parts: ServerParts, order: readonly string[], say: Say): Promise<boolean> {
-  const looked = await look(parts)
+export async function dryRunServerList(
+  parts: CommandDeps,
+  order: readonly string[],
+  say: Say,
+): Promise<boolean> {
+  const looked = await pollCluster(parts)
   const { desired } = parts.state
   const obstacle = desired?.formed
-    ? (changeBefore(order, looked.reports) ?? obstacleTo(order, looked))
+    ? (findConflictingChange(order, looked.reports) ?? findChangeBlocker(order, looked))
     : undefined
   if (obstacle !== undefined) say(steps.of('obstacle', { why: obstacle }))
   const members = desired?.formed ? desired.order : [parts.self]

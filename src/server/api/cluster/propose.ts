@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto'
 import type { Proposal, Seen } from '../../../model/cluster/report.ts'
 import { type Obstacle, obstacles } from '../../../model/messages/blockers.ts'
 import { lacksQuorum, masterOf } from '../../control/decide/cluster-facts.ts'
-import type { ServerParts, Stays } from '../core/deps.ts'
-import { pendingChanges, wordsOf } from '../core/pending.ts'
-import { type Looked, looks, within } from '../core/poll.ts'
+import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
+import { type ClusterPoll, createDeadlineCheck, pollClusterWhile } from '../core/poll.ts'
 
 /**
  * How long a change that cannot begin is tried again before it is refused, in milliseconds: a server may be
@@ -13,12 +13,12 @@ import { type Looked, looks, within } from '../core/poll.ts'
 const PATIENCE_MS = 5000
 
 /** A list for a formed cluster, and the generation that its operator saw. */
-export type Asked = Pick<Proposal, 'order' | 'base'>
+export type ProposalRequest = Pick<Proposal, 'order' | 'base'>
 
 /** A change that is carried out from now on, and how the servers were when it was asked for. */
 interface Proposed {
   readonly proposal: Proposal
-  readonly reports: Looked['reports']
+  readonly reports: ClusterPoll['reports']
 }
 
 /**
@@ -26,23 +26,23 @@ interface Proposed {
  * it is carried out, whatever dies meanwhile, until it is made, overtaken by another one, or given up.
  * @returns the proposal, or why there is none; nothing was changed then
  */
-export async function propose(
-  parts: ServerParts,
-  asked: Asked,
-  stays: Stays,
-): Promise<Proposed | { readonly obstacle: Obstacle }> {
+export async function proposeChange(
+  parts: CommandDeps,
+  asked: ProposalRequest,
+  stays: ClientConnectedCheck,
+): Promise<Proposed | { readonly blocker: Obstacle }> {
   const { self, controller, state } = parts
-  let reports: Looked['reports'] = []
+  let reports: ClusterPoll['reports'] = []
   let obstacle: Obstacle | undefined
-  for await (const looked of looks(parts, within(PATIENCE_MS))) {
+  for await (const looked of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
     reports = looked.reports
-    const before = changeBefore(asked.order, reports)
-    if (before !== undefined) return { obstacle: before }
-    obstacle = obstacleTo(asked.order, looked)
+    const before = findConflictingChange(asked.order, reports)
+    if (before !== undefined) return { blocker: before }
+    obstacle = findChangeBlocker(asked.order, looked)
     if (obstacle === undefined) break
   }
-  if (obstacle !== undefined) return { obstacle }
-  if (!stays()) return { obstacle: obstacles.of('asker-left') }
+  if (obstacle !== undefined) return { blocker: obstacle }
+  if (!stays()) return { blocker: obstacles.of('asker-left') }
   const { proposal: before } = state
   // The command was typed again: it follows what it asked for the first time.
   if (before && before.base === asked.base && before.order.join() === asked.order.join() && !before.cancelled)
@@ -54,17 +54,20 @@ export async function propose(
 }
 
 /** Another change that was asked for and is not made yet: it stands before this one. */
-export function changeBefore(order: readonly string[], reports: Looked['reports']): Obstacle | undefined {
-  const other = pendingChanges(reports).find(({ proposal }) => proposal.order.join() !== order.join())
+export function findConflictingChange(
+  order: readonly string[],
+  reports: ClusterPoll['reports'],
+): Obstacle | undefined {
+  const other = listPendingChanges(reports).find(({ proposal }) => proposal.order.join() !== order.join())
   if (!other) return undefined
   const { proposal, origin, waitsFor } = other
-  return obstacles.of('change-before', { change: wordsOf(proposal), server: origin, waitsFor })
+  return obstacles.of('change-before', { change: formatProposalCommand(proposal), server: origin, waitsFor })
 }
 
 /** What keeps a change from beginning now; a change that has begun only waits for the same. */
-export function obstacleTo(
+export function findChangeBlocker(
   order: readonly string[],
-  { reports, peers }: Pick<Looked, 'reports' | 'peers'>,
+  { reports, peers }: Pick<ClusterPoll, 'reports' | 'peers'>,
 ): Obstacle | undefined {
   const master = masterOf(reports)
   const [first = ''] = order

@@ -21,7 +21,7 @@ interface Waiting {
  * The stage of a master that is another server: its cts-auth is asked. One request at a time, so that its
  * loop goes on.
  */
-export class PeerStage implements Stage {
+export class RemoteRestoreStage implements Stage {
   private readonly peers: PeerClient
   private readonly ip: string
   private readonly waiting: Waiting[] = []
@@ -77,7 +77,7 @@ export class PeerStage implements Stage {
 }
 
 /** The part of the master: does what another member's PeerStage asks. Rejects with a sentence. */
-export async function stageFor(
+export async function handleStageRequest(
   question: StageQuestion,
   local: LocalConnections,
   prefix: string,

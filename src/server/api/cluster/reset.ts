@@ -8,10 +8,10 @@ import {
   membersOf,
   namedBySentinels,
 } from '../../control/decide/cluster-facts.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { look, looks, within } from '../core/poll.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
 
-interface Parts extends ServerParts {
+interface Parts extends CommandDeps {
   renewSentinel(master: string, epoch: number): Promise<void>
 }
 
@@ -31,7 +31,7 @@ export async function resetCluster(parts: Parts, really: boolean, say: Say): Pro
     say(steps.of('no-cluster'))
     return EXIT.no
   }
-  const members = membersOf(await look(parts))
+  const members = membersOf(await pollCluster(parts))
   const masters = mastersAmong(members)
   const named = namedBySentinels(members)?.ip
   const master =
@@ -51,7 +51,7 @@ export async function resetCluster(parts: Parts, really: boolean, say: Say): Pro
     if (ip === parts.self) await parts.renewSentinel(master, epoch)
     else await parts.peers!.renewSentinel(ip, master, epoch)
     let knows = false
-    for await (const looked of looks(parts, within(KNOW_MS))) {
+    for await (const looked of pollClusterWhile(parts, createDeadlineCheck(KNOW_MS))) {
       const sentinel = membersOf(looked).get(ip)?.sentinel
       knows = sentinel?.master === master && sentinel.others === desired.order.length - 1
       if (knows) break

@@ -31,7 +31,7 @@ export class HistoryRestore {
     for (const problem of problems) this.say(steps.of('history-skipped', { problem }))
     if (backups.length === 0) this.say(steps.of('history-not-found', { path: this.paths.historyBackups }))
     const local = await this.fetchFigures()
-    this.backups = backups.filter((backup) => !isContainedIn(local, backup))
+    this.backups = backups.filter((backup) => !isBackupInLocalHistory(local, backup))
     if (backups.length > 0 && this.backups.length === 0) this.say(steps.of('history-present'))
     for (const { directory, manifest } of this.backups) {
       const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
@@ -73,7 +73,7 @@ export class HistoryRestore {
 }
 
 /** Whether a backup, which may have gigabytes, is of the local database, and that has lost nothing since. */
-export function isContainedIn(
+export function isBackupInLocalHistory(
   local: PastFigures | undefined,
   { databaseId, manifest }: HistoryBackup,
 ): boolean {

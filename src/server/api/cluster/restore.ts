@@ -19,11 +19,11 @@ import { type Contents, contentsOfBackup } from '../../backup/inspect.ts'
 import { StoreStage, stage } from '../../backup/stage.ts'
 import { Scratch } from '../../backup/temp-redis.ts'
 import { clockOfMarks } from '../../control/decide/cluster-facts.ts'
-import { followed } from '../core/await-outcome.ts'
-import type { ServerParts, Stays } from '../core/deps.ts'
-import { look, looks, within, writerIn } from '../core/poll.ts'
-import { Telling } from '../core/progress.ts'
-import { PeerStage } from './remote-staging.ts'
+import { awaitChangeOutcome } from '../core/await-outcome.ts'
+import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
+import { createDeadlineCheck, findWritableServer, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { ProgressReporter } from '../core/progress.ts'
+import { RemoteRestoreStage } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
 /** How long the command stays to tell how it goes on; the servers go on by themselves. Milliseconds. */
@@ -37,7 +37,7 @@ const UNPACKED_TO_MEMORY = 3
 /** The share of maxmemory up to which the store is filled with what is staged. */
 const FULL = 0.95
 
-interface RestoreParts extends ServerParts {
+interface RestoreParts extends CommandDeps {
   readonly paths: Paths
 }
 
@@ -51,7 +51,7 @@ export async function restoreBackup(
   parts: RestoreParts,
   request: RestoreRequest,
   say: Say,
-  stays: Stays,
+  stays: ClientConnectedCheck,
 ): Promise<number> {
   const path = pathOf(parts.paths, request.file)
   if (path === undefined) throw new Declined(refusals.of('no-backup', { file: request.file }))
@@ -81,9 +81,9 @@ export async function restoreBackup(
 
 /** The server that takes writes now. */
 async function masterNow(parts: RestoreParts): Promise<ServerReport> {
-  const looked = await look(parts)
+  const looked = await pollCluster(parts)
   if (parts.state.proposal) throw new Declined(refusals.of('change-under-way'))
-  const master = writerIn(looked)
+  const master = findWritableServer(looked)
   if (master?.redis?.role !== 'master') {
     throw new Declined(refusals.of('no-master'))
   }
@@ -138,7 +138,12 @@ interface Bringing {
 }
 
 /** Stages the backup on the master, and asks for its restore. */
-async function bring(parts: RestoreParts, bringing: Bringing, say: Say, stays: Stays): Promise<void> {
+async function bring(
+  parts: RestoreParts,
+  bringing: Bringing,
+  say: Say,
+  stays: ClientConnectedCheck,
+): Promise<void> {
   const { backup, contents, master, id, name } = bringing
   const { controller, state } = parts
   expectMemory(await memoryUsedBy(backup), master)
@@ -163,7 +168,7 @@ async function stageOf(
   }
   if (protocol < PROTOCOL.localAdministration)
     throw new Error(`${ip} runs an older version of netq: upgrade it first`)
-  return new PeerStage(peers!, ip)
+  return new RemoteRestoreStage(peers!, ip)
 }
 
 /** What is in memory of a Redis, in bytes. */
@@ -189,17 +194,17 @@ async function followRestore(
   say: Say,
 ): Promise<number> {
   const { controller } = parts
-  const telling = new Telling(say)
-  const exit = await followed({
+  const telling = new ProgressReporter(say)
+  const exit = await awaitChangeOutcome({
     controller,
-    id,
-    telling,
-    goesOn: within(FOLLOW_MS),
-    told({ reports }, made) {
+    proposalId: id,
+    progress: telling,
+    shouldContinue: createDeadlineCheck(FOLLOW_MS),
+    onPoll({ reports }, made) {
       if (made) return EXIT.done
       const master = reports.find(({ redis }) => redis?.role === 'master')
       if (master && RESTORE_STEPS.has(master.doing.code))
-        telling.say(steps.of('doing', { server: master.ip, reason: master.doing }))
+        telling.emit(steps.of('doing', { server: master.ip, reason: master.doing }))
       return undefined
     },
   })
@@ -219,7 +224,7 @@ async function followRestore(
 async function arrived(parts: RestoreParts, id: string, name: string, say: Say): Promise<void> {
   const order = parts.state.desired?.formed ? parts.state.desired.order : [parts.self]
   let missing: readonly string[] = order
-  for await (const { reports } of looks(parts, within(ARRIVE_MS))) {
+  for await (const { reports } of pollClusterWhile(parts, createDeadlineCheck(ARRIVE_MS))) {
     missing = order.filter((ip) => reports.find((r) => r.ip === ip)?.redis?.restored?.id !== id)
     if (missing.length === 0) break
   }

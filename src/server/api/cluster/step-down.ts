@@ -3,9 +3,9 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type Say, steps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { LAG_S } from '../../control/decide/reconfigure.ts'
-import { absentFrom, lacking } from '../core/convergence.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { look, looks } from '../core/poll.ts'
+import { findConvergenceGap, listAbsentServers } from '../core/convergence.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { pollCluster, pollClusterWhile } from '../core/poll.ts'
 
 /**
  * How long handing over may take, in milliseconds: 1.5-3 s of it are the Sentinels', and whoever stops this
@@ -25,7 +25,7 @@ const AVOIDED_MS = 30_000
  * HAND_OVER_MS, whatever the others do.
  * @returns the exit status of the command: `EXIT.done` if this server is not the master (any more)
  */
-export async function stepDown(parts: ServerParts, say: Say): Promise<number> {
+export async function stepDown(parts: CommandDeps, say: Say): Promise<number> {
   const { self, controller, state, peers } = parts
   if (!state.desired?.formed) {
     say(steps.of('nobody-to-hand-over-to'))
@@ -33,7 +33,7 @@ export async function stepDown(parts: ServerParts, say: Say): Promise<number> {
   }
   const { order } = state.desired
   controller.stepsDown = { until: performance.now() + AVOIDED_MS }
-  const { mine, reports } = await look(parts)
+  const { mine, reports } = await pollCluster(parts)
   if (mine.redis?.role !== 'master') {
     say(steps.of('not-the-master', { server: self }))
     return EXIT.done
@@ -61,15 +61,15 @@ export async function stepDown(parts: ServerParts, say: Say): Promise<number> {
   }
 }
 
-async function followHandOver(parts: ServerParts, to: string, end: number, say: Say): Promise<number> {
+async function followHandOver(parts: CommandDeps, to: string, end: number, say: Say): Promise<number> {
   const { self, controller, state } = parts
   let gave = false
-  for await (const { mine, reports } of looks(parts, () => performance.now() <= end)) {
+  for await (const { mine, reports } of pollClusterWhile(parts, () => performance.now() <= end)) {
     const order = state.desired?.order ?? []
     const successor = reports.find((r) => r.ip === to)?.redis?.role === 'master'
     gave = successor && mine.redis?.role !== 'master'
-    const absent = absentFrom(order, reports)
-    if (gave && !lacking(reports, order, absent)) {
+    const absent = listAbsentServers(order, reports)
+    if (gave && !findConvergenceGap(reports, order, absent)) {
       say(steps.of('handed-over', { server: self, to }))
       return EXIT.done
     }

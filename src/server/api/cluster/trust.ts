@@ -7,7 +7,7 @@ import { sentenceOf } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import { NoReport } from '../../peers/pinning.ts'
-import type { ServerParts } from '../core/deps.ts'
+import type { CommandDeps } from '../core/deps.ts'
 
 interface Asked {
   readonly server: string
@@ -17,7 +17,10 @@ interface Asked {
 }
 
 /** What an operator asks for. Throws Declined if it cannot be; then nothing has changed. */
-export function whomToTrust({ self, controller, state, peers }: ServerParts, request: TrustRequest): Asked {
+export function parseTrustRequest(
+  { self, controller, state, peers }: CommandDeps,
+  request: TrustRequest,
+): Asked {
   const { server, fingerprint } = { ...request }
   const told = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !told.includes(server))
@@ -33,7 +36,7 @@ export function whomToTrust({ self, controller, state, peers }: ServerParts, req
  * operator names, and has the other members believe it.
  * @returns the exit status of the command
  */
-export async function trustServer(parts: ServerParts, asked: Asked, say: Say): Promise<number> {
+export async function trustServer(parts: CommandDeps, asked: Asked, say: Say): Promise<number> {
   const { self, controller, state } = parts
   const { server, typed, peers } = asked
   let shown: string

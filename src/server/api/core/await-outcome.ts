@@ -1,22 +1,22 @@
 import { EXIT } from '../../../model/messages/exit.ts'
 import { steps } from '../../../model/messages/progress.ts'
 import type { Controller } from '../../control/controller.ts'
-import { type Looked, looks } from './poll.ts'
-import type { Telling } from './progress.ts'
+import { type ClusterPoll, pollClusterWhile } from './poll.ts'
+import type { ProgressReporter } from './progress.ts'
 
-interface Followed {
+interface AwaitOutcomeOptions {
   readonly controller: Controller
   /** The proposal whose end is looked for; undefined: there is none. */
-  readonly id?: string
-  readonly telling: Telling
+  readonly proposalId?: string
+  readonly progress: ProgressReporter
   /** Whether to look once more. */
-  goesOn(): boolean
+  shouldContinue(): boolean
   /**
    * What is told of a look at the servers.
    * @param made whether the change is made
    * @returns the exit status of the command, if it ends here
    */
-  told(looked: Looked, made: boolean): number | undefined
+  onPoll(looked: ClusterPoll, made: boolean): number | undefined
 }
 
 /**
@@ -24,20 +24,20 @@ interface Followed {
  * has ended otherwise, which is told here.
  * @returns the exit status of the command; undefined if it is over before that
  */
-export async function followed({
+export async function awaitChangeOutcome({
   controller,
-  id,
-  telling,
-  goesOn,
-  told,
-}: Followed): Promise<number | undefined> {
-  for await (const looked of looks({ controller }, goesOn)) {
-    const outcome = id === undefined ? undefined : controller.outcome(id)
+  proposalId,
+  progress,
+  shouldContinue,
+  onPoll,
+}: AwaitOutcomeOptions): Promise<number | undefined> {
+  for await (const looked of pollClusterWhile({ controller }, shouldContinue)) {
+    const outcome = proposalId === undefined ? undefined : controller.outcome(proposalId)
     if (outcome !== undefined && outcome !== 'made') {
-      telling.say(steps.of('not-made', { reason: outcome }))
+      progress.emit(steps.of('not-made', { reason: outcome }))
       return EXIT.no
     }
-    const exit = told(looked, outcome === 'made')
+    const exit = onPoll(looked, outcome === 'made')
     if (exit !== undefined) return exit
   }
   return undefined

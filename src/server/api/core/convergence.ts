@@ -3,7 +3,7 @@ import { type Reason, reasons } from '../../../model/messages/controller-reasons
 import { type Step, steps } from '../../../model/messages/progress.ts'
 
 /** The servers of the list that did not answer. */
-export function absentFrom(order: readonly string[], reports: readonly ServerReport[]): string[] {
+export function listAbsentServers(order: readonly string[], reports: readonly ServerReport[]): string[] {
   return order.filter((ip) => !reports.some((r) => r.ip === ip))
 }
 
@@ -11,7 +11,7 @@ export function absentFrom(order: readonly string[], reports: readonly ServerRep
  * What the servers of the list, but for those `absent`, are not agreed on yet; undefined if they run, agree
  * on the master, and know each other and nobody else.
  */
-export function lacking(
+export function findConvergenceGap(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[] = [],
@@ -51,7 +51,7 @@ function lackOf(
  * Who is what after a change that is complete; of those that cannot be reached only that they will learn of
  * it.
  */
-export function agreement(
+export function buildConvergedStep(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[],
@@ -67,7 +67,7 @@ export function agreement(
  * Whether a new server has no such list yet: by its own word, or because it does not speak with the servers
  * that it was not told of. A member whom it believes may say otherwise; what cannot be reached may have it.
  */
-export function isUntold(
+export function isAwaitingServerList(
   newcomer: string,
   order: readonly string[],
   { peers, reports }: { peers: ReadonlyMap<string, Seen>; reports: readonly ServerReport[] },

@@ -7,10 +7,10 @@ import type { LocalConnections } from '../../redis/admin-connections.ts'
  * Whether whoever typed a command still listens. Who ends it with Ctrl-C, or loses the session, before a
  * change of the cluster was asked for, has changed nothing; after that the servers go on by themselves.
  */
-export type Stays = () => boolean
+export type ClientConnectedCheck = () => boolean
 
 /** What the commands of a server work with. */
-export interface ServerParts {
+export interface CommandDeps {
   /** The address of this server. */
   readonly self: string
   readonly controller: Controller

@@ -2,11 +2,11 @@ import type { FastifyReply } from 'fastify'
 import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { notes, notesText } from '../../../model/messages/warnings.ts'
 import { type ClusterView, type JsonRequest, NOTE_HEADER } from '../../../model/protocol/local-api.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
-import type { Opened } from '../../../store/client/local-connection.ts'
-import { copyNotes } from '../../../store/read/staleness.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import type { StoreHandle } from '../../../store/client/local-connection.ts'
+import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import type { PeerClient } from '../../peers/client.ts'
-import type { ServerParts } from './deps.ts'
+import type { CommandDeps } from './deps.ts'
 
 /**
  * What operators set for all servers (tokens, enrolment, limits, clear text) is kept in the store: the master
@@ -14,15 +14,15 @@ import type { ServerParts } from './deps.ts'
  */
 
 /** The store, as the server that writes or shows it has it. */
-export type StoreParts = Pick<ServerParts, 'controller' | 'local'>
+export type LocalStoreDeps = Pick<CommandDeps, 'controller' | 'local'>
 
-export interface KeptParts extends StoreParts, Pick<ServerParts, 'self' | 'peers'> {
+export interface MasterForwardDeps extends LocalStoreDeps, Pick<CommandDeps, 'self' | 'peers'> {
   view(): Promise<ClusterView>
 }
 
 /** Has this master do it: here if it is this server, else through its cts-auth. Rejects with a sentence. */
-export function atMaster<T>(
-  { self, peers }: Pick<KeptParts, 'self' | 'peers'>,
+export function runOnServer<T>(
+  { self, peers }: Pick<MasterForwardDeps, 'self' | 'peers'>,
   master: string,
   here: () => Promise<T>,
   there: (peers: PeerClient, master: string) => Promise<T>,
@@ -31,37 +31,37 @@ export function atMaster<T>(
 }
 
 /** The same of the master that there is now. Throws Declined if there is none. */
-export async function atTheMaster<T>(
-  parts: KeptParts,
+export async function runOnMaster<T>(
+  parts: MasterForwardDeps,
   here: () => Promise<T>,
   there: (peers: PeerClient, master: string) => Promise<T>,
 ): Promise<T> {
   const { self, formed, servers } = await parts.view()
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined) throw new Declined(refusals.of('nobody-to-keep-it'))
-  return atMaster(parts, master, here, there)
+  return runOnServer(parts, master, here, there)
 }
 
 /** How many servers are to have what the master keeps: one of the others has to confirm it. */
-export async function howManyServers({ controller }: Pick<StoreParts, 'controller'>): Promise<number> {
+export async function fetchClusterSize({ controller }: Pick<LocalStoreDeps, 'controller'>): Promise<number> {
   const { desired } = await controller.report()
   return desired?.formed ? desired.order.length : 1
 }
 
 /** This server's copy of the store. Rejects if its Redis does not answer. */
-export async function copyHere({ local, controller }: StoreParts): Promise<Opened> {
-  return { redis: await local.redis(), keys: keysUnder(controller.secrets.prefix) }
+export async function openLocalStore({ local, controller }: LocalStoreDeps): Promise<StoreHandle> {
+  return { redis: await local.redis(), keys: buildStoreKeys(controller.secrets.prefix) }
 }
 
 /** Answers from this server's copy, and says so where that is too old to be believed. */
-export async function showCopy(
-  { controller }: Pick<StoreParts, 'controller'>,
+export async function replyFromLocalStore(
+  { controller }: Pick<LocalStoreDeps, 'controller'>,
   reply: FastifyReply,
   asked: JsonRequest | undefined,
   shown: { readonly json: () => object; readonly text: () => string },
 ): Promise<object> {
   const { redis } = await controller.report()
-  const known = redis ? copyNotes({ ...redis, isMaster: redis.role === 'master' }, Date.now()) : []
+  const known = redis ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now()) : []
   if (asked?.json) return { ...shown.json(), notes: known.map(notes.json) }
   if (known.length > 0) reply.header(NOTE_HEADER, encodeURIComponent(notesText(known)))
   return reply.type('text/plain').send(shown.text())

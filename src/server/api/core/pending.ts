@@ -5,7 +5,7 @@ import { toPrintable } from '../../../text/format/table.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 
 /** A change that was asked for and is neither made nor refused. */
-export interface Pending {
+export interface PendingChange {
   readonly proposal: Proposal
   /** The server where it was asked for, and which keeps it. */
   readonly origin: string
@@ -18,7 +18,7 @@ export interface Pending {
  * The changes that are asked for on the servers that answer, the oldest first: in this order the master takes
  * them.
  */
-export function pendingChanges(reports: readonly ServerReport[]): Pending[] {
+export function listPendingChanges(reports: readonly ServerReport[]): PendingChange[] {
   const refused = new Set(reports.flatMap((r) => (r.refusal ? [r.refusal.id] : [])))
   const asked = reports
     .flatMap(({ ip, clock, proposal, desired }) =>
@@ -41,18 +41,18 @@ function doneNow(reports: readonly ServerReport[]): Wait {
 }
 
 /** What a change asks for, as the operator typed it. */
-export function wordsOf({ order, restore }: Proposal): string {
+export function formatProposalCommand({ order, restore }: Proposal): string {
   if (restore !== undefined) return `restore ${toPrintable(restore)}`
   return order.length === 1 ? 'del server' : `add server ${order.join(' ')}`
 }
 
 /** A line for each change and what to type, for below a table; '' for none. */
-export function pendingText(pending: readonly Pending[], now: number): string {
+export function formatPendingChanges(pending: readonly PendingChange[], now: number): string {
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
     const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
     const what = proposal.cancelled === undefined ? 'Asked for' : `Taken back on ${proposal.cancelled}`
-    return `${what}: ${wordsOf(proposal)} (on ${origin}, ${age} ago). ${waits.words(waitsFor)}.\n`
+    return `${what}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waits.words(waitsFor)}.\n`
   })
   return `\n${lines.join('')}To take it back: netq config ts cancel\n`
 }
@@ -61,7 +61,7 @@ export function pendingText(pending: readonly Pending[], now: number): string {
  * The same for JSON: times are seconds since the epoch; `waits` is the value of which `waitsFor` is the
  * sentence.
  */
-export function pendingJson(pending: readonly Pending[]): object[] {
+export function toPendingChangesJson(pending: readonly PendingChange[]): object[] {
   return pending.map(({ proposal, origin, waitsFor }) => ({
     servers: proposal.order,
     ...(proposal.restore === undefined ? {} : { restore: proposal.restore }),

@@ -5,7 +5,7 @@ import { masterOf, reportsOf } from '../../control/decide/cluster-facts.ts'
 /**
  * What all the servers say: this one, the others or why they do not answer, and the reports of all that did.
  */
-export interface Looked {
+export interface ClusterPoll {
   readonly mine: ServerReport
   readonly peers: Map<string, Seen>
   readonly reports: ServerReport[]
@@ -15,28 +15,28 @@ export interface Looked {
 const AGAIN_MS = 150
 
 /** What all the servers say now. */
-export async function look({ controller }: { readonly controller: Controller }): Promise<Looked> {
+export async function pollCluster({ controller }: { readonly controller: Controller }): Promise<ClusterPoll> {
   const [mine, peers] = await Promise.all([controller.report(), controller.askPeers()])
   return { mine, peers, reports: [...reportsOf({ mine, peers }).values()] }
 }
 
 /** What all the servers say, again and again: once at least, and as long as `goesOn`. */
-export async function* looks(
+export async function* pollClusterWhile(
   parts: { readonly controller: Controller },
   goesOn: () => boolean,
-): AsyncGenerator<Looked, void> {
+): AsyncGenerator<ClusterPoll, void> {
   do {
-    yield await look(parts)
+    yield await pollCluster(parts)
     await new Promise((resolve) => setTimeout(resolve, AGAIN_MS))
   } while (goesOn())
 }
 
 /** Goes on for so many milliseconds from now. */
-export function within(ms: number): () => boolean {
+export function createDeadlineCheck(ms: number): () => boolean {
   const end = performance.now() + ms
   return () => performance.now() < end
 }
 
 /** The server that takes what is stored, as all of them see it: the master, or this one where HA is off. */
-export const writerIn = ({ mine, reports }: Looked): ServerReport | undefined =>
+export const findWritableServer = ({ mine, reports }: ClusterPoll): ServerReport | undefined =>
   mine.desired?.formed ? masterOf(reports) : mine

@@ -12,7 +12,7 @@ type Waiting = (so: { readonly seconds?: number }) => Step
  * What a command that follows a change says: each step once, and where it waits, every 10 s that it still
  * does.
  */
-export class Telling {
+export class ProgressReporter {
   private readonly tell: Say
   private readonly told = new Set<string>()
   private readonly began = performance.now()
@@ -23,7 +23,7 @@ export class Telling {
     this.tell = tell
   }
 
-  readonly say: Say = (step) => {
+  readonly emit: Say = (step) => {
     const sentence = steps.words(step)
     if (this.told.has(sentence)) return
     this.told.add(sentence)
@@ -36,18 +36,18 @@ export class Telling {
    * For how long nothing new was said, in milliseconds: as long as there is something, the others are at
    * work.
    */
-  get quietMs(): number {
+  get msSinceLastStep(): number {
     return performance.now() - this.news
   }
 
   /** What is waited for, or done, now. */
-  waits(what: Waiting): void {
-    this.say(what({}))
-    this.still(what)
+  reportWaiting(what: Waiting): void {
+    this.emit(what({}))
+    this.remindIfQuiet(what)
   }
 
   /** The same, said only where nothing else was for a while. */
-  still(what: Waiting): void {
+  remindIfQuiet(what: Waiting): void {
     const now = performance.now()
     if (now - this.spoke < SILENT_MS) return
     this.spoke = now
@@ -55,10 +55,10 @@ export class Telling {
   }
 
   /** What the master, which makes the changes, says that it does or waits for. */
-  progress(reports: readonly ServerReport[]): void {
+  reportMasterActivity(reports: readonly ServerReport[]): void {
     const master = masterOf(reports)
-    if (!master) this.waits((so) => steps.of('waiting-for-master', so))
+    if (!master) this.reportWaiting((so) => steps.of('waiting-for-master', so))
     else if (master.doing.code !== 'idle')
-      this.waits((so) => steps.of('doing', { server: master.ip, reason: master.doing, ...so }))
+      this.reportWaiting((so) => steps.of('doing', { server: master.ip, reason: master.doing, ...so }))
   }
 }

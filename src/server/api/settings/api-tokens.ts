@@ -9,52 +9,57 @@ import {
   type TokenEdit,
   type TokenOutcome,
 } from '../../../model/settings/api-token.ts'
-import { digestOf, editTokens, newToken, tokensIn } from '../../../store/settings/api-tokens.ts'
+import {
+  applySettingEdit,
+  generateApiToken,
+  hashApiToken,
+  readApiTokens,
+} from '../../../store/settings/api-tokens.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
-  atTheMaster,
-  copyHere,
-  howManyServers,
-  type KeptParts,
-  type StoreParts,
-  showCopy,
+  fetchClusterSize,
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  runOnMaster,
 } from '../core/master-forward.ts'
 
-export interface TokenParts extends KeptParts {
+export interface SettingsDeps extends MasterForwardDeps {
   /** The name of the account that asks. */
   userOf(call: IncomingMessage): string
 }
 
 /** A call about a token, or about what else has a name. */
-export interface Named {
+export interface NamedSettingRoute {
   readonly Body: JsonRequest & { readonly name?: unknown }
 }
 
 /** `netq config ts add|show|del api-token`. */
-export function tokensApi(server: FastifyInstance, parts: TokenParts): void {
-  server.post<Named>('/v1/tokens/add', async (call, reply) => {
-    const token = tokenAsked(parts, call)
+export function registerApiTokenRoutes(server: FastifyInstance, parts: SettingsDeps): void {
+  server.post<NamedSettingRoute>('/v1/tokens/add', async (call, reply) => {
+    const token = parseTokenRequest(parts, call)
     const { name } = token
-    const text = newToken()
-    const outcome = await keep(parts, { do: 'add', digest: digestOf(text), token })
+    const text = generateApiToken()
+    const outcome = await writeSetting(parts, { do: 'add', digest: hashApiToken(text), token })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('token-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-tokens'))
-    return sendToken(reply, call.body, 'api-token-made', { name, token: text })
+    return replyWithToken(reply, call.body, 'api-token-made', { name, token: text })
   })
-  deletesByName(server, parts, '/v1/tokens/delete', ['del', 'no-token', 'api-token-deleted'])
+  registerDeleteRoute(server, parts, '/v1/tokens/delete', ['del', 'no-token', 'api-token-deleted'])
   server.post<{ Body: JsonRequest }>('/v1/tokens/show', async (call, reply) => {
-    const tokens = await tokensHere(parts)
-    const shown = { json: () => tokensJson(tokens), text: () => tokensText(tokens, Date.now()) }
-    return showCopy(parts, reply, call.body, shown)
+    const tokens = await listApiTokens(parts)
+    const shown = { json: () => toTokensJson(tokens), text: () => tokensText(tokens, Date.now()) }
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
 }
 
 /** A call that deletes what is kept under a name: what it asks for, and what it says. */
-export function deletesByName(
+export function registerDeleteRoute(
   server: FastifyInstance,
-  parts: TokenParts,
+  parts: SettingsDeps,
   path: string,
   [step, unknown, deleted]:
     | readonly ['del', 'no-token', 'api-token-deleted']
@@ -62,16 +67,16 @@ export function deletesByName(
     | readonly ['del-suppression', 'no-suppression', 'suppression-deleted']
     | readonly ['del-validation', 'no-validation', 'validation-deleted'],
 ): void {
-  server.post<Named>(path, async (call, reply) => {
-    const name = nameIn(call.body)
-    const outcome = await keep(parts, { do: step, name })
+  server.post<NamedSettingRoute>(path, async (call, reply) => {
+    const name = requireSettingName(call.body)
+    const outcome = await writeSetting(parts, { do: step, name })
     if (outcome === 'UNKNOWN') throw new Declined(refusals.of(unknown, { name }))
     return reply.type('text/plain').send(doneText(call.body, [done.of(deleted, { name })]))
   })
 }
 
 /** Shows a new token, this once: alone, so that a program can take it, and what it is for beside it. */
-export function sendToken(
+export function replyWithToken(
   reply: FastifyReply,
   asked: JsonRequest,
   code: 'api-token-made' | 'enrolment-token-made',
@@ -84,40 +89,44 @@ export function sendToken(
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-export async function tokensHere(parts: StoreParts) {
-  const tokens = await tokensIn(await copyHere(parts))
+export async function listApiTokens(parts: LocalStoreDeps) {
+  const tokens = await readApiTokens(await openLocalStore(parts))
   return tokens.sort((a, b) => naturalCompare(a.name, b.name))
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function editHere(parts: StoreParts, edit: TokenEdit): Promise<TokenOutcome> {
-  return editTokens(await parts.local.patientRedis(), await howManyServers(parts), edit)
+export async function applySettingEditLocally(parts: LocalStoreDeps, edit: TokenEdit): Promise<TokenOutcome> {
+  return applySettingEdit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
 }
 
 /** `alice on 10.0.0.5`: who asks, and where. */
-export const whoAsks = ({ userOf, self }: TokenParts, call: IncomingMessage) => `${userOf(call)} on ${self}`
+export const describeRequester = ({ userOf, self }: SettingsDeps, call: IncomingMessage) =>
+  `${userOf(call)} on ${self}`
 
 /** Has the master carry it out, whichever server that is. */
-export const keep = (parts: KeptParts, edit: TokenEdit) =>
-  atTheMaster(
+export const writeSetting = (parts: MasterForwardDeps, edit: TokenEdit) =>
+  runOnMaster(
     parts,
-    () => editHere(parts, edit),
+    () => applySettingEditLocally(parts, edit),
     (peers, master) => peers.token(master, edit),
   )
 
 /** What is kept of a token that is asked for now. Throws Declined if its name is none. */
-export function tokenAsked(parts: TokenParts, { body, raw }: FastifyRequest<Named>): ApiToken {
-  const name = nameIn(body)
+export function parseTokenRequest(
+  parts: SettingsDeps,
+  { body, raw }: FastifyRequest<NamedSettingRoute>,
+): ApiToken {
+  const name = requireSettingName(body)
   if (!TOKEN_NAME.test(name)) throw new Declined(refusals.of('bad-token-name'))
-  return { name, created: Date.now(), by: whoAsks(parts, raw) }
+  return { name, created: Date.now(), by: describeRequester(parts, raw) }
 }
 
-export function nameIn(body: { name?: unknown } | undefined): string {
+export function requireSettingName(body: { name?: unknown } | undefined): string {
   if (typeof body?.name !== 'string' || body.name === '') throw new Declined(refusals.of('token-missing'))
   return body.name
 }
 
-export function tokensJson(tokens: readonly ApiToken[]) {
+export function toTokensJson(tokens: readonly ApiToken[]) {
   return { tokens: tokens.map(({ name, created, by }) => ({ name, created: created / 1000, by })) }
 }
 

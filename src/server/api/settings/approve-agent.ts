@@ -4,15 +4,15 @@ import { type Say, steps } from '../../../model/messages/progress.ts'
 import { type AcceptRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
 import { HOSTS_AT_ONCE } from '../../../model/protocol/peer.ts'
 import type { EnrolmentOutcome } from '../../../model/settings/enrollment.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { atMaster } from '../core/master-forward.ts'
-import { look, writerIn } from '../core/poll.ts'
-import { someOf } from './decommission.ts'
-import { enrolHere, enrolmentHere } from './enrollment.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { runOnServer } from '../core/master-forward.ts'
+import { findWritableServer, pollCluster } from '../core/poll.ts'
+import { truncateHostList } from './decommission.ts'
+import { applyEnrollmentEditLocally, readEnrollmentStatus } from './enrollment.ts'
 
 /** Who is to be let in. */
 interface Asked {
@@ -24,7 +24,7 @@ interface Asked {
 }
 
 /** What an operator asks for. Throws Declined if it makes no sense; then nothing has changed. */
-export function whomToAccept({ hostname, fingerprint, yes }: AcceptRequest): Asked {
+export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptRequest): Asked {
   if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
   if (fingerprint === undefined) return { hostname, yes: yes === true }
   const digest = parseAgentFingerprint(String(fingerprint))
@@ -38,16 +38,16 @@ export function whomToAccept({ hostname, fingerprint, yes }: AcceptRequest): Ask
  * `netq config ts accept agent`: gives host names to the agents that ask for them.
  * @returns the exit status of the command
  */
-export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): Promise<number> {
+export async function acceptAgents(parts: CommandDeps, asked: Asked, say: Say): Promise<number> {
   const { hostname, digest, yes } = asked
-  const master = writerIn(await look(parts))?.ip
+  const master = findWritableServer(await pollCluster(parts))?.ip
   if (master === undefined) {
     say(steps.of('none-to-accept-at'))
     return EXIT.unjudged
   }
-  const { asking } = await enrolmentHere(parts, Date.now())
+  const { pending } = await readEnrollmentStatus(parts, Date.now())
   const fits = createHostMatcher(hostname)
-  const fitting = asking.filter(
+  const fitting = pending.filter(
     (one) => fits(one.hostname) && (digest === undefined || one.digest?.startsWith(digest)),
   )
   const agents = fitting.map((one) => ({ host: one.hostname, digest: one.digest ?? '-' }))
@@ -72,15 +72,15 @@ export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): 
       say((await isKnown(parts, hostname)) ? steps.of('name-to-go', facts) : steps.of('host-to-come', facts))
     }
     const fresh = fitting.filter(({ known }) => !known).map((one) => one.hostname)
-    if (fresh.length > 0) say(steps.of('hosts-to-come', someOf(fresh)))
+    if (fresh.length > 0) say(steps.of('hosts-to-come', truncateHostList(fresh)))
     return NEEDS_YES
   }
   const changed: string[] = []
   for (let i = 0; i < agents.length; i += HOSTS_AT_ONCE)
     changed.push(...(await acceptAt(parts, master, agents.slice(i, i + HOSTS_AT_ONCE))).changed)
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
-  if (changed.length > 0) say(steps.of('asker-changed', someOf(changed)))
-  if (accepted.length > 0) say(steps.of('agents-accepted', someOf(accepted)))
+  if (changed.length > 0) say(steps.of('asker-changed', truncateHostList(changed)))
+  if (accepted.length > 0) say(steps.of('agents-accepted', truncateHostList(accepted)))
   return changed.length > 0 ? EXIT.no : EXIT.done
 }
 
@@ -88,20 +88,20 @@ export async function acceptAgents(parts: ServerParts, asked: Asked, say: Say): 
 const SHOWN = 20
 
 function acceptAt(
-  parts: ServerParts,
+  parts: CommandDeps,
   master: string,
   agents: readonly { readonly host: string; readonly digest: string }[],
 ): Promise<EnrolmentOutcome> {
   const edit = { do: 'accept', agents } as const
-  return atMaster(
+  return runOnServer(
     parts,
     master,
-    () => enrolHere(parts, edit),
+    () => applyEnrollmentEditLocally(parts, edit),
     (peers) => peers.enrolment(master, edit),
   )
 }
 
-async function isKnown({ local, controller }: ServerParts, hostname: string): Promise<boolean> {
-  const { hosts } = keysUnder(controller.secrets.prefix)
+async function isKnown({ local, controller }: CommandDeps, hostname: string): Promise<boolean> {
+  const { hosts } = buildStoreKeys(controller.secrets.prefix)
   return (await (await local.redis()).sismember(hosts, hostname)) === 1
 }

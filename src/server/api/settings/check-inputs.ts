@@ -7,17 +7,26 @@ import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/loca
 import { MOST_TEXT } from '../../../model/protocol/peer.ts'
 import type { OwnCheck } from '../../../model/settings/custom-check.ts'
 import type { Log } from '../../../platform/log.ts'
-import { BLUEPRINT, blueprintIn, checksOf, operatorsChecksIn } from '../../../store/settings/checks.ts'
+import {
+  BLUEPRINT_FIELD,
+  formatCustomChecksField,
+  readBlueprint,
+  readCustomChecks,
+} from '../../../store/settings/checks.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
-import { copyHere, type KeptParts, showCopy } from '../core/master-forward.ts'
-import { keep } from './api-tokens.ts'
+import { type MasterForwardDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
+import { writeSetting } from './api-tokens.ts'
 
 /** How often the folder of checks is looked at, in milliseconds. */
 const LOOK_MS = 5000
 
 /** What operators have checks judge by: `netq config ts add|show|del blueprint`, and `show checks`. */
-export function judgedByApi(server: FastifyInstance, parts: KeptParts, own: OwnChecks): void {
+export function registerCheckInputRoutes(
+  server: FastifyInstance,
+  parts: MasterForwardDeps,
+  own: CustomCheckPublisher,
+): void {
   server.post<{ Body: BlueprintRequest }>(
     '/v1/blueprint/add',
     { bodyLimit: 2 * MOST_TEXT },
@@ -25,18 +34,18 @@ export function judgedByApi(server: FastifyInstance, parts: KeptParts, own: OwnC
       const cables = await cablesOf(call.body)
       const text = JSON.stringify(cables)
       if (text.length > MOST_TEXT) throw new Declined(refusals.of('large-blueprint'))
-      await keep(parts, { do: 'set-basis', name: BLUEPRINT, text })
+      await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text })
       const said = done.of('blueprint-added', { cables: cables.length })
       return reply.type('text/plain').send(doneText(call.body, [said]))
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (call, reply) => {
-    await keep(parts, { do: 'set-basis', name: BLUEPRINT, text: '' })
+    await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
     return reply.type('text/plain').send(doneText(call.body, [done.of('blueprint-deleted')]))
   })
   server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (call, reply) => {
-    const cables = (await blueprintIn(await copyHere(parts))) ?? []
-    return showCopy(parts, reply, call.body, {
+    const cables = (await readBlueprint(await openLocalStore(parts))) ?? []
+    return replyFromLocalStore(parts, reply, call.body, {
       json: () => ({
         links: cables.map(([node, port, peer, peerPort]) => [end(node, port), end(peer, peerPort)]),
       }),
@@ -44,9 +53,9 @@ export function judgedByApi(server: FastifyInstance, parts: KeptParts, own: OwnC
     })
   })
   server.post<{ Body: JsonRequest }>('/v1/checks/show', async (call, reply) => {
-    const checks = await operatorsChecksIn(await copyHere(parts))
+    const checks = await readCustomChecks(await openLocalStore(parts))
     const { mistakes } = own
-    return showCopy(parts, reply, call.body, {
+    return replyFromLocalStore(parts, reply, call.body, {
       json: () => ({ checks, mistakes }),
       text: () => [...mistakes.map((one) => `${one}\n`), checksText(checks)].join(''),
     })
@@ -54,29 +63,29 @@ export function judgedByApi(server: FastifyInstance, parts: KeptParts, own: OwnC
 }
 
 /** Keeps the checks in this server's folder in the store, from where all servers have them. */
-export class OwnChecks {
-  private readonly parts: KeptParts
+export class CustomCheckPublisher {
+  private readonly parts: MasterForwardDeps
   private readonly read: () => Promise<readonly OwnCheck[]>
   private readonly log: Log
   /** What is wrong in the folder, a line each: what was there before stays in force. */
   mistakes: readonly string[] = []
 
   /** @param read rejects with ConfigMistakes if they make no sense */
-  constructor(parts: KeptParts, read: () => Promise<readonly OwnCheck[]>, log: Log) {
+  constructor(parts: MasterForwardDeps, read: () => Promise<readonly OwnCheck[]>, log: Log) {
     this.parts = parts
     this.read = read
     this.log = log
   }
 
   /** @returns the milliseconds until the next look */
-  async look(): Promise<number> {
+  async poll(): Promise<number> {
     const checks = await this.right()
-    const opened = await copyHere(this.parts).catch(() => undefined)
+    const opened = await openLocalStore(this.parts).catch(() => undefined)
     if (!checks || !opened) return LOOK_MS
-    const name = checksOf(this.parts.self)
+    const name = formatCustomChecksField(this.parts.self)
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
     if (((await opened.redis.hget(opened.keys.checks, name)) ?? '') === text) return LOOK_MS
-    await keep(this.parts, { do: 'set-basis', name, text })
+    await writeSetting(this.parts, { do: 'set-basis', name, text })
     this.log.info(`the checks of this server's folder are used by all servers now: ${checks.length}`)
     return LOOK_MS
   }

@@ -5,15 +5,15 @@ import { silentAfter } from '../../../model/protocol/heartbeat.ts'
 import { type DecommissionRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
 import { HOSTS_AT_ONCE, type Removal, type RemovedHosts } from '../../../model/protocol/peer.ts'
 import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
-import { LocalReader } from '../../../store/read/reader.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import { LocalStoreReader } from '../../../store/read/reader.ts'
 import { removeHosts } from '../../../store/settings/hosts.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isGlobPattern } from '../../../text/parse/glob.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { atMaster } from '../core/master-forward.ts'
-import { look, writerIn } from '../core/poll.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { runOnServer } from '../core/master-forward.ts'
+import { findWritableServer, pollCluster } from '../core/poll.ts'
 
 /** So many are named of many. */
 const NAMED = 20
@@ -26,13 +26,13 @@ type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<Agen
  * host that is named in full goes then in any case, and has its share only when it is back.
  * @returns the exit status of the command
  */
-export async function decommission(
-  parts: ServerParts,
+export async function decommissionHosts(
+  parts: CommandDeps,
   asked: DecommissionRequest,
   say: Say,
 ): Promise<number> {
   const { hostname, yes } = asked
-  const { ip: master, redis } = writerIn(await look(parts)) ?? {}
+  const { ip: master, redis } = findWritableServer(await pollCluster(parts)) ?? {}
   if (master === undefined) {
     say(steps.of('none-to-remove-at'))
     return EXIT.unjudged
@@ -48,11 +48,11 @@ export async function decommission(
   if (thoughHeard) say(steps.of('heard-and-full', { hostname }))
   const silent = known.filter((one) => thoughHeard || !isHeard(one))
   const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
-  if (heard.length > 0) say(steps.of('hosts-heard', someOf(heard)))
+  if (heard.length > 0) say(steps.of('hosts-heard', truncateHostList(heard)))
   if (silent.length === 0) return EXIT.no
   const hosts = silent.map((one) => one.hostname)
   if (!yes) {
-    say(steps.of('hosts-to-go', someOf(hosts)))
+    say(steps.of('hosts-to-go', truncateHostList(hosts)))
     return NEEDS_YES
   }
   const gone: string[] = []
@@ -65,14 +65,14 @@ export async function decommission(
     gone.push(...removed.gone)
     late.push(...removed.heard)
   }
-  if (late.length > 0) say(steps.of('hosts-heard', someOf(late)))
-  if (gone.length > 0) say(steps.of('hosts-gone', someOf(gone)))
+  if (late.length > 0) say(steps.of('hosts-heard', truncateHostList(late)))
+  if (gone.length > 0) say(steps.of('hosts-gone', truncateHostList(gone)))
   return late.length > 0 || heard.length > 0 ? EXIT.no : EXIT.done
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function removeHere(
-  { local, controller }: Pick<ServerParts, 'local' | 'controller'>,
+export async function removeHostsLocally(
+  { local, controller }: Pick<CommandDeps, 'local' | 'controller'>,
   { hosts, thoughHeard = false }: Removal,
 ): Promise<RemovedHosts> {
   const { desired } = await controller.report()
@@ -80,26 +80,26 @@ export async function removeHere(
   return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
 }
 
-function removeAt(parts: ServerParts, master: string, removal: Removal): Promise<RemovedHosts> {
-  return atMaster(
+function removeAt(parts: CommandDeps, master: string, removal: Removal): Promise<RemovedHosts> {
+  return runOnServer(
     parts,
     master,
-    () => removeHere(parts, removal),
+    () => removeHostsLocally(parts, removal),
     (peers) => peers.decommission(master, removal),
   )
 }
 
 /** What a copy of the store knows of the agents whose names fit. */
-export function agentsOf(redis: Redis, prefix: string, fits?: (hostname: string) => boolean) {
-  return new LocalReader({ get: async () => ({ redis, keys: keysUnder(prefix) }) }).agents(fits)
+export function readAgentRecords(redis: Redis, prefix: string, fits?: (hostname: string) => boolean) {
+  return new LocalStoreReader({ get: async () => ({ redis, keys: buildStoreKeys(prefix) }) }).agents(fits)
 }
 
 /** Those of this server's copy whose names fit; also who was accepted and never came. */
-async function knownHosts({ local, controller }: ServerParts, hostname: string): Promise<Known[]> {
-  const keys = keysUnder(controller.secrets.prefix)
+async function knownHosts({ local, controller }: CommandDeps, hostname: string): Promise<Known[]> {
+  const keys = buildStoreKeys(controller.secrets.prefix)
   const redis = await local.redis()
   const fits = createHostMatcher(hostname)
-  const agents = await agentsOf(redis, controller.secrets.prefix, fits)
+  const agents = await readAgentRecords(redis, controller.secrets.prefix, fits)
   const there = new Set(agents.map((one) => one.hostname))
   const owners = await redis.hkeys(keys.owners)
   const expected = owners
@@ -109,7 +109,7 @@ async function knownHosts({ local, controller }: ServerParts, hostname: string):
 }
 
 /** The first of many, and how many more there are. */
-export const someOf = (hosts: readonly string[]) => ({
+export const truncateHostList = (hosts: readonly string[]) => ({
   hosts: hosts.slice(0, NAMED),
   more: Math.max(0, hosts.length - NAMED),
 })

@@ -11,39 +11,46 @@ import {
   howLetIn,
   MAX_ASKING,
 } from '../../../model/settings/enrollment.ts'
-import { askingIn } from '../../../store/read/reader.ts'
+import { parsePendingAgents } from '../../../store/read/reader.ts'
 import {
-  editEnrolment,
-  enrolmentDigestOf,
-  enrolmentIn,
-  newEnrolmentToken,
+  applyEnrollmentEdit,
+  generateEnrollmentToken,
+  hashEnrollmentToken,
+  readEnrollmentSettings,
 } from '../../../store/settings/enrollment.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
 import {
-  atTheMaster,
-  copyHere,
-  howManyServers,
-  type KeptParts,
-  type StoreParts,
-  showCopy,
+  fetchClusterSize,
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  runOnMaster,
 } from '../core/master-forward.ts'
-import { type Named, nameIn, sendToken, type TokenParts, tokenAsked, tokensJson } from './api-tokens.ts'
+import {
+  type NamedSettingRoute,
+  parseTokenRequest,
+  replyWithToken,
+  requireSettingName,
+  type SettingsDeps,
+  toTokensJson,
+} from './api-tokens.ts'
 
 /** Of a SHA-1 in hex. */
 const DIGEST_LENGTH = 40
 
 /** What this server's copy has of who is let in, and who asks. */
-export interface Enrolment extends Awaited<ReturnType<typeof enrolmentIn>> {
-  readonly asking: readonly (Asking & { readonly known: boolean })[]
+export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
+  readonly pending: readonly (Asking & { readonly known: boolean })[]
   /** Agents that were accepted by their fingerprints and have not come yet. */
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
 }
 
 /** `netq config ts set|show enrolment`, `netq config ts add|del enrolment-token`. */
-export function enrolmentApi(server: FastifyInstance, parts: TokenParts): void {
+export function registerEnrollmentRoutes(server: FastifyInstance, parts: SettingsDeps): void {
   server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (call, reply) => {
     const choice = CHOICES.find((one) => one === call.body?.choice)
     if (choice === undefined) throw new Declined(refusals.of('bad-choice'))
@@ -51,17 +58,17 @@ export function enrolmentApi(server: FastifyInstance, parts: TokenParts): void {
     const said = done.of('enrolment-set', { enrolment: choice })
     return reply.type('text/plain').send(doneText(call.body, [said]))
   })
-  server.post<Named>('/v1/enrolment/tokens/add', async (call, reply) => {
-    const token = tokenAsked(parts, call)
+  server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (call, reply) => {
+    const token = parseTokenRequest(parts, call)
     const { name } = token
-    const text = newEnrolmentToken()
-    const { outcome } = await keep(parts, { do: 'add', digest: enrolmentDigestOf(text), token })
+    const text = generateEnrollmentToken()
+    const { outcome } = await keep(parts, { do: 'add', digest: hashEnrollmentToken(text), token })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('enrolment-token-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-enrolment-tokens'))
-    return sendToken(reply, call.body, 'enrolment-token-made', { name, token: text })
+    return replyWithToken(reply, call.body, 'enrolment-token-made', { name, token: text })
   })
-  server.post<Named>('/v1/enrolment/tokens/delete', async (call, reply) => {
-    const name = nameIn(call.body)
+  server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (call, reply) => {
+    const name = requireSettingName(call.body)
     const { outcome } = await keep(parts, { do: 'del', name })
     if (outcome === 'UNKNOWN') throw new Declined(refusals.of('no-enrolment-token', { name }))
     const said = done.of('enrolment-token-deleted', { name })
@@ -69,9 +76,9 @@ export function enrolmentApi(server: FastifyInstance, parts: TokenParts): void {
   })
   server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (call, reply) => {
     const now = Date.now()
-    const enrolment = await enrolmentHere(parts, now)
+    const enrolment = await readEnrollmentStatus(parts, now)
     const shown = { json: () => enrolmentJson(enrolment), text: () => enrolmentText(enrolment, now) }
-    return showCopy(parts, reply, call.body, shown)
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
 }
 
@@ -79,45 +86,48 @@ export function enrolmentApi(server: FastifyInstance, parts: TokenParts): void {
  * As this server's copy has it; who has not asked for ten minutes is left out. Rejects if Redis does not
  * answer.
  */
-export async function enrolmentHere(parts: StoreParts, now: number): Promise<Enrolment> {
-  const opened = await copyHere(parts)
+export async function readEnrollmentStatus(parts: LocalStoreDeps, now: number): Promise<EnrollmentStatus> {
+  const opened = await openLocalStore(parts)
   const { redis, keys } = opened
   const [{ choice, tokens }, list, owners, agents] = await Promise.all([
-    enrolmentIn(opened),
+    readEnrollmentSettings(opened),
     redis.hgetall(keys.asking),
     redis.hgetall(keys.owners),
     redis.smembers(keys.hosts),
   ])
   const known = new Set(agents)
-  const asking = askingIn(list).filter(({ asked }) => now - asked < FORGOTTEN_MS)
+  const asking = parsePendingAgents(list).filter(({ asked }) => now - asked < FORGOTTEN_MS)
   const expected = Object.entries(owners)
     .filter(([hostname, digest]) => digest.length < DIGEST_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))
   return {
     choice,
     tokens: tokens.sort((a, b) => naturalCompare(a.name, b.name)),
-    asking: asking.map((one) => ({ ...one, known: known.has(one.hostname) })),
+    pending: asking.map((one) => ({ ...one, known: known.has(one.hostname) })),
     expected: expected.sort((a, b) => naturalCompare(a.hostname, b.hostname)),
   }
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function enrolHere(parts: StoreParts, edit: EnrolmentEdit): Promise<EnrolmentOutcome> {
-  return editEnrolment(await parts.local.patientRedis(), await howManyServers(parts), edit)
+export async function applyEnrollmentEditLocally(
+  parts: LocalStoreDeps,
+  edit: EnrolmentEdit,
+): Promise<EnrolmentOutcome> {
+  return applyEnrollmentEdit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
 }
 
-const keep = (parts: KeptParts, edit: EnrolmentEdit) =>
-  atTheMaster(
+const keep = (parts: MasterForwardDeps, edit: EnrolmentEdit) =>
+  runOnMaster(
     parts,
-    () => enrolHere(parts, edit),
+    () => applyEnrollmentEditLocally(parts, edit),
     (peers, master) => peers.enrolment(master, edit),
   )
 
-function enrolmentJson({ choice, tokens, asking, expected }: Enrolment) {
+function enrolmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) {
   return {
     enrolment: choice,
-    ...tokensJson(tokens),
-    asking: asking.map(({ hostname, known, since, asked, digest, address }) => ({
+    ...toTokensJson(tokens),
+    asking: pending.map(({ hostname, known, since, asked, digest, address }) => ({
       hostname,
       known,
       since: since / 1000,
@@ -132,7 +142,7 @@ function enrolmentJson({ choice, tokens, asking, expected }: Enrolment) {
   }
 }
 
-function enrolmentText({ choice, tokens, asking, expected }: Enrolment, now: number): string {
+function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, now: number): string {
   const said = [`${howLetIn[choice]} (${choice})\n`]
   if (tokens.length > 0) {
     const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
@@ -142,8 +152,8 @@ function enrolmentText({ choice, tokens, asking, expected }: Enrolment, now: num
     const rows = expected.map(({ hostname, digest }) => [hostname, formatAgentFingerprint(digest)])
     said.push(`\n${formatTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
   }
-  if (asking.length === 0) return `${said.join('')}\nNo agent asks to be let in.\n`
-  const rows = asking.map(({ hostname, known, since, asked, digest, address }) => [
+  if (pending.length === 0) return `${said.join('')}\nNo agent asks to be let in.\n`
+  const rows = pending.map(({ hostname, known, since, asked, digest, address }) => [
     ...[hostname, known ? 'the name of another agent' : 'to be let in', formatAge(now - since)],
     ...[
       `${formatAge(now - asked)} ago`,
@@ -153,7 +163,7 @@ function enrolmentText({ choice, tokens, asking, expected }: Enrolment, now: num
   ])
   const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
   said.push(`\n${formatTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
-  if (asking.length >= MAX_ASKING)
+  if (pending.length >= MAX_ASKING)
     said.push(
       `The list is full: who asks besides is not in it. To let one in: netq config ts accept agent <hostname> ` +
         `fingerprint <its fingerprint>\n`,

@@ -15,19 +15,19 @@ import {
   tableLimitsIn,
   unitOf,
 } from '../../../model/settings/limits.ts'
-import { setLimit } from '../../../store/settings/limits.ts'
+import { writeLimit } from '../../../store/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import {
-  atTheMaster,
-  copyHere,
-  howManyServers,
-  type KeptParts,
-  type StoreParts,
-  showCopy,
+  fetchClusterSize,
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  openLocalStore,
+  replyFromLocalStore,
+  runOnMaster,
 } from '../core/master-forward.ts'
 
 /** `netq config ts set limit`, `netq config ts show limits`. */
-export function limitsApi(server: FastifyInstance, parts: KeptParts): void {
+export function registerLimitRoutes(server: FastifyInstance, parts: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { name?: unknown; amount?: unknown; table?: unknown } }>(
     '/v1/limits/set',
     async (call, reply) => {
@@ -37,9 +37,9 @@ export function limitsApi(server: FastifyInstance, parts: KeptParts): void {
       if (amount !== undefined && !isAmount(amount)) throw new Declined(refusals.of('bad-limit'))
       const ofTable = table === undefined ? {} : { table: tableNamed(name, table) }
       const edit = { name, ...(amount === undefined ? {} : { amount }), ...ofTable }
-      await atTheMaster(
+      await runOnMaster(
         parts,
-        () => limitHere(parts, edit),
+        () => writeLimitLocally(parts, edit),
         (peers, master) => peers.limit(master, edit),
       )
       const set =
@@ -50,16 +50,16 @@ export function limitsApi(server: FastifyInstance, parts: KeptParts): void {
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/limits/show', async (call, reply) => {
-    const { redis, keys } = await copyHere(parts)
+    const { redis, keys } = await openLocalStore(parts)
     const set = await redis.hgetall(keys.limits)
     const shown = { json: () => ({ limits: limitsJson(set) }), text: () => limitsText(set) }
-    return showCopy(parts, reply, call.body, shown)
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function limitHere(parts: StoreParts, edit: LimitEdit): Promise<void> {
-  await setLimit(await parts.local.patientRedis(), await howManyServers(parts), edit)
+export async function writeLimitLocally(parts: LocalStoreDeps, edit: LimitEdit): Promise<void> {
+  await writeLimit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
 }
 
 /** Throws Declined if this limit is none of single tables, or there is no such table. */

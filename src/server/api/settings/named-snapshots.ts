@@ -3,39 +3,49 @@ import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { done, doneText } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import type { Moment } from '../../../model/settings/named-snapshot.ts'
-import { momentsIn } from '../../../store/settings/named-snapshots.ts'
+import { readNamedSnapshots } from '../../../store/settings/named-snapshots.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatIsoSeconds, isSnapshotName } from '../../../text/parse/time.ts'
-import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
-import { deletesByName, keep, type Named, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
+import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
+import {
+  describeRequester,
+  type NamedSettingRoute,
+  registerDeleteRoute,
+  requireSettingName,
+  type SettingsDeps,
+  writeSetting,
+} from './api-tokens.ts'
 
 /** `netq config ts add|show|del moment`. */
-export function momentsApi(server: FastifyInstance, parts: TokenParts): void {
-  server.post<{ Body: Named['Body'] & { time?: unknown } }>('/v1/moments/add', async (call, reply) => {
-    const name = nameIn(call.body)
-    const created = Date.now()
-    const { time = created } = call.body
-    if (!isSnapshotName(name)) throw new Declined(refusals.of('bad-moment-name'))
-    if (!Number.isInteger(time) || Number(time) > created) throw new Declined(refusals.of('bad-moment'))
-    const moment: Moment = { name, created, by: whoAsks(parts, call.raw), time: Number(time) }
-    const outcome = await keep(parts, { do: 'add-moment', moment })
-    if (outcome === 'TAKEN') throw new Declined(refusals.of('moment-taken', { name }))
-    if (outcome === 'FULL') throw new Declined(refusals.of('many-moments'))
-    const said = done.of('moment-named', { name, time: moment.time })
-    return reply.type('text/plain').send(doneText(call.body, [said]))
-  })
-  deletesByName(server, parts, '/v1/moments/delete', ['del-moment', 'no-moment', 'moment-deleted'])
+export function registerSnapshotRoutes(server: FastifyInstance, parts: SettingsDeps): void {
+  server.post<{ Body: NamedSettingRoute['Body'] & { time?: unknown } }>(
+    '/v1/moments/add',
+    async (call, reply) => {
+      const name = requireSettingName(call.body)
+      const created = Date.now()
+      const { time = created } = call.body
+      if (!isSnapshotName(name)) throw new Declined(refusals.of('bad-moment-name'))
+      if (!Number.isInteger(time) || Number(time) > created) throw new Declined(refusals.of('bad-moment'))
+      const moment: Moment = { name, created, by: describeRequester(parts, call.raw), time: Number(time) }
+      const outcome = await writeSetting(parts, { do: 'add-moment', moment })
+      if (outcome === 'TAKEN') throw new Declined(refusals.of('moment-taken', { name }))
+      if (outcome === 'FULL') throw new Declined(refusals.of('many-moments'))
+      const said = done.of('moment-named', { name, time: moment.time })
+      return reply.type('text/plain').send(doneText(call.body, [said]))
+    },
+  )
+  registerDeleteRoute(server, parts, '/v1/moments/delete', ['del-moment', 'no-moment', 'moment-deleted'])
   server.post<{ Body: JsonRequest }>('/v1/moments/show', async (call, reply) => {
     const moments = await momentsHere(parts)
     const shown = { json: () => momentsJson(moments), text: () => momentsText(moments, Date.now()) }
-    return showCopy(parts, reply, call.body, shown)
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-async function momentsHere(parts: StoreParts): Promise<Moment[]> {
-  return momentsIn(await copyHere(parts))
+async function momentsHere(parts: LocalStoreDeps): Promise<Moment[]> {
+  return readNamedSnapshots(await openLocalStore(parts))
 }
 
 function momentsJson(moments: readonly Moment[]) {

@@ -6,46 +6,52 @@ import { checkNames } from '../../../model/queries/check-specs.ts'
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { sentenceOf } from '../../../platform/log.ts'
-import { suppressionsIn } from '../../../store/settings/suppressions.ts'
+import { readSuppressions } from '../../../store/settings/suppressions.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable, toPrintable } from '../../../text/format/table.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
-import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
-import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
+import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
+import {
+  describeRequester,
+  registerDeleteRoute,
+  requireSettingName,
+  type SettingsDeps,
+  writeSetting,
+} from './api-tokens.ts'
 
 /** The longest pattern, in letters. */
 const LONGEST = 253
 
 /** `netq config ts add|show|del suppression`. */
-export function suppressionsApi(server: FastifyInstance, parts: TokenParts): void {
+export function registerSuppressionRoutes(server: FastifyInstance, parts: SettingsDeps): void {
   server.post<{ Body: SuppressionRequest }>('/v1/suppressions/add', async (call, reply) => {
-    const suppression = suppressionIn(call.body, whoAsks(parts, call.raw), Date.now())
+    const suppression = suppressionIn(call.body, describeRequester(parts, call.raw), Date.now())
     const { name } = suppression
-    const outcome = await keep(parts, { do: 'add-suppression', suppression })
+    const outcome = await writeSetting(parts, { do: 'add-suppression', suppression })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('suppression-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-suppressions'))
     const facts = { name, check: suppression.check, end: endOf(suppression) }
     return reply.type('text/plain').send(doneText(call.body, [done.of('suppression-added', facts)]))
   })
-  deletesByName(server, parts, '/v1/suppressions/delete', [
+  registerDeleteRoute(server, parts, '/v1/suppressions/delete', [
     'del-suppression',
     'no-suppression',
     'suppression-deleted',
   ])
   server.post<{ Body: JsonRequest }>('/v1/suppressions/show', async (call, reply) => {
-    const all = await suppressionsHere(parts)
+    const all = await listSuppressions(parts)
     const shown = { json: () => suppressionsJson(all), text: () => suppressionsText(all, Date.now()) }
-    return showCopy(parts, reply, call.body, shown)
+    return replyFromLocalStore(parts, reply, call.body, shown)
   })
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-export async function suppressionsHere(parts: StoreParts): Promise<Suppression[]> {
-  return suppressionsIn(await copyHere(parts))
+export async function listSuppressions(parts: LocalStoreDeps): Promise<Suppression[]> {
+  return readSuppressions(await openLocalStore(parts))
 }
 
 function suppressionIn(body: SuppressionRequest, by: string, created: number): Suppression {
-  const name = nameIn(body)
+  const name = requireSettingName(body)
   const { check, tests, hostname, about, forMs } = body
   const patterns = [tests, hostname, about].filter((one) => one !== undefined)
   if (!checkNames.some((one) => one === check))

@@ -4,30 +4,30 @@ import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { done, doneText } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
-import { isConfirmed } from '../../../store/client/wait-replica.ts'
+import { waitForReplicaAck } from '../../../store/client/wait-replica.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { strangersIn } from '../../redis/client-list.ts'
 import {
-  atTheMaster,
-  howManyServers,
-  type KeptParts,
-  type StoreParts,
-  showCopy,
+  fetchClusterSize,
+  type LocalStoreDeps,
+  type MasterForwardDeps,
+  replyFromLocalStore,
+  runOnMaster,
 } from '../core/master-forward.ts'
-import { look } from '../core/poll.ts'
+import { pollCluster } from '../core/poll.ts'
 
 /** How many addresses are named that speak clear text. */
 const NAMED = 10
 
 /** `netq config ts set|show clear-text`. */
-export function clearTextApi(server: FastifyInstance, parts: KeptParts): void {
+export function registerClearTextRoutes(server: FastifyInstance, parts: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (call, reply) => {
     const refused = call.body?.refused
     if (typeof refused !== 'boolean') throw new Declined(refusals.of('bad-clear-text'))
     if (refused) await mustBeReady(parts)
-    await atTheMaster(
+    await runOnMaster(
       parts,
-      () => chooseHere(parts, refused),
+      () => writeClearTextModeLocally(parts, refused),
       (peers, master) => peers.clearText(master, refused),
     )
     parts.controller.hurry()
@@ -36,15 +36,15 @@ export function clearTextApi(server: FastifyInstance, parts: KeptParts): void {
   })
   server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (call, reply) => {
     const now = await lookOf(parts)
-    return showCopy(parts, reply, call.body, { json: () => now, text: () => screenOf(now) })
+    return replyFromLocalStore(parts, reply, call.body, { json: () => now, text: () => screenOf(now) })
   })
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
-export async function chooseHere(parts: StoreParts, refused: boolean): Promise<void> {
+export async function writeClearTextModeLocally(parts: LocalStoreDeps, refused: boolean): Promise<void> {
   const redis = await parts.local.patientRedis()
   await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
-  if (!(await isConfirmed(redis, await howManyServers(parts))))
+  if (!(await waitForReplicaAck(redis, await fetchClusterSize(parts))))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show clear-text',
     )
@@ -52,9 +52,9 @@ export async function chooseHere(parts: StoreParts, refused: boolean): Promise<v
 }
 
 /** Throws Declined if a server is not in order, or is of before TLS: it would be shut out. */
-async function mustBeReady(parts: KeptParts): Promise<void> {
+async function mustBeReady(parts: MasterForwardDeps): Promise<void> {
   const { servers } = await parts.view()
-  const { reports } = await look(parts)
+  const { reports } = await pollCluster(parts)
   const offers = (server: string) =>
     reports.some(
       ({ ip, redis, certificate, outdated }) =>
@@ -74,8 +74,8 @@ interface Look {
   readonly speakers: readonly string[]
 }
 
-async function lookOf(parts: KeptParts): Promise<Look> {
-  const { mine, reports } = await look(parts)
+async function lookOf(parts: MasterForwardDeps): Promise<Look> {
+  const { mine, reports } = await pollCluster(parts)
   const order = mine.desired?.order ?? [parts.self]
   const list = String(await (await parts.local.redis()).call('CLIENT', 'LIST'))
   const clear = list.split('\n').filter((line) => line.includes(`:${REDIS_PORT} `) && onPage(line))

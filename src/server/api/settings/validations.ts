@@ -5,35 +5,41 @@ import type { JsonRequest, ValidationRequest } from '../../../model/protocol/loc
 import { checkNames } from '../../../model/queries/check-specs.ts'
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import { LEAST_EVERY_MS, type Validation, withBuiltIn } from '../../../model/settings/validation.ts'
-import { validationsIn } from '../../../store/settings/validations.ts'
+import { readValidations } from '../../../store/settings/validations.ts'
 import { formatDuration } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { copyHere, type StoreParts, showCopy } from '../core/master-forward.ts'
-import { deletesByName, keep, nameIn, type TokenParts, whoAsks } from './api-tokens.ts'
+import { type LocalStoreDeps, openLocalStore, replyFromLocalStore } from '../core/master-forward.ts'
+import {
+  describeRequester,
+  registerDeleteRoute,
+  requireSettingName,
+  type SettingsDeps,
+  writeSetting,
+} from './api-tokens.ts'
 
 /** What a check may be asked besides, and how long that may be. */
 const ARGUMENTS = ['include', 'exclude', 'tests', 'hostnames']
 const LONGEST = 1000
 
 /** `netq config ts add|show|del validation`. */
-export function validationsApi(server: FastifyInstance, parts: TokenParts): void {
+export function registerValidationRoutes(server: FastifyInstance, parts: SettingsDeps): void {
   server.post<{ Body: ValidationRequest }>('/v1/validations/add', async (call, reply) => {
-    const validation = validationIn(call.body, whoAsks(parts, call.raw), Date.now())
+    const validation = validationIn(call.body, describeRequester(parts, call.raw), Date.now())
     const { name, check, every } = validation
-    const outcome = await keep(parts, { do: 'add-validation', validation })
+    const outcome = await writeSetting(parts, { do: 'add-validation', validation })
     if (outcome === 'TAKEN') throw new Declined(refusals.of('validation-taken', { name }))
     if (outcome === 'FULL') throw new Declined(refusals.of('many-validations'))
     const said = done.of('validation-added', { name, check, every: formatDuration(every) })
     return reply.type('text/plain').send(doneText(call.body, [said]))
   })
-  deletesByName(server, parts, '/v1/validations/delete', [
+  registerDeleteRoute(server, parts, '/v1/validations/delete', [
     'del-validation',
     'no-validation',
     'validation-deleted',
   ])
   server.post<{ Body: JsonRequest }>('/v1/validations/show', async (call, reply) => {
-    const all = withBuiltIn(await validationsHere(parts))
-    return showCopy(parts, reply, call.body, {
+    const all = withBuiltIn(await listValidations(parts))
+    return replyFromLocalStore(parts, reply, call.body, {
       json: () => validationsJson(all),
       text: () => validationsText(all),
     })
@@ -41,12 +47,12 @@ export function validationsApi(server: FastifyInstance, parts: TokenParts): void
 }
 
 /** Those of the operators that this server's copy has. Rejects if its Redis does not answer. */
-export async function validationsHere(parts: StoreParts): Promise<Validation[]> {
-  return validationsIn(await copyHere(parts))
+export async function listValidations(parts: LocalStoreDeps): Promise<Validation[]> {
+  return readValidations(await openLocalStore(parts))
 }
 
 function validationIn(body: ValidationRequest, by: string, created: number): Validation {
-  const name = nameIn(body)
+  const name = requireSettingName(body)
   const { check, every, args = {} } = body
   if (!checkNames.some((one) => one === check))
     throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))

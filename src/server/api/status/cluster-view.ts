@@ -3,16 +3,16 @@ import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { masterChanges } from '../../control/observe/failover-history.ts'
 import { serverLines } from '../../control/observe/server-status.ts'
 import { datesOf } from '../../pki/validity.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { look } from '../core/poll.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { pollCluster } from '../core/poll.ts'
 
 /** For the other daemons of this server. */
-export async function clusterView({
+export async function fetchClusterView({
   controller,
   local,
   self,
-}: Pick<ServerParts, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
-  const { mine, peers, reports } = await look({ controller })
+}: Pick<CommandDeps, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
+  const { mine, peers, reports } = await pollCluster({ controller })
   const lines = serverLines({ mine, peers, roles: new Map(), now: Date.now() })
   const [lastChange] = await masterChanges(await local.redis(), controller.secrets.prefix, 1).catch(() => [])
   return {
@@ -37,6 +37,6 @@ export async function clusterView({
 }
 
 /** The view as it is told to another process, which may be of a former version. */
-export function viewOnWire({ servers, ...rest }: ClusterView): object {
+export function serializeClusterView({ servers, ...rest }: ClusterView): object {
   return { ...rest, servers: servers.map(({ status, ...one }) => ({ ...one, ...statusSent(status) })) }
 }

@@ -4,7 +4,7 @@ import { type Unreachable, unreachable } from '../../../model/messages/unreachab
 import { formatTable } from '../../../text/format/table.ts'
 
 /** One line of `netq config ts show server config`: what was asked for, against what is. */
-export interface ConfigLine {
+export interface ServerConfigRow {
   readonly server: string
   readonly configured: readonly string[]
   readonly generation: number | null
@@ -16,7 +16,10 @@ export interface ConfigLine {
   readonly reason: Reason | Unreachable
 }
 
-export function configLines(mine: ServerReport, peers: ReadonlyMap<string, Seen>): ConfigLine[] {
+export function buildServerConfigRows(
+  mine: ServerReport,
+  peers: ReadonlyMap<string, Seen>,
+): ServerConfigRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   return order.map((ip) => {
     const seen: Seen | undefined = ip === mine.ip ? { report: mine } : peers.get(ip)
@@ -42,7 +45,7 @@ export function configLines(mine: ServerReport, peers: ReadonlyMap<string, Seen>
   })
 }
 
-export function configText(lines: readonly ConfigLine[]): string {
+export function formatServerConfigTable(lines: readonly ServerConfigRow[]): string {
   return formatTable(
     ['Server', 'Configured', 'Generation', 'Actual', 'Sentinel', 'Doing'],
     lines.map((line) => [

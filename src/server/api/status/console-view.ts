@@ -4,14 +4,16 @@ import { gradeOf, statuses } from '../../../model/messages/server-status.ts'
 import type { ConsoleCluster, ConsoleServer } from '../../../model/protocol/console.ts'
 import { majorityOf } from '../../control/decide/cluster-facts.ts'
 import type { ServerLine } from '../../control/observe/server-status.ts'
-import { look } from '../core/poll.ts'
-import { type AgentsSeen, linesOf, type Shown } from './show-servers.ts'
+import { pollCluster } from '../core/poll.ts'
+import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
 
 /** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
-export async function consoleView(parts: Shown & { check(): Checked }): Promise<ConsoleCluster> {
-  const [looked, agents] = await Promise.all([look(parts), parts.agents()])
+export async function fetchConsoleOverview(
+  parts: ServerStatusDeps & { check(): Checked },
+): Promise<ConsoleCluster> {
+  const [looked, agents] = await Promise.all([pollCluster(parts), parts.agents()])
   const now = Date.now()
-  const lines = await linesOf(parts, looked, now)
+  const lines = await readServerStatusRows(parts, looked, now)
   const { state, writesTaken, reasons } = parts.check()
   return {
     self: parts.self,
@@ -21,7 +23,7 @@ export async function consoleView(parts: Shown & { check(): Checked }): Promise<
     writesTaken,
     reasons: reasons.map(({ sentence }) => sentence),
     servers: lines.map((line) => serverOf(line, looked.reports, agents)),
-    agents: agents?.words ?? null,
+    agents: agents?.description ?? null,
     sentinels: looked.mine.desired?.formed ? sentinelsOf(looked.reports, looked.mine.desired.order) : null,
   }
 }
@@ -36,7 +38,7 @@ function sentinelsOf(reports: readonly ServerReport[], { length: all }: readonly
 function serverOf(
   line: ServerLine,
   reports: readonly ServerReport[],
-  agents: AgentsSeen | undefined,
+  agents: AgentSummary | undefined,
 ): ConsoleServer {
   const { server, role, master, status, since } = line
   const report = reports.find(({ ip }) => ip === server)

@@ -9,7 +9,7 @@ const FILLED = 0.75
 const NAMED = 3
 
 /** What fills the room for the data, in bytes; undefined: the master does not say. */
-export interface Fill {
+export interface StoreMemoryUsage {
   readonly server: string
   readonly taken: number
   readonly room: number
@@ -23,13 +23,16 @@ export interface Fill {
 }
 
 /** Whether a master has so little room, or none, that it is to be said. */
-export function isShort(master: ServerReport | undefined): boolean {
+export function isLowOnMemory(master: ServerReport | undefined): boolean {
   const { filled, memoryFull } = master?.redis ?? {}
   return memoryFull === true || (filled !== undefined && filled.taken >= FILLED * filled.most)
 }
 
 /** @param agents whose rows may take most */
-export function fillOf(master: ServerReport | undefined, agents: readonly AgentRecord[]): Fill | undefined {
+export function computeMemoryUsage(
+  master: ServerReport | undefined,
+  agents: readonly AgentRecord[],
+): StoreMemoryUsage | undefined {
   const filled = master?.redis?.filled
   if (!master || !filled) return undefined
   const { taken, most: room, log, stats: statistics } = filled
@@ -44,7 +47,7 @@ export function fillOf(master: ServerReport | undefined, agents: readonly AgentR
 }
 
 /** For below the table: what fills the memory, and what to do; '' while there is room. */
-export function fillText(fill: Fill | undefined): string {
+export function formatMemoryUsage(fill: StoreMemoryUsage | undefined): string {
   if (!fill || fill.most.length === 0) return ''
   const { server, taken, room, log, statistics, rows, most } = fill
   const percent = Math.round((100 * taken) / Math.max(1, room))

@@ -2,8 +2,8 @@ import type { ServerReport } from '../../../model/cluster/report.ts'
 import { reasons } from '../../../model/messages/controller-reasons.ts'
 import { Declined, refusals } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
-import { roleIn } from '../../../store/client/role.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import { parseStoredRole } from '../../../store/client/role.ts'
 import { detailJson, serverDetail } from '../../control/observe/server-detail.ts'
 import {
   type ServerLine,
@@ -13,42 +13,49 @@ import {
   serversText,
 } from '../../control/observe/server-status.ts'
 import type { LocalConnections } from '../../redis/admin-connections.ts'
-import type { ServerParts } from '../core/deps.ts'
-import { pendingChanges, pendingJson, pendingText } from '../core/pending.ts'
-import { type Looked, look } from '../core/poll.ts'
-import { agentsOf } from '../settings/decommission.ts'
-import { type Fill, fillOf, fillText, isShort } from './memory-usage.ts'
+import type { CommandDeps } from '../core/deps.ts'
+import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending.ts'
+import { type ClusterPoll, pollCluster } from '../core/poll.ts'
+import { readAgentRecords } from '../settings/decommission.ts'
+import {
+  computeMemoryUsage,
+  formatMemoryUsage,
+  isLowOnMemory,
+  type StoreMemoryUsage,
+} from './memory-usage.ts'
 
-export interface Shown extends ServerParts {
+export interface ServerStatusDeps extends CommandDeps {
   /** Undefined while the store does not answer. */
-  agents(): Promise<AgentsSeen | undefined>
+  agents(): Promise<AgentSummary | undefined>
 }
 
-export interface AgentsSeen {
+export interface AgentSummary {
   /** How they are. */
-  readonly words: string
+  readonly description: string
   /** How many report to the master of now. */
   readonly reporting: number
 }
 
 /** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
 export async function showServers(
-  parts: Shown,
+  parts: ServerStatusDeps,
   request: ShowServersRequest,
 ): Promise<{ text: string } | { json: object }> {
   const { controller, self } = parts
-  const looked = await look(parts)
+  const looked = await pollCluster(parts)
   const { mine, peers, reports } = looked
   const now = Date.now()
-  const pending = pendingChanges(reports)
-  const lines = await linesOf(parts, looked, now)
+  const pending = listPendingChanges(reports)
+  const lines = await readServerStatusRows(parts, looked, now)
   if (request.address === undefined) {
     const waiting =
       mine.desired && !mine.desired.formed ? `\n${reasons.words(controller.decision.why)}\n` : ''
     const fill = await fillHere(parts, lines, reports)
     if (request.json)
-      return { json: { ...serversJson(lines), pending: pendingJson(pending), memory: fill ?? null } }
-    return { text: serversText(lines, now) + waiting + pendingText(pending, now) + fillText(fill) }
+      return { json: { ...serversJson(lines), pending: toPendingChangesJson(pending), memory: fill ?? null } }
+    return {
+      text: serversText(lines, now) + waiting + formatPendingChanges(pending, now) + formatMemoryUsage(fill),
+    }
   }
   const line = lines.find(({ server }) => server === request.address)
   if (!line) {
@@ -57,16 +64,16 @@ export async function showServers(
   }
   const seen = line.server === self ? { report: mine } : peers.get(line.server)!
   const master = reports.find(({ ip }) => ip === line.master)
-  const detail = serverDetail(line, seen, now, (await parts.agents())?.words, master)
+  const detail = serverDetail(line, seen, now, (await parts.agents())?.description, master)
   if (request.json) return { json: detailJson(line, seen) }
   const width = Math.max(...detail.map(([name]) => name.length))
   return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
 }
 
 /** A line for each server, with since when it is so. @param now ms since the epoch */
-export async function linesOf(
-  { controller, local }: Shown,
-  { mine, peers }: Looked,
+export async function readServerStatusRows(
+  { controller, local }: ServerStatusDeps,
+  { mine, peers }: ClusterPoll,
   now: number,
 ): Promise<ServerLine[]> {
   const roles = await readRoles(local, controller.secrets.prefix)
@@ -75,16 +82,16 @@ export async function linesOf(
 
 /** What fills the memory of the master, with the hosts whose rows take most, as the copy here has it. */
 async function fillHere(
-  { local, controller }: Shown,
+  { local, controller }: ServerStatusDeps,
   lines: readonly ServerLine[],
   reports: readonly ServerReport[],
-): Promise<Fill | undefined> {
+): Promise<StoreMemoryUsage | undefined> {
   const master = lines.find(({ role }) => role === 'master')?.server
   const report = reports.find(({ ip }) => ip === master)
-  const hosts = isShort(report)
-    ? await agentsOf(await local.redis(), controller.secrets.prefix).catch(() => [])
+  const hosts = isLowOnMemory(report)
+    ? await readAgentRecords(await local.redis(), controller.secrets.prefix).catch(() => [])
     : []
-  return fillOf(report, hosts)
+  return computeMemoryUsage(report, hosts)
 }
 
 /**
@@ -92,7 +99,7 @@ async function fillHere(
  * cannot be read.
  */
 async function readRoles(local: LocalConnections, prefix: string): Promise<StoredRoles> {
-  const keys = keysUnder(prefix)
+  const keys = buildStoreKeys(prefix)
   try {
     const redis = await local.redis()
     const [hash, changed] = await Promise.all([
@@ -101,7 +108,7 @@ async function readRoles(local: LocalConnections, prefix: string): Promise<Store
     ])
     return new Map(
       Object.entries(hash).map(([ip, text]) => {
-        const { role, since } = roleIn(text)
+        const { role, since } = parseStoredRole(text)
         // A store of a version that did not write it down has the time of the role.
         return [ip, { role, since: Number(changed ?? since) }]
       }),

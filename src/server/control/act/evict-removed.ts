@@ -1,7 +1,12 @@
 import type { Secrets } from '../../../config/secrets.ts'
 import type { Log } from '../../../platform/log.ts'
-import { connect, type Target } from '../../../store/client/connection.ts'
-import { MASTER_NAME, REDIS_PORT, SENTINEL, SENTINEL_PORT } from '../../../store/client/constants.ts'
+import { connectRedis, type RedisConnectOptions } from '../../../store/client/connection.ts'
+import {
+  REDIS_PORT,
+  SENTINEL_MASTER_NAME,
+  SENTINEL_PORT,
+  SENTINEL_USER,
+} from '../../../store/client/constants.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import { NOWHERE } from '../../redis/redis-conf.ts'
 
@@ -19,16 +24,16 @@ export async function sendAway(
   state: ClusterState,
   secrets: Secrets,
   log: Log,
-  judgeOf: (ip: string) => Target['judge'],
+  judgeOf: (ip: string) => RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {
   // The log-in is shown to servers only that were members once, and know it.
   for (const host of strangers.filter((ip) => state.pin(ip) !== undefined)) {
     const order = async (port: number, ...words: [string, ...(string | number)[]]) => {
       try {
-        const login = { username: SENTINEL, password: secrets.sentinel }
+        const login = { username: SENTINEL_USER, password: secrets.sentinel }
         const judge = judgeOf(host)
         const way = { connectMs: 300, commandMs: 500, ...(judge ? { judge } : {}) }
-        const redis = await connect({ host, port, login, ...way })
+        const redis = await connectRedis({ host, port, login, ...way })
         try {
           await redis.call(...words)
           log.info(`sent ${host}:${port} away: it is no member, and nobody there has noticed`)
@@ -39,7 +44,7 @@ export async function sendAway(
         // Gone, or no Sentinel of this cluster any more.
       }
     }
-    await order(SENTINEL_PORT, 'SENTINEL', 'REMOVE', MASTER_NAME)
+    await order(SENTINEL_PORT, 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
     await order(REDIS_PORT, 'SLAVEOF', NOWHERE.ip, NOWHERE.port)
   }
 }

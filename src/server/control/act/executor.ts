@@ -4,8 +4,8 @@ import { CAUSES } from '../../../model/messages/failover-causes.ts'
 import type { Services } from '../../../platform/daemon/supervisor.ts'
 import { type Log, sentenceOf } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { FORMER_ADMIN, REDIS_PORT } from '../../../store/client/constants.ts'
-import { loadLibrary } from '../../../store/client/functions.ts'
+import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
+import { loadLuaLibrary } from '../../../store/client/functions.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import { formerRights, networkRights } from '../../redis/acl.ts'
@@ -128,7 +128,7 @@ export class Actor {
       case 'let-former-in':
         await (await this.local.redis()).call(
           'ACL',
-          ...(action.really ? ['SETUSER', ...formerRights(this.secrets)] : ['DELUSER', FORMER_ADMIN]),
+          ...(action.really ? ['SETUSER', ...formerRights(this.secrets)] : ['DELUSER', LEGACY_ADMIN_USER]),
         )
         return
       case 'promote':
@@ -245,7 +245,7 @@ export class Actor {
 
   private async settle(minReplicas: 0 | 1): Promise<void> {
     const redis = await this.local.redis()
-    if (await loadLibrary(redis, this.secrets.prefix)) this.log.info('loaded the function library')
+    if (await loadLuaLibrary(redis, this.secrets.prefix)) this.log.info('loaded the function library')
     // The period too: a hand-over that was interrupted leaves it long.
     await redis.config('SET', 'min-replicas-to-write', minReplicas, 'repl-ping-replica-period', 1)
     // A single server that was given its address later has a Redis that was started without it.

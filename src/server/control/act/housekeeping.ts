@@ -2,7 +2,7 @@ import type { Redis } from 'ioredis'
 import type { Filled } from '../../../model/cluster/report.ts'
 import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
 import { limitsOf } from '../../../model/settings/limits.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { call } from '../../redis/fcall.ts'
 import { Retention, roomOf } from './stream-retention.ts'
 import { Growth } from './stream-size.ts'
@@ -31,7 +31,7 @@ export class Keeping {
    * @returns the times before which entries of the log and of the statistics may go, ms since the epoch
    */
   async look(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
-    const keys = keysUnder(prefix)
+    const keys = buildStoreKeys(prefix)
     const limits = limitsOf(await redis.hgetall(keys.limits))
     const { fair, paced, share } = this.retention
     const bytes = Math.min(limits.mebibytes * 2 ** 20, share ?? Number.POSITIVE_INFINITY)

@@ -2,7 +2,7 @@ import type { Secrets } from '../../../config/secrets.ts'
 import type { Services } from '../../../platform/daemon/supervisor.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { speaksOnlyTls } from '../../../store/client/admin-connection.ts'
+import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { LocalConnections } from '../../redis/admin-connections.ts'
 import { startSentinel } from '../../redis/sentinel-start.ts'
@@ -54,7 +54,7 @@ export class SentinelStarts {
       .then(() => {
         const { order, clusterId } = this.state.desired!
         const address = required(this.address)
-        const watch = { address, order, clusterId, master, epoch, onlyTls: speaksOnlyTls(this.paths) }
+        const watch = { address, order, clusterId, master, epoch, onlyTls: isRedisTlsOnly(this.paths) }
         return startSentinel(
           this.paths,
           this.secrets(),

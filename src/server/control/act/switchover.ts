@@ -2,9 +2,9 @@ import type { Redis } from 'ioredis'
 import type { Secrets } from '../../../config/secrets.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { speaksOnlyTls } from '../../../store/client/admin-connection.ts'
-import { connect } from '../../../store/client/connection.ts'
-import { FORMER_ADMIN, REDIS_PORT } from '../../../store/client/constants.ts'
+import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
+import { connectRedis } from '../../../store/client/connection.ts'
+import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import type { LocalConnections } from '../../redis/admin-connections.ts'
@@ -51,13 +51,13 @@ export class Switchover {
 
   /** How `ip` is judged where it is spoken with over TLS; undefined while that is not necessary. */
   judgeOf(ip: string): ReturnType<typeof judgeOf> | undefined {
-    return speaksOnlyTls(this.paths) ? judgeOf(this.state, ip) : undefined
+    return isRedisTlsOnly(this.paths) ? judgeOf(this.state, ip) : undefined
   }
 
   /** The cts-auth of build f0105f5 cannot be asked to take over: its Redis is told, as its administrator. */
   private async handOverToFormer(redis: Redis, self: string, to: string): Promise<void> {
-    const login = { username: FORMER_ADMIN, password: this.secrets().formerAdmin }
-    const successor = await connect({ host: to, port: REDIS_PORT, login })
+    const login = { username: LEGACY_ADMIN_USER, password: this.secrets().formerAdmin }
+    const successor = await connectRedis({ host: to, port: REDIS_PORT, login })
     try {
       await handOver(redis, to, (offset) => takeOver(successor, to, self, offset))
     } finally {

@@ -6,9 +6,9 @@ import { reasons } from '../../../model/messages/controller-reasons.ts'
 import { servicesAccount } from '../../../platform/accounts.ts'
 import { putFolderAside, readIfFile, replaceFile } from '../../../platform/files.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { speaksOnlyTls } from '../../../store/client/admin-connection.ts'
-import { REDIS_PORT, tlsPortBeside } from '../../../store/client/constants.ts'
-import { voucherOf } from '../../../store/ingest/dial.ts'
+import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
+import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
+import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
 import { mastersAmong, membersOf, type Reports, reportsOf } from './cluster-facts.ts'
 import type { Decision, View } from './types.ts'
@@ -48,7 +48,7 @@ export async function refuseClearText(redis: Redis, paths: Paths, really: boolea
     await set('port', 0, 'tls-port', REDIS_PORT)
     // What is connected in clear text would stay so.
     await redis.call('CLIENT', 'KILL', 'USER', 'default')
-  } else await set('tls-port', tlsPortBeside(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
+  } else await set('tls-port', toTlsPort(REDIS_PORT), 'port', REDIS_PORT, 'tls-replication', 'no')
   await redis.call('CLIENT', 'KILL', 'TYPE', 'master')
   // The programs here read there how it is to be spoken with.
   await redis.call('CONFIG', 'REWRITE')
@@ -56,17 +56,18 @@ export async function refuseClearText(redis: Redis, paths: Paths, really: boolea
 
 /** Whether a Redis that is started now is to speak over TLS only; as before, where no master says. */
 export function startsWithTlsOnly(view: View, paths: Paths): boolean {
-  if (!view.mine.desired?.formed) return speaksOnlyTls(paths)
+  if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
   const members = membersOf(view)
   const [master] = mastersAmong(members)
   const redis = master === undefined ? undefined : members.get(master)?.redis
-  return redis ? redis.clearText === 'refused' : speaksOnlyTls(paths)
+  return redis ? redis.clearText === 'refused' : isRedisTlsOnly(paths)
 }
 
 /** Judges whom this server's cts-auth speaks with over TLS: by the certificate that is pinned on 9001. */
 export function judgeOf(state: ClusterState, ip: string): (socket: TLSSocket) => void {
   return (socket) => {
-    if (voucherOf(socket) !== state.pin(ip)) throw new Error('its certificate is not the known one')
+    if (getSignerFingerprint(socket) !== state.pin(ip))
+      throw new Error('its certificate is not the known one')
   }
 }
 

@@ -2,8 +2,8 @@ import type { Redis } from 'ioredis'
 import { causeOf } from '../../../model/messages/failover-causes.ts'
 import { logEntryOf, type RawEntry } from '../../../model/protocol/batch.ts'
 import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
-import { keysUnder } from '../../../store/client/keys.ts'
-import { MARK_STALE_MS } from '../../../store/client/replica-lag.ts'
+import { buildStoreKeys } from '../../../store/client/keys.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replica-lag.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
 
@@ -31,7 +31,7 @@ const RESEND_MS = 30_000
  * does not reach back.
  */
 export async function masterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
-  const keys = keysUnder(prefix)
+  const keys = buildStoreKeys(prefix)
   const events = (await redis.xrevrange(keys.events, '+', '-', 'COUNT', count)) as [string, string[]][]
   const changes: MasterChange[] = []
   for (const [id, flat] of events) {
@@ -123,5 +123,5 @@ function gapOf(points: readonly number[], why: string): WriteGap {
  */
 function stoppedBefore(why: string, gap: number): boolean {
   const cause = causeOf(why)
-  return cause === 'election' || (cause === 'switchover' && gap > MARK_STALE_MS)
+  return cause === 'election' || (cause === 'switchover' && gap > MASTER_HEARTBEAT_STALE_MS)
 }

@@ -4,9 +4,9 @@ import type { RedisReport, SentinelReport } from '../../../model/cluster/report.
 import type { Services } from '../../../platform/daemon/supervisor.ts'
 import { readIfFile } from '../../../platform/files.ts'
 import { sentenceOf } from '../../../platform/log.ts'
-import { FORMER_ADMIN, MASTER_NAME } from '../../../store/client/constants.ts'
+import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
-import { keysUnder, requireSupportedStore } from '../../../store/client/keys.ts'
+import { buildStoreKeys, requireSupportedStore } from '../../../store/client/keys.ts'
 import type { LocalConnections } from '../../redis/admin-connections.ts'
 import { pairs } from '../../redis/fcall.ts'
 import { NOWHERE } from '../../redis/redis-conf.ts'
@@ -54,7 +54,7 @@ async function heardFrom<T>(
 }
 
 async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
-  const keys = keysUnder(prefix)
+  const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
   pipeline.info('replication', 'persistence', 'memory', 'clients')
   pipeline.config('GET', 'min-replicas-to-write', 'replica-priority', 'dir', 'port', 'tls-port')
@@ -78,7 +78,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   )
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
-  pipeline.call('ACL', 'GETUSER', FORMER_ADMIN)
+  pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
   const [info, config, cluster, applied, network, former] = ((await pipeline.exec()) ?? []).map(
     ([error, value]) => {
       // While it loads its data Redis answers INFO and refuses the rest.
@@ -179,11 +179,11 @@ async function sentinelReport(
   { address: self, paths }: LocalConnections,
 ): Promise<Omit<SentinelReport, 'noQuorumMs'> | undefined> {
   const pipeline = sentinel.pipeline()
-  pipeline.call('SENTINEL', 'MASTER', MASTER_NAME)
-  pipeline.call('SENTINEL', 'CKQUORUM', MASTER_NAME)
+  pipeline.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
+  pipeline.call('SENTINEL', 'CKQUORUM', SENTINEL_MASTER_NAME)
   pipeline.info('sentinel')
-  pipeline.call('SENTINEL', 'REPLICAS', MASTER_NAME)
-  pipeline.call('SENTINEL', 'SENTINELS', MASTER_NAME)
+  pipeline.call('SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
+  pipeline.call('SENTINEL', 'SENTINELS', SENTINEL_MASTER_NAME)
   pipeline.call('SENTINEL', 'DEBUG')
   const [master, quorum, info, replicas, sentinels, periods] = (await pipeline.exec()) ?? []
   // It was told to forget the cluster: a Sentinel that watches nothing is none, and is restarted.

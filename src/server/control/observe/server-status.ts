@@ -1,7 +1,11 @@
 import type { RedisReport, Seen, ServerReport } from '../../../model/cluster/report.ts'
 import { type Status, statuses, statusSent } from '../../../model/messages/server-status.ts'
 import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
-import { heardReplicas, MARK_STALE_MS, MAX_LAG_S } from '../../../store/client/replica-lag.ts'
+import {
+  filterResponsiveReplicas,
+  MASTER_HEARTBEAT_STALE_MS,
+  MAX_REPLICA_LAG_S,
+} from '../../../store/client/replica-lag.ts'
 import type { StoredRole } from '../../../store/client/role.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -71,7 +75,7 @@ function replicasOf(
   order: readonly string[],
 ): Pick<ServerLine, 'replicas' | 'silentReplicas'> {
   const all = redis?.replicas ?? []
-  const heard = heardReplicas(all)
+  const heard = filterResponsiveReplicas(all)
   const members = order.flatMap((ip) => all.find((replica) => replica.ip === ip) ?? [])
   return {
     replicas: members.filter((one) => heard.includes(one)).map(({ ip }) => ip),
@@ -168,12 +172,14 @@ function statusOf(
     if (!redis.linkUp) return of('link-down')
     if (cluster.master !== undefined && redis.follows !== cluster.master)
       return of('follows-another', { server: redis.follows })
-    if (markAgeMs > MARK_STALE_MS) return of('stale')
+    if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return of('stale')
     const heard = master?.redis?.replicas.find((replica) => replica.ip === ip)
-    if (heard && heard.lag > MAX_LAG_S) return of('not-heard', { by: cluster.master!, seconds: heard.lag })
-  } else if (heardReplicas(redis.replicas).length < redis.minReplicas) return of('no-writes-replica')
+    if (heard && heard.lag > MAX_REPLICA_LAG_S)
+      return of('not-heard', { by: cluster.master!, seconds: heard.lag })
+  } else if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
+    return of('no-writes-replica')
   else if (redis.memoryFull) return of('no-writes-memory')
-  else if (markAgeMs > MARK_STALE_MS) return of('no-writes')
+  else if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return of('no-writes')
   if (!sentinel) return of(sentinelProblem ? 'sentinel-silent' : 'sentinel-down')
   if (sentinel.tilt) return of('tilt')
   if (sentinel.others > cluster.servers - 1) return of('stale-sentinel')

@@ -19,7 +19,7 @@ import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { backupName, backupsOf } from '../../../../src/server/backup/files.ts'
 import { makeRoom, outdated } from '../../../../src/server/backup/retention.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { adminOf } from '../../../support/admin.ts'
 import { Remembering, runOn, spawnOn } from '../../../support/backups.ts'
 import { TestCluster } from '../../../support/cluster.ts'
@@ -229,7 +229,7 @@ describe('on a single server', () => {
     mkdirSync(folder)
     const plain = gunzipSync(bytes)
     const [set, get] = ['*3\r\n$3\r\nSET\r\n$3\r\nfoo\r\n$3\r\nbar\r\n', '*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n']
-    const key = keysUnder(readSecrets(server.paths)!.prefix).cluster
+    const key = buildStoreKeys(readSecrets(server.paths)!.prefix).cluster
     const other = `*4\r\n$4\r\nHSET\r\n$${key.length}\r\n${key}\r\n$6\r\nformat\r\n$2\r\n99\r\n`
     const cases: [name: string, content: Buffer | string, sentence: RegExp][] = [
       [
@@ -293,7 +293,7 @@ describe('on a single server', () => {
     // as it was.
     const marker = async () => {
       const { prefix } = readSecrets(server.paths)!
-      return Number(await adminOf(server, 'redis', 'HGET', keysUnder(prefix).cluster, 'marker-n'))
+      return Number(await adminOf(server, 'redis', 'HGET', buildStoreKeys(prefix).cluster, 'marker-n'))
     }
     const marked = await marker()
     await server.services.kill('redis')

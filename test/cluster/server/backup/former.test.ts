@@ -9,7 +9,7 @@ import { readSecrets } from '../../../../src/config/secrets.ts'
 import { changesIn, storedIn } from '../../../../src/model/protocol/batch.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
 import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
 
@@ -44,7 +44,7 @@ afterAll(async () => {
 
 /** What a server's store has of a host: its mark, its rows of links, its entries in the log. */
 async function held(server: LabServer, host: string) {
-  const keys = keysUnder(readSecrets(server.paths)!.prefix)
+  const keys = buildStoreKeys(readSecrets(server.paths)!.prefix)
   const redis = await asAdmin(server)
   try {
     const rows = Object.entries(await redis.hgetall(keys.state('link', host)))
@@ -67,7 +67,7 @@ test('the log in a backup of f0105f5 is read', async () => {
   try {
     await scratch.unpack(backup)
     const redis = await scratch.load(backup)
-    const log = (await redis.keys('*')).find((key) => key.endsWith(keysUnder('').log))!
+    const log = (await redis.keys('*')).find((key) => key.endsWith(buildStoreKeys('').log))!
     const entries = await allEntriesOf(redis, log)
     for (const host of ['load1', 'load2'] as const)
       expect(entries.filter((entry) => entry.host === host).map(({ seq }) => seq)).toEqual(numbersOf(host))

@@ -6,7 +6,7 @@ import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
 import { backupsOf, storesPutAside } from '../../../../src/server/backup/files.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { adminOf } from '../../../support/admin.ts'
 import { Remembering, runOn } from '../../../support/backups.ts'
 import { TestCluster } from '../../../support/cluster.ts'
@@ -181,13 +181,13 @@ describe('a restore that is interrupted', () => {
     const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
     const { prefix } = readSecrets(ts01.paths)!
     // So much of it that the moment lasts: a small one was read before a busy machine let this test strike.
-    await fill(ts01, keysUnder(prefix).log, 40_000)
+    await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
     const kill = await killer(ts02, 'cts-auth')
     let struck = false
     const forget = await whenAnswers(
       ts01,
-      `HGET ${keysUnder(prefix).cluster} staged`,
+      `HGET ${buildStoreKeys(prefix).cluster} staged`,
       /\d-[0-9a-f]{8}/,
       () => {
         kill()
@@ -215,11 +215,14 @@ describe('a restore that is interrupted', () => {
   test('by its operator, who gives up while the backup is read, does not happen later', async () => {
     const [ts01, ts02] = cluster.servers as [LabServer, LabServer]
     const { prefix } = readSecrets(ts01.paths)!
-    await fill(ts01, keysUnder(prefix).log, 40_000)
+    await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
     const typed = cluster.typed('ts02', 'config', 'ts', 'restore', name, 'yes')
-    const forget = await whenAnswers(ts01, `HGET ${keysUnder(prefix).cluster} staged`, /\d-[0-9a-f]{8}/, () =>
-      typed.end(),
+    const forget = await whenAnswers(
+      ts01,
+      `HGET ${buildStoreKeys(prefix).cluster} staged`,
+      /\d-[0-9a-f]{8}/,
+      () => typed.end(),
     )
     const { out } = await typed.done
     forget()
@@ -253,12 +256,12 @@ async function startAgain(server: LabServer): Promise<void> {
 async function expectNothingStaged(master: LabServer): Promise<void> {
   const { prefix } = readSecrets(master.paths)!
   await until('nothing is staged any more', async () => {
-    const staged = await adminOf(master, 'redis', 'KEYS', `${keysUnder(prefix).staged}*`)
+    const staged = await adminOf(master, 'redis', 'KEYS', `${buildStoreKeys(prefix).staged}*`)
     const fields = await adminOf(
       master,
       'redis',
       'HMGET',
-      keysUnder(prefix).cluster,
+      buildStoreKeys(prefix).cluster,
       'staged',
       'ready',
       'fence',

@@ -3,7 +3,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { agentOver } from '../../../../lab/cluster/synthetic-agent.ts'
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { Backlog } from '../../../../src/agent/collect/backlog.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../../src/tables/index.ts'
 import { freshFolder } from '../../../support/agent/helpers.ts'
@@ -18,7 +18,7 @@ const rowOf = ({ fields, keys }: Table, key: string) =>
 test('a link that changes after 20,000 routes is in the log before most of them, which are unknown until they are there', async () => {
   const store = await startStore()
   const [route, link] = [tableNamed('route')!, tableNamed('link')!]
-  const keys = keysUnder(store.secrets.prefix)
+  const keys = buildStoreKeys(store.secrets.prefix)
   let said: Promise<Record<string, string>> | undefined
   const agent = agentOver({
     ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },

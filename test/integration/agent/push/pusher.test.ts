@@ -7,7 +7,7 @@ import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
 import { lineOf, logEntryOf, type RawEntry } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshFolder, recordingLog, roomy } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -59,7 +59,7 @@ function pusherOf(host: string) {
 
 /** What the log of the store has of a host: each batch by its lines. */
 async function logged(host: string): Promise<string[]> {
-  const entries = (await store.admin.xrange(keysUnder(store.secrets.prefix).log, '-', '+')) as RawEntry[]
+  const entries = (await store.admin.xrange(buildStoreKeys(store.secrets.prefix).log, '-', '+')) as RawEntry[]
   return entries.map(logEntryOf).flatMap((entry) => (entry.host === host ? [entry.text] : []))
 }
 

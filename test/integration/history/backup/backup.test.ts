@@ -21,10 +21,10 @@ import { stateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
-import { isContainedIn } from '../../../../src/server/api/cluster/restore-history.ts'
+import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
 import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
-import { digestStore, keysUnder } from '../../../../src/store/client/keys.ts'
-import { listChains, sumBytes } from '../../../../src/store/history-backup.ts'
+import { buildStoreKeys, computeStoreDigest } from '../../../../src/store/client/keys.ts'
+import { listBackupChains, sumFileSizes } from '../../../../src/store/history-backup.ts'
 import { rowsAt, spoil } from '../../../support/history/copies.ts'
 
 const PREFIX = `nq:${'ab'.repeat(12)}:`
@@ -61,7 +61,7 @@ class Server {
   }
 
   mark(restored = '') {
-    const store = digestStore(keysUnder(PREFIX))
+    const store = computeStoreDigest(buildStoreKeys(PREFIX))
     this.file.setMarks({ cursor: '0-0', replid: '', restored, tables: '', until: this.now, store })
   }
 
@@ -191,7 +191,7 @@ describe('a history backup', () => {
     const [base, ...added] = (await server.backUp()).manifest.files
     expect(base).toEqual(manifest.files[0])
     expect(statSync(join(directory, base.name))).toMatchObject({ mtimeMs, mode: 0o100640 })
-    expect(sumBytes(added)).toBeLessThan(base.bytes / 20)
+    expect(sumFileSizes(added)).toBeLessThan(base.bytes / 20)
   })
 
   test('does not grow while nothing changes', async () => {
@@ -223,7 +223,7 @@ describe('a history backup', () => {
     await cause(chain)
     const { manifest, directory } = await chain.server.backUp()
     expect(manifest.files.map(({ name }) => name)).toEqual(['000000.base'])
-    expect(listChains(chain.server.paths.historyBackups)).toMatchObject([{ directory }])
+    expect(listBackupChains(chain.server.paths.historyBackups)).toMatchObject([{ directory }])
     expectSameHistory(await restore(chain.server), chain.server)
   })
 
@@ -244,7 +244,7 @@ describe('a history backup', () => {
     const bytes = readFileSync(server.paths.history)
     writeFileSync(server.paths.history, bytes.fill(7, (rootpage - 1) * pageBytes, rootpage * pageBytes))
     await expect(server.backUp({ spareBytes: 5000 })).rejects.toThrow(/failed verification|malformed/)
-    expect(listChains(server.paths.historyBackups)).toMatchObject([{ directory }])
+    expect(listBackupChains(server.paths.historyBackups)).toMatchObject([{ directory }])
   })
 
   test('is not made while a restore imports history', async () => {
@@ -278,7 +278,7 @@ describe('a history backup', () => {
     expectSameHistory(restored, server, server.file.begin())
     utimesSync(directory, 0, 0)
     await server.backUp({ expireBeforeMs: START })
-    expect(listChains(server.paths.historyBackups)).toHaveLength(1)
+    expect(listBackupChains(server.paths.historyBackups)).toHaveLength(1)
   })
 })
 
@@ -312,7 +312,7 @@ describe('a restore of the history', () => {
     ['was replaced', { id: 'b' }, false],
   ])('needs the backup only if it adds something: the local database %s', (_, change, isContained) => {
     const local = { id: 'a', begin: 100, retainedFrom: 0, ...change }
-    expect(isContainedIn(local, { databaseId: 'a', manifest: { beginMs: 100 } })).toBe(isContained)
+    expect(isBackupInLocalHistory(local, { databaseId: 'a', manifest: { beginMs: 100 } })).toBe(isContained)
   })
 
   test('falls back to the previous run if a copy lacks the newest files', async () => {

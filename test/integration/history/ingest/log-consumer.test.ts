@@ -12,14 +12,14 @@ import { PastReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
 import { timeOfEntry } from '../../../../src/model/protocol/entry-id.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { spoil } from '../../../support/history/copies.ts'
 import { startStore } from '../../../support/redis.ts'
 import { smallDisk } from '../../../support/small-disk.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 let folder: string
 let file: HistoryFile
 const said: string[] = []
@@ -29,7 +29,7 @@ const log = { info: tell, warning: tell, error: tell, debug: tell }
 beforeEach(async () => {
   store = await startStore()
   network = await store.as()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
   folder = mkdtempSync(join(tmpdir(), 'past-'))
   file = new HistoryFile(join(folder, 'history.db'))
   said.length = 0
@@ -243,7 +243,7 @@ test('a server that joins a cluster does not take what it kept before for the pa
   const push = await agent('leaf01')
   await push(put(1500))
   await followed(new Follower({ get: async () => ({ redis: store.admin, keys }) }, file, log))
-  const joined = keysUnder('nq:another:')
+  const joined = buildStoreKeys('nq:another:')
   await store.admin.hset(joined.cluster, 'marker-time', Date.now())
   const error = await new Follower({ get: async () => ({ redis: store.admin, keys: joined }) }, file, log)
     .step()

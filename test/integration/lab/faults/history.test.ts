@@ -6,7 +6,7 @@ import { LabServer } from '../../../../lab/cluster/server.ts'
 import { type SyntheticAgent, syntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { History } from '../../../../lab/verify/recorder.ts'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -15,7 +15,7 @@ let folder: string
 let server: LabServer
 const history = new History()
 let agents: SyntheticAgent[] = []
-const keys = () => keysUnder(store.secrets.prefix)
+const keys = () => buildStoreKeys(store.secrets.prefix)
 
 beforeAll(async () => {
   store = await startStore()

@@ -12,7 +12,7 @@ import { type NotifierShown, settingsText } from '../../../../src/notifier/rende
 import { settingsOf } from '../../../../src/notifier/store/settings-sync.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/store.ts'
 import { makeLog } from '../../../../src/platform/log.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -35,7 +35,7 @@ afterAll(async () => {
 beforeEach(async () => {
   rmSync(join(folder, 'unrecorded.json'), { force: true })
   unrecorded = new Unrecorded(join(folder, 'unrecorded.json'), makeLog('test', 'error'))
-  const keys = keysUnder(redis.secrets.prefix)
+  const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
 })
 
@@ -182,7 +182,7 @@ test('a log with much that is nothing to this receiver is gone through', async (
 
 test('a receiver that was gone for longer than the log is kept is told so; one that missed nothing is not', async () => {
   const old = Date.now() - 7_200_000
-  const { log, cursors, cluster } = keysUnder(redis.secrets.prefix)
+  const { log, cursors, cluster } = buildStoreKeys(redis.secrets.prefix)
   const entry = (id: string) =>
     redis.admin.xadd(log, id, 'h', 'x', 'p', '1', 'q', '2', 't', '1', 'd', 'D\tlink\tswp1')
   await entry(`${old}-0`)
@@ -252,7 +252,7 @@ test('a receiver that refuses is shown with it until it takes one again', async 
 
 test('a server that does not send says how far the receivers were told, and that the master does not go on', async () => {
   await rotten('a')
-  const keys = keysUnder(redis.secrets.prefix)
+  const keys = buildStoreKeys(redis.secrets.prefix)
   const shown = async (how: Partial<NotifierShown> = {}) => {
     const behind = { syslog: { behindMs: await store.behindMs('syslog') } }
     const settings = await settingsOf('{}')
@@ -283,7 +283,7 @@ test('entries of a thousand events each are not looked at again for every batch'
   const row = (state: string) => JSON.stringify({ interface: 'swp1', type: 'swp', state, adminState: 'up' })
   const lines = Array.from({ length: 1000 }, () => `P\tlink\tswp1\t${row('down')}`).join('\n')
   const before = Array.from({ length: 1000 }, () => row('up')).join('\n')
-  const { log } = keysUnder(redis.secrets.prefix)
+  const { log } = buildStoreKeys(redis.secrets.prefix)
   for (let i = 0; i < 20; i++)
     await redis.admin.xadd(log, '*', 'h', `leaf${i}`, 'p', 0, 'q', 1, 't', 1, 'd', lines, 'o', before)
   // No count of time: a machine that is busy may take long over 20,000 events, and each is looked at as often
@@ -300,7 +300,7 @@ test('a host that floods the log with events does not keep the others from being
     return { taken: all.length }
   }
   const row = (state: string) => JSON.stringify({ interface: 'swp1', type: 'swp', state, adminState: 'up' })
-  const { log } = keysUnder(redis.secrets.prefix)
+  const { log } = buildStoreKeys(redis.secrets.prefix)
   // All in one minute, whatever the clock says.
   const minute = Math.ceil(Date.now() / 60_000 + 1) * 60_000
   const push = (at: number, host: string, times: number) => {

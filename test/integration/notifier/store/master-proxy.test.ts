@@ -19,7 +19,7 @@ import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -61,7 +61,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 beforeEach(async () => {
-  const { settings, notifications } = keysUnder(redis.secrets.prefix)
+  const { settings, notifications } = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(settings, notifications)
 })
 

@@ -17,7 +17,7 @@ import { SettingsKeeper, settingsIn, stepOf } from '../../../../src/notifier/sto
 import { type NotifierStore, Stale } from '../../../../src/notifier/store/store.ts'
 import { makeLog } from '../../../../src/platform/log.ts'
 import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -36,7 +36,7 @@ afterAll(async () => {
   await redis.stop()
 })
 beforeEach(async () => {
-  await redis.admin.del(keysUnder(redis.secrets.prefix).settings)
+  await redis.admin.del(buildStoreKeys(redis.secrets.prefix).settings)
   folder = mkdtempSync(join(tmpdir(), 'ns-'))
   servers = ['ts01', 'ts02'].map((name) => {
     const paths = pathsUnder(join(folder, name))

@@ -8,8 +8,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
 import { LocalCopy } from '../../../../src/query/service/dispatcher.ts'
-import { ADMIN } from '../../../../src/store/client/constants.ts'
-import { newToken } from '../../../../src/store/settings/api-tokens.ts'
+import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
+import { generateApiToken } from '../../../../src/store/settings/api-tokens.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -45,10 +45,10 @@ test('a question is answered though Redis hangs up on it, as it does when it get
     await store.stop()
     rmSync(root, { recursive: true })
   })
-  const login = ['-s', store.admin.options.path!, '--user', ADMIN, '--pass', 'none', '--no-auth-warning']
+  const login = ['-s', store.admin.options.path!, '--user', ADMIN_USER, '--pass', 'none', '--no-auth-warning']
   const shown = async (question: string) =>
     text(Readable.from((await copy.show({ question, args: {} })).body))
-  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(newToken())]) {
+  for (const ask of [() => shown('agents'), () => shown('check-all'), () => copy.token(generateApiToken())]) {
     const before = await ask()
     // Nothing else is done here meanwhile: so the question goes into a connection that has ended.
     execFileSync('redis-cli', [...login, 'CLIENT', 'KILL', 'TYPE', 'normal'])

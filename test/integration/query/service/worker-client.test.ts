@@ -7,7 +7,7 @@ import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
 import type { Place } from '../../../../src/query/service/executor.ts'
 import { Apart } from '../../../../src/query/service/worker-client.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -38,7 +38,7 @@ test('a thread answers as its process would, and so that it cannot be answered a
 test('a question that had to wait is answered as of when it is read', async () => {
   const apart = new Apart(place)
   onTestFinished(() => apart.close())
-  const { cluster } = keysUnder(store.secrets.prefix)
+  const { cluster } = buildStoreKeys(store.secrets.prefix)
   await store.admin.hset(cluster, 'marker-time', Date.now())
   onTestFinished(async () => void (await store.admin.hdel(cluster, 'marker-time')))
   const came = Date.now() - 60_000

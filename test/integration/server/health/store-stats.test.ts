@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
 import type { ServiceSecrets } from '../../../../src/config/secrets.ts'
 import { HealthStore, type StatusOf } from '../../../../src/server/health/store-stats.ts'
-import { READER } from '../../../../src/store/client/constants.ts'
+import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
@@ -34,7 +34,7 @@ async function agent(host: string, info: object): Promise<void> {
 
 /** How many connections the reading user has. */
 async function connections(): Promise<number> {
-  return String(await redis.admin.call('CLIENT', 'LIST')).split(`user=${READER} `).length - 1
+  return String(await redis.admin.call('CLIENT', 'LIST')).split(`user=${READER_USER} `).length - 1
 }
 
 describe('the figures', () => {

@@ -20,13 +20,13 @@ import * as room from '../../../../src/server/backup/disk-space.ts'
 import { writeVerifiedCopy } from '../../../../src/server/backup/verified-copy.ts'
 import { isDamaged } from '../../../../src/server/redis/aof-check.ts'
 import { INFO_FIELDS, RedisInfo } from '../../../../src/store/client/info.ts'
-import { FORMAT, keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
 import { until } from '../../../support/until.ts'
 
 const prefix = `nq:${'ab'.repeat(12)}:`
-const keys = keysUnder(prefix)
+const keys = buildStoreKeys(prefix)
 
 async function startEngine(...args) {
   const paths = pathsUnder(mkdtempSync(join(tmpdir(), 'e-')))
@@ -55,7 +55,7 @@ async function startFilledStore() {
   const write = async () => {
     for (let i = 0; i < 100; i++) await redis.incr(keys.applied)
   }
-  await redis.hset(keys.cluster, 'format', FORMAT)
+  await redis.hset(keys.cluster, 'format', STORE_FORMAT_VERSION)
   await write()
   await redis.bgrewriteaof()
   await until('the AOF is rewritten', async () => {

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream'
 import type { Redis } from 'ioredis'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { endChild } from '../../../../lab/util/child.ts'
-import { closeHoles, withoutHoles } from '../../../../src/store/aof/repair.ts'
+import { repairAof, stripAofHoles } from '../../../../src/store/aof/repair.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { connect } from '../../../support/connection.ts'
 import { smallDisk } from '../../../support/small-disk.ts'
@@ -23,7 +23,7 @@ async function closed(text: string): Promise<string[]> {
       const parts: Buffer[] = []
       for (let at = 0; at < bytes.length; at += i + 1) parts.push(bytes.subarray(at, at + i + 1))
       const left: Buffer[] = []
-      for await (const part of withoutHoles(Readable.from(parts))) left.push(part)
+      for await (const part of stripAofHoles(Readable.from(parts))) left.push(part)
       return Buffer.concat(left).toString()
     }),
   )
@@ -136,7 +136,7 @@ describe('a full disk', () => {
     await until('Redis has ended', () => disk.ended)
     expect(disk.log).toContain('Bad file format reading the append only file')
 
-    expect(await closeHoles(join(disk.folder, 'data'))).toBeGreaterThan(0)
+    expect(await repairAof(join(disk.folder, 'data'))).toBeGreaterThan(0)
     expect(
       readdirSync(join(disk.folder, 'data/appendonlydir')).filter((name) => /mended/.test(name)),
     ).toEqual([])
@@ -145,6 +145,6 @@ describe('a full disk', () => {
     await until('it is loaded', async () => (await again.get('after')) === '1')
     expect(await again.get('before')).toBe('1')
     for (const key of kept) expect(await again.get(key)).toBe(value)
-    expect(await closeHoles(join(disk.folder, 'data'))).toBe(0)
+    expect(await repairAof(join(disk.folder, 'data'))).toBe(0)
   })
 })

@@ -5,8 +5,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { newAdminPassword, readAdminPassword } from '../../../../src/config/secrets.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
 import { formerRights } from '../../../../src/server/redis/acl.ts'
-import { openAsAdmin } from '../../../../src/store/client/admin-connection.ts'
-import { FORMER_ADMIN } from '../../../../src/store/client/constants.ts'
+import { connectAsAdmin } from '../../../../src/store/client/admin-connection.ts'
+import { LEGACY_ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -22,7 +22,7 @@ afterAll(async () => {
   rmSync(root, { recursive: true, force: true })
 })
 
-const open = () => openAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
+const open = () => connectAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
 
 test('a Redis that build f0105f5 started is administered over its own address, with the log-in of then', async () => {
   await store.admin.call('ACL', 'SETUSER', ...formerRights(store.secrets))
@@ -30,7 +30,7 @@ test('a Redis that build f0105f5 started is administered over its own address, w
   const redis = await open()
   expect(await redis.info('server')).toMatch(/redis_version/)
   redis.disconnect()
-  expect(await store.admin.call('ACL', 'DELUSER', FORMER_ADMIN)).toBe(1)
+  expect(await store.admin.call('ACL', 'DELUSER', LEGACY_ADMIN_USER)).toBe(1)
 })
 
 test('any other over its unix socket, and nowhere else, also where its configuration is lost or damaged', async () => {

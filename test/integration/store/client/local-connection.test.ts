@@ -6,12 +6,12 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
 import { secretsFrom, serviceSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { pathsUnder } from '../../../../src/platform/paths.ts'
-import { READER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { READER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import {
-  type OwnRedis,
-  redisForNotifier,
-  redisForReader,
+  createNotifierConnection,
+  createReaderConnection,
+  type LocalRedisConnection,
 } from '../../../../src/store/client/local-connection.ts'
 import { answering } from '../../../support/answering.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -19,10 +19,10 @@ import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let root: string
-let own: OwnRedis
+let own: LocalRedisConnection
 const paths = () => pathsUnder(root)
 const reader = (limits = PATIENT) =>
-  redisForReader({
+  createReaderConnection({
     paths: paths(),
     secrets: () => serviceSecrets(paths()),
     ...limits,
@@ -43,7 +43,7 @@ afterEach(async () => {
 
 /** How many connections of the reading user Redis has. */
 async function connections(admin: Redis = store.admin): Promise<number> {
-  return String(await admin.call('CLIENT', 'LIST')).split(` user=${READER} `).length - 1
+  return String(await admin.call('CLIENT', 'LIST')).split(` user=${READER_USER} `).length - 1
 }
 const noneIsLeft = () => until('none is left', async () => (await connections()) === 0)
 
@@ -64,8 +64,8 @@ test('nothing is open until somebody asks; all who ask get one connection, as th
   expect(new Set([first, ...others]).size).toBe(1)
   expect(await own.get()).toBe(first)
   expect(await connections()).toBe(1)
-  expect(first!.keys.log).toBe(keysUnder(store.secrets.prefix).log)
-  const notifier = redisForNotifier({
+  expect(first!.keys.log).toBe(buildStoreKeys(store.secrets.prefix).log)
+  const notifier = createNotifierConnection({
     paths: paths(),
     secrets: () => store.secrets,
     ...PATIENT,
@@ -101,20 +101,20 @@ test('the secrets change, as when this server joins a cluster: the next who asks
   await expect(own.get()).rejects.toThrow('refused the log-in (another cluster, or changed secrets)')
   await noneIsLeft()
   expect(before.redis.status).toBe('end')
-  await store.admin.call('ACL', 'SETUSER', READER, `>${secretsFrom(key).reader}`)
+  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${secretsFrom(key).reader}`)
   const after = await own.get()
   expect(await after.redis.ping()).toBe('PONG')
-  expect(after.keys.log).toBe(keysUnder(secretsFrom(key).prefix).log)
+  expect(after.keys.log).toBe(buildStoreKeys(secretsFrom(key).prefix).log)
   expect(await connections()).toBe(1)
 })
 
 test('the secrets change while it is being opened: who asks then does not get the one of before', async () => {
-  await store.admin.call('ACL', 'SETUSER', READER, `>${secretsFrom('cd'.repeat(32)).reader}`)
+  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${secretsFrom('cd'.repeat(32)).reader}`)
   const before = expect(own.get()).rejects.toThrow('was closed')
   writeSecrets(paths(), 'cd'.repeat(32))
   const after = own.get()
   await before
-  expect((await after).keys.log).toBe(keysUnder(secretsFrom('cd'.repeat(32)).prefix).log)
+  expect((await after).keys.log).toBe(buildStoreKeys(secretsFrom('cd'.repeat(32)).prefix).log)
   await until('one is left', async () => (await connections()) === 1)
 })
 

@@ -3,22 +3,22 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
 import type { Asking } from '../../../../src/model/settings/enrollment.ts'
-import { NOTIFIER } from '../../../../src/store/client/constants.ts'
-import { librarySource, loadLibrary } from '../../../../src/store/client/functions.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
+import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import {
-  editEnrolment,
-  enrolmentDigestOf,
-  newEnrolmentToken,
+  applyEnrollmentEdit,
+  generateEnrollmentToken,
+  hashEnrollmentToken,
 } from '../../../../src/store/settings/enrollment.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 let network: Redis
 beforeAll(async () => {
   store = await startStore()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
   network = await store.as()
 })
 afterAll(() => store.stop())
@@ -76,9 +76,9 @@ async function push(host: string, session: string, prev: number, ifname: string)
 
 const asking = async (): Promise<readonly Asking[]> => (await store.reader()).asking()
 const accept = (host: string, digest: string) =>
-  editEnrolment(store.admin, 1, { do: 'accept', agents: [{ host, digest }] })
+  applyEnrollmentEdit(store.admin, 1, { do: 'accept', agents: [{ host, digest }] })
 const choose = (choice: 'open' | 'token' | 'approve') =>
-  editEnrolment(store.admin, 1, { do: 'choose', choice })
+  applyEnrollmentEdit(store.admin, 1, { do: 'choose', choice })
 
 test('the clusters that a store was of before are told with a hello, the newest ten', async () => {
   const ids = Array.from({ length: 13 }, (_, i) => `c${i}`)
@@ -213,7 +213,7 @@ describe('a host name belongs to who presented the first secret', () => {
     const [owner, other] = [newAgent(), newAgent()]
     await hello('leaf01', owner)
     await hello('leaf01', other)
-    const notifier = await store.as({ username: NOTIFIER, password: store.secrets.notifier })
+    const notifier = await store.as({ username: NOTIFIER_USER, password: store.secrets.notifier })
     for (const redis of [network, notifier]) {
       await expect(redis.call('FCALL', 'netq_accept', 0, 'leaf01', digestOf(other))).rejects.toThrow()
       await expect(redis.call('FCALL', 'netq_enrolment', 0, 'approve')).rejects.toThrow()
@@ -278,10 +278,10 @@ describe('enrolment', () => {
 
   test('by token, who has one comes in, until it is deleted; who came in stays', async () => {
     await choose('token')
-    const token = newEnrolmentToken()
-    const digest = enrolmentDigestOf(token)
+    const token = generateEnrollmentToken()
+    const digest = hashEnrollmentToken(token)
     const made = { name: 'rack7', created: 7, by: 'alice on 10.0.0.5' }
-    expect(await editEnrolment(store.admin, 1, { do: 'add', digest, token: made })).toMatchObject({
+    expect(await applyEnrollmentEdit(store.admin, 1, { do: 'add', digest, token: made })).toMatchObject({
       outcome: 'OK',
     })
     const fresh = newAgent()
@@ -290,7 +290,7 @@ describe('enrolment', () => {
     expect(await hello('leaf01', { ...fresh, token })).toBe('OK 0')
     expect(await asking()).toEqual([])
     expect(await hello('leaf01', fresh)).toBe('OK 0')
-    await editEnrolment(store.admin, 1, { do: 'del', name: 'rack7' })
+    await applyEnrollmentEdit(store.admin, 1, { do: 'del', name: 'rack7' })
     expect(await hello('leaf02', { ...newAgent(), token })).toBe('NOTADMITTED')
     expect(await hello('leaf01', fresh)).toBe('OK 0')
   })
@@ -366,11 +366,11 @@ describe('one host has one name', () => {
 
   test('with the functions of another version that are replaced, and in a backup that is restored', async () => {
     const { admin, secrets } = store
-    await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${librarySource(secrets.prefix)}\n-- another version`)
+    await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${buildLuaLibrary(secrets.prefix)}\n-- another version`)
     await admin.sadd(keys.hosts, 'Leaf05')
     await admin.hset(keys.agent('Leaf05'), { id: 'aa', session: 'cc', mark: 7 })
     await admin.hset(keys.state('link', 'Leaf05'), 'swp1', '1 1 {}')
-    expect(await loadLibrary(admin, secrets.prefix)).toBe(true)
+    expect(await loadLuaLibrary(admin, secrets.prefix)).toBe(true)
     expect(await push('Leaf05', 'cc', 7, 'swp9')).toBe('OK 8')
     expect(await admin.smembers(keys.hosts)).toEqual(['leaf05'])
 

@@ -2,18 +2,18 @@ import fc from 'fast-check'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type LogEntry, logEntryOf, type RawEntry, storedIn } from '../../../../src/model/protocol/batch.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 let hosts = 0
 
 beforeAll(async () => {
   store = await startStore()
   network = await store.as()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
 })
 afterAll(() => store.stop())
 

@@ -3,14 +3,14 @@ import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
 import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
-import { REDIS_PORT, tlsPortBeside } from '../../../../src/store/client/constants.ts'
-import { dialAsAgent } from '../../../../src/store/ingest/dial.ts'
+import { REDIS_PORT, toTlsPort } from '../../../../src/store/client/constants.ts'
+import { createAgentDialer } from '../../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { startStore } from '../../../support/redis.ts'
 
 test('an agent whose handshake is cut off, as by a promotion, comes to the same port again', async () => {
   const store = await startStore()
-  const [host, port] = [freshAddresses()[0]!, tlsPortBeside(REDIS_PORT)]
+  const [host, port] = [freshAddresses()[0]!, toTlsPort(REDIS_PORT)]
   let connections = 0
   const way = createServer((socket) => {
     if (connections++ === 0) socket.destroy()
@@ -19,7 +19,12 @@ test('an agent whose handshake is cut off, as by a promotion, comes to the same 
   onTestFinished(() => store.stop().finally(() => way.close()))
   await once(way.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
-  const dial = dialAsAgent({ knows: () => true, check: () => {} }, REDIS_PORT, undefined, PATIENT)
+  const dial = createAgentDialer(
+    { isPinned: () => true, verifyOrPin: () => {} },
+    REDIS_PORT,
+    undefined,
+    PATIENT,
+  )
   const { redis, secure } = await dial({ host, port: REDIS_PORT })
   redis.disconnect()
   expect({ secure, connections }).toEqual({ secure: true, connections: 2 })

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -24,6 +24,6 @@ test('a row that goes and comes back while a full reading is sent is there after
   ]
   const batches = payloads.flatMap((lines, i) => [i, i + 1, 2000, '', lines.join('\n')])
   await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...batches)
-  const held = await store.admin.hkeys(keysUnder(store.secrets.prefix).state('link', 'leaf01'))
+  const held = await store.admin.hkeys(buildStoreKeys(store.secrets.prefix).state('link', 'leaf01'))
   expect(held.sort()).toEqual(['a', 'b', 'c'])
 })

@@ -1,19 +1,19 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import { librarySource, loadLibrary } from '../../../../src/store/client/functions.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
-import { NotNow, Session } from '../../../../src/store/ingest/session.ts'
+import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 beforeEach(async () => {
   store = await startStore()
   network = await store.as()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
 })
 afterEach(() => store.stop())
 
@@ -197,12 +197,12 @@ test('rows that come and go during a full reading leave nothing behind', async (
 
 test('an agent is told why in words, and when to try again', async () => {
   await tend('rows=1')
-  const session = new Session(store.address!, network, 'leaf01', 'aa')
+  const session = new IngestSession(store.address!, network, 'leaf01', 'aa')
   await session.hello(Date.now(), { secret: 'ab'.repeat(16) } as never)
   const batch = (seq: number, payload: string) => ({ prev: seq - 1, seq, time: Date.now(), payload })
   await session.push([batch(1, put('a'))], 0)
   const refused = await session.push([batch(2, put('b'))], 0).catch((error: unknown) => error)
-  expect(refused).toBeInstanceOf(NotNow)
+  expect(refused).toBeInstanceOf(RetryLaterError)
   expect(refused).toMatchObject({
     waitMs: 5000,
     message: 'the servers take nothing more of this host now: it has 1 row, and no host may have more',
@@ -227,9 +227,9 @@ test('nothing that is kept beside the rows is as long as a host likes', async ()
 
 test('a store that is full can be upgraded, and closed to new hosts', async () => {
   const { admin, secrets } = store
-  await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${librarySource(secrets.prefix)}-- of another version`)
+  await admin.call('FUNCTION', 'LOAD', 'REPLACE', `${buildLuaLibrary(secrets.prefix)}-- of another version`)
   await admin.config('SET', 'maxmemory', 1)
-  expect(await loadLibrary(admin, secrets.prefix)).toBe(true)
+  expect(await loadLuaLibrary(admin, secrets.prefix)).toBe(true)
   await expect(admin.set('more', '')).rejects.toThrow(/^OOM/)
   expect(await admin.call('FCALL', 'netq_enrolment', 0, 'approve')).toBe('OK')
   expect(await admin.call('FCALL', 'netq_accept', 0, 'leaf01', 'ab'.repeat(20))).toBe('OK')

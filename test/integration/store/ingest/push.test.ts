@@ -6,21 +6,21 @@ import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { StateModel } from '../../../../lab/verify/state-model.ts'
 import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { librarySource } from '../../../../src/store/client/functions.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
-import { BatchRefused, Session } from '../../../../src/store/ingest/session.ts'
+import { buildLuaLibrary } from '../../../../src/store/client/functions.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
+import { BatchRejectedError, IngestSession } from '../../../../src/store/ingest/session.ts'
 import { connect } from '../../../support/connection.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 let hosts = 0
 
 beforeAll(async () => {
   store = await startStore()
   network = await store.as()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
 })
 afterAll(() => store.stop())
 
@@ -227,7 +227,7 @@ test('a text that is no row harms nobody: it is counted, and all the others are 
 
 describe('a session', () => {
   const open = async () =>
-    new Session(
+    new IngestSession(
       store.address,
       await connect({ host: store.address, port: REDIS_PORT }),
       `leaf${++hosts}`,
@@ -242,13 +242,13 @@ describe('a session', () => {
   async function conversation() {
     const session = await open()
     try {
-      expect((await session.hello(Date.now())).mark).toBe(0)
-      expect((await session.push(batchesOf(payloads), 2)).mark).toBe(3)
+      expect((await session.hello(Date.now())).lastAppliedSeq).toBe(0)
+      expect((await session.push(batchesOf(payloads), 2)).lastAppliedSeq).toBe(3)
       expect(await lastEntries(3)).toEqual(payloads.map((text, i) => ({ seq: i + 1, text, resent: i < 2 })))
       const odd = [put('a', 4), 'P\tlink\ta', put('a', 5)]
       const refused = session.push(batchesOf(odd, 3), 0)
       await expect(refused).rejects.toThrow('the store refused batch 5: line 1 is not a key and a row')
-      await expect(refused).rejects.toBeInstanceOf(BatchRefused)
+      await expect(refused).rejects.toBeInstanceOf(BatchRejectedError)
       await expect(session.push(batchesOf([put('a', 6)], 8), 0)).rejects.toThrow(
         "batch 9 does not follow the store's mark 4",
       )
@@ -260,7 +260,7 @@ describe('a session', () => {
   test('pushes batches together', conversation)
 
   test('pushes them one by one to a master that has no netq_push, with the same outcome', async () => {
-    const former = librarySource(store.secrets.prefix)
+    const former = buildLuaLibrary(store.secrets.prefix)
       .replace("register('netq_push', push)", '')
       .replace(", 'push' }", ' }')
     expect(former).not.toContain("'push'")
@@ -268,7 +268,7 @@ describe('a session', () => {
     try {
       await conversation()
     } finally {
-      await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', librarySource(store.secrets.prefix))
+      await store.admin.call('FUNCTION', 'LOAD', 'REPLACE', buildLuaLibrary(store.secrets.prefix))
     }
   })
 })

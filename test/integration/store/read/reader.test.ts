@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
@@ -10,7 +10,7 @@ afterEach(() => store.stop())
 
 /** So many rows of a table of a host, as the store has them. */
 async function stored(host: string, amount: number): Promise<void> {
-  const key = keysUnder(store.secrets.prefix).state('route', host)
+  const key = buildStoreKeys(store.secrets.prefix).state('route', host)
   for (let i = 0; i < amount; i += 10_000) {
     const fields: string[] = []
     for (let n = i; n < Math.min(amount, i + 10_000); n++)
@@ -57,7 +57,7 @@ test('rows are read by their keys where only some are wanted: the others are not
 
 test('rows of a megabyte are read few at a time: Redis does not give out all of them at once', async () => {
   const { admin, secrets } = store
-  const { state } = keysUnder(secrets.prefix)
+  const { state } = buildStoreKeys(secrets.prefix)
   const long = `1 2 ${JSON.stringify({ prefix: 'p'.repeat(1_000_000) })}`
   const hosts = Array.from({ length: 10 }, (_, i) => `leaf${i}`)
   for (const host of hosts) for (let i = 0; i < 3; i++) await admin.hset(state('route', host), `${i}`, long)
@@ -68,7 +68,7 @@ test('rows of a megabyte are read few at a time: Redis does not give out all of 
 
 test('one answer has 64 MiB of rows: the host with most of them gives way, and is named', async () => {
   const { admin, secrets } = store
-  const { state } = keysUnder(secrets.prefix)
+  const { state } = buildStoreKeys(secrets.prefix)
   const long = `1 2 ${JSON.stringify({ interface: 'x'.repeat(1_000_000) })}`
   for (let i = 0; i < 70; i++) await admin.hset(state(i % 2 ? 'link' : 'route', 'rogue'), `${i}`, long)
   for (const host of ['leaf01', 'leaf02'])
@@ -86,7 +86,7 @@ test('one answer has 64 MiB of rows: the host with most of them gives way, and i
 
 test('one that grows and shrinks while it is read shows what was there all the time, once', async () => {
   await stored('huge', 20_000)
-  const key = keysUnder(store.secrets.prefix).state('route', 'huge')
+  const key = buildStoreKeys(store.secrets.prefix).state('route', 'huge')
   const reader = await store.reader()
   const reading = reader.rows(['route'], ['huge'])
   let over = false

@@ -3,17 +3,17 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { changesIn, lineOf } from '../../../../src/model/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { removeHosts } from '../../../../src/store/settings/hosts.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let network: Redis
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 beforeEach(async () => {
   store = await startStore()
   network = await store.as()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
 })
 afterEach(() => store.stop())
 

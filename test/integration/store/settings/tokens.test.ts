@@ -1,24 +1,24 @@
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { TokenEdit } from '../../../../src/model/settings/api-token.ts'
-import { NOTIFIER, READER } from '../../../../src/store/client/constants.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { NOTIFIER_USER, READER_USER } from '../../../../src/store/client/constants.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import {
-  digestOf,
-  editTokens,
-  newToken,
-  tokenIn,
-  tokensIn,
+  applySettingEdit,
+  generateApiToken,
+  hashApiToken,
+  readApiToken,
+  readApiTokens,
 } from '../../../../src/store/settings/api-tokens.ts'
-import { momentIn, momentsIn } from '../../../../src/store/settings/named-snapshots.ts'
-import { suppressionsIn } from '../../../../src/store/settings/suppressions.ts'
+import { readNamedSnapshot, readNamedSnapshots } from '../../../../src/store/settings/named-snapshots.ts'
+import { readSuppressions } from '../../../../src/store/settings/suppressions.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let keys: ReturnType<typeof keysUnder>
+let keys: ReturnType<typeof buildStoreKeys>
 beforeAll(async () => {
   store = await startStore()
-  keys = keysUnder(store.secrets.prefix)
+  keys = buildStoreKeys(store.secrets.prefix)
 })
 afterAll(() => store.stop())
 beforeEach(async () => {
@@ -27,35 +27,35 @@ beforeEach(async () => {
 
 const add = (name: string, text: string): TokenEdit => ({
   do: 'add',
-  digest: digestOf(text),
+  digest: hashApiToken(text),
   token: { name, created: 7, by: 'alice on 10.0.0.5' },
 })
-const edit = (one: TokenEdit) => editTokens(store.admin, 1, one)
+const edit = (one: TokenEdit) => applySettingEdit(store.admin, 1, one)
 /** As netqd reads. */
 async function asReader() {
-  const redis = await store.as({ username: READER, password: store.secrets.reader })
+  const redis = await store.as({ username: READER_USER, password: store.secrets.reader })
   return { redis, keys }
 }
 
 test('a token is found by its text and by nothing else, until it is deleted', async () => {
-  const text = newToken()
+  const text = generateApiToken()
   expect(await edit(add('dashboard', text))).toBe('OK')
   const reader = await asReader()
-  expect(await tokenIn(reader, text)).toEqual({ name: 'dashboard', created: 7, by: 'alice on 10.0.0.5' })
-  for (const wrong of [newToken(), digestOf(text), '', `${text} `, text.toUpperCase()])
-    expect(await tokenIn(reader, wrong)).toBeUndefined()
+  expect(await readApiToken(reader, text)).toEqual({ name: 'dashboard', created: 7, by: 'alice on 10.0.0.5' })
+  for (const wrong of [generateApiToken(), hashApiToken(text), '', `${text} `, text.toUpperCase()])
+    expect(await readApiToken(reader, wrong)).toBeUndefined()
   expect(JSON.stringify(await store.admin.hgetall(keys.tokens))).not.toContain(text.slice(5))
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('OK')
-  expect(await tokenIn(reader, text)).toBeUndefined()
+  expect(await readApiToken(reader, text)).toBeUndefined()
   expect(await edit({ do: 'del', name: 'dashboard' })).toBe('UNKNOWN')
 })
 
 test('there is one of a name, and a hundred at most', async () => {
-  expect(await edit(add('a', newToken()))).toBe('OK')
-  expect(await edit(add('a', newToken()))).toBe('TAKEN')
-  for (let i = 1; i < 100; i++) await edit(add(`t${i}`, newToken()))
-  expect(await edit(add('b', newToken()))).toBe('FULL')
-  expect(await tokensIn(await asReader())).toHaveLength(100)
+  expect(await edit(add('a', generateApiToken()))).toBe('OK')
+  expect(await edit(add('a', generateApiToken()))).toBe('TAKEN')
+  for (let i = 1; i < 100; i++) await edit(add(`t${i}`, generateApiToken()))
+  expect(await edit(add('b', generateApiToken()))).toBe('FULL')
+  expect(await readApiTokens(await asReader())).toHaveLength(100)
 })
 
 test('a moment has a name of its own, and is found by it', async () => {
@@ -65,27 +65,27 @@ test('a moment has a name of its own, and is found by it', async () => {
   expect(await edit({ do: 'add-moment', moment: named('before-upgrade', 6) })).toBe('TAKEN')
   expect(await edit({ do: 'add-moment', moment: named('outage', 4) })).toBe('OK')
   const reader = await asReader()
-  expect(await momentIn(reader, 'before-upgrade')).toEqual(moment)
-  expect(await momentsIn(reader)).toMatchObject([{ name: 'outage' }, moment])
-  expect(await tokensIn(reader)).toEqual([])
+  expect(await readNamedSnapshot(reader, 'before-upgrade')).toEqual(moment)
+  expect(await readNamedSnapshots(reader)).toMatchObject([{ name: 'outage' }, moment])
+  expect(await readApiTokens(reader)).toEqual([])
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('OK')
   expect(await edit({ do: 'del-moment', name: 'before-upgrade' })).toBe('UNKNOWN')
-  expect(await momentIn(reader, 'before-upgrade')).toBeUndefined()
+  expect(await readNamedSnapshot(reader, 'before-upgrade')).toBeUndefined()
 })
 
 test('a suppression is kept with all that it says, for whoever answers questions', async () => {
   const suppression = { name: 'spare', created: 7, by: 'alice on 10.0.0.5', check: 'bgp', about: 'swp3*' }
   expect(await edit({ do: 'add-suppression', suppression })).toBe('OK')
   expect(await edit({ do: 'add-suppression', suppression })).toBe('TAKEN')
-  expect(await suppressionsIn(await asReader())).toEqual([suppression])
+  expect(await readSuppressions(await asReader())).toEqual([suppression])
   expect(await edit({ do: 'del-suppression', name: 'spare' })).toBe('OK')
-  expect(await suppressionsIn(await asReader())).toEqual([])
+  expect(await readSuppressions(await asReader())).toEqual([])
 })
 
 test('neither the network nor a service can make one', async () => {
   const args = ['tokens', 'add', 'mine', randomBytes(32).toString('hex'), '{"name":"mine"}']
-  const notifier = { username: NOTIFIER, password: store.secrets.notifier }
-  const reader = { username: READER, password: store.secrets.reader }
+  const notifier = { username: NOTIFIER_USER, password: store.secrets.notifier }
+  const reader = { username: READER_USER, password: store.secrets.reader }
   for (const login of [undefined, notifier, reader]) {
     const redis = await store.as(login)
     await expect(redis.call('FCALL', 'netq_token', 0, ...args)).rejects.toThrow()
@@ -95,14 +95,14 @@ test('neither the network nor a service can make one', async () => {
 })
 
 test('a restore brings no token back, and takes none away', async () => {
-  const [old, now] = [newToken(), newToken()]
+  const [old, now] = [generateApiToken(), generateApiToken()]
   const restore = async () => {
     const call = (...args: string[]) => store.admin.call('FCALL', 'netq_restore', 0, ...args)
     await call('begin', 'id1')
-    await store.admin.hset(`${keys.staged}c:tokens`, digestOf(old), '{"name":"old"}')
+    await store.admin.hset(`${keys.staged}c:tokens`, hashApiToken(old), '{"name":"old"}')
     await call('ready', 'id1')
     await call('swap', 'id1', 'a backup')
-    return tokensIn(await asReader())
+    return readApiTokens(await asReader())
   }
   // It was deleted since the backup was made.
   expect(await restore()).toEqual([])

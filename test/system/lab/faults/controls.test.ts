@@ -8,7 +8,7 @@ import { masterNow } from '../../../../lab/faults/checkers/convergence.ts'
 import { RottenWatch } from '../../../../lab/faults/checkers/liveness.ts'
 import { Field } from '../../../../lab/faults/testbed/testbed.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
-import { keysUnder } from '../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { until } from '../../../support/until.ts'
 
@@ -68,7 +68,7 @@ async function redis(address: string, ...commands: string[][]): Promise<void> {
 
 /** The id of the newest entry of the log on a server. */
 async function newest(address: string): Promise<{ key: string; id: string }> {
-  const key = keysUnder(readSecrets(field.at(address).paths)!.prefix).log
+  const key = buildStoreKeys(readSecrets(field.at(address).paths)!.prefix).log
   const connection = await field.redis(field.at(address))
   try {
     const [entry] = await connection.xrevrange(key, '+', '-', 'COUNT', 1)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lookForVouchers } from '../../../../src/agent/push/pin-refresh.ts'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
-import type { Dial } from '../../../../src/store/ingest/dial.ts'
+import type { Dialer } from '../../../../src/store/ingest/dial.ts'
 
 const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7']
 const fingerprint = (pair: string) => Array.from({ length: 32 }, () => pair).join(':')
@@ -22,7 +22,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
 /** What A and B say of C, and how new their copies are. */
-function dialOf(said: Readonly<Record<string, readonly [mark: number, certificate: string]>>): Dial {
+function dialOf(said: Readonly<Record<string, readonly [mark: number, certificate: string]>>): Dialer {
   return async ({ host }) => {
     const [mark, certificate] = said[host] ?? []
     if (mark === undefined) throw new Error('it does not answer')
@@ -30,7 +30,7 @@ function dialOf(said: Readonly<Record<string, readonly [mark: number, certificat
     return { redis: { call: async () => answer, disconnect() {} } as never, secure: true }
   }
 }
-const look = (dial: Dial) =>
+const look = (dial: Dialer) =>
   lookForVouchers([A, B, C], { certificates, dial, port: 6379, requireOwn: () => {} })
 
 test('a server that was installed afresh is known once one says so; the newest copy is believed, and no other', async () => {

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
 import { PROBLEM_TYPE, type Problem } from '../../../../src/model/messages/problem.ts'
-import { type ApiParts, configurationApi } from '../../../../src/server/api/routes.ts'
+import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/routes.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
 /** The configuration of A, a member of three: no server behind it, only what they say. */
-const api = configurationApi({
+const api = createAdminApi({
   self: A,
   address: A,
   ownAddresses: () => [A],
@@ -18,7 +18,7 @@ const api = configurationApi({
   local: { redis: async () => Promise.reject(new Error('redis runs, but it does not answer')) },
   state: { desired: { order: ORDER, clusterId: 'c', generation: 1, formed: true } },
   peers: {},
-} as unknown as ApiParts)
+} as unknown as AdminApiDeps)
 beforeAll(async () => {
   await api.ready()
 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { parseManifest } from '../../../../src/store/aof/format.ts'
+import { parseAofManifest } from '../../../../src/store/aof/format.ts'
 
 test.each([
   ['Redis 7 and Valkey', 'file a.2.base.rdb seq 2 type b\nfile a.2.incr.aof seq 2 type i\n'],
@@ -9,7 +9,7 @@ test.each([
     '# note\nfile a.1.incr.aof seq 1 type h\ntype i file a.2.incr.aof seq 2\nfile a.2.base.rdb seq 2 type b\n',
   ],
 ])('the manifest of %s lists the base, then the increments', (_, manifest) => {
-  expect(parseManifest(manifest)).toEqual(['a.2.base.rdb', 'a.2.incr.aof'])
+  expect(parseAofManifest(manifest)).toEqual(['a.2.base.rdb', 'a.2.incr.aof'])
 })
 
 test.each([
@@ -20,5 +20,5 @@ test.each([
   'file "a b.aof" seq 1 type i',
   'version 2',
 ])('the line %j is an error, not a skipped file', (line) => {
-  expect(() => parseManifest(`file a.base.rdb seq 1 type b\n${line}\n`)).toThrow(/unrecognized line/)
+  expect(() => parseAofManifest(`file a.base.rdb seq 1 type b\n${line}\n`)).toThrow(/unrecognized line/)
 })

@@ -52,14 +52,14 @@ test('a proxy in the place of the servers is said to be another program, in word
     `${a}:${port} answers, and not as Redis does: another program is there, or a proxy`
   const found = new MasterFinder([a], REDIS_PORT).find()
   await expect(found).rejects.toThrow(why(REDIS_PORT))
-  const { tried } = await new MasterFinder([a], REDIS_PORT).others('')
+  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')
   expect(tried[a]?.why).toBe(`Sentinel at ${why(SENTINEL_PORT)}`)
 })
 
 test('who does not answer is named once', async () => {
   const [a] = freshAddresses()
   await answering(a, SENTINEL_PORT, '')
-  const { tried } = await new MasterFinder([a], REDIS_PORT).others('')
+  const { tried } = await new MasterFinder([a], REDIS_PORT).checkOtherSentinels('')
   expect(tried[a]?.why).toBe(`Sentinel at ${a}:${SENTINEL_PORT} did not answer within 0.8 s`)
 })
 
@@ -68,7 +68,7 @@ test('what is no answer of a Redis or a Sentinel is named, and no name is connec
   const finder = new MasterFinder([a, b, c], REDIS_PORT)
   await answering(a, SENTINEL_PORT, sent(['evil.example.net', '6379']))
   await answering(b, SENTINEL_PORT, sent(1))
-  const { tried: learned, agree } = await finder.others(c)
+  const { tried: learned, agree } = await finder.checkOtherSentinels(c)
   expect(agree).toBe(false)
   for (const server of [a, b])
     expect(learned[server]?.why).toMatch(

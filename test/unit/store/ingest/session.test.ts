@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
-import { BatchRefused, NotNow, Session } from '../../../../src/store/ingest/session.ts'
+import { BatchRejectedError, IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { answering, sent } from '../../../support/answering.ts'
 import { connect } from '../../../support/connection.ts'
@@ -10,10 +10,10 @@ import { connect } from '../../../support/connection.ts'
  */
 
 /** An agent's conversation with what answers so. */
-async function talkingTo(...answers: readonly string[]): Promise<Session> {
+async function talkingTo(...answers: readonly string[]): Promise<IngestSession> {
   const [address] = freshAddresses()
   await answering(address, REDIS_PORT, ...answers)
-  return new Session(address, await connect({ host: address, port: REDIS_PORT }), 'leaf01', 'aa')
+  return new IngestSession(address, await connect({ host: address, port: REDIS_PORT }), 'leaf01', 'aa')
 }
 
 const good = sent(['OK', '7', '', ''])
@@ -42,9 +42,9 @@ test('a master refuses only a batch that it was given', async () => {
     expect(await session.hello(Date.now())).toMatchObject({ mark: 7, servers: [], clusterId: '' })
     return session.push(batches, 0).catch((error: unknown) => error)
   }
-  expect(await refusing('8')).toBeInstanceOf(BatchRefused)
+  expect(await refusing('8')).toBeInstanceOf(BatchRejectedError)
   const other = await refusing('1')
-  expect(other).not.toBeInstanceOf(BatchRefused)
+  expect(other).not.toBeInstanceOf(BatchRejectedError)
   expect(other).toMatchObject({ message: 'it refused a batch that it was not given' })
 })
 
@@ -52,6 +52,6 @@ test('nobody sends an agent away for longer than a minute', async () => {
   const session = await talkingTo(good, '-LIMITED rows 1 99999999999999\r\n')
   await session.hello(Date.now())
   const away = await session.hello(Date.now()).catch((error: unknown) => error)
-  expect(away).toBeInstanceOf(NotNow)
+  expect(away).toBeInstanceOf(RetryLaterError)
   expect(away).toMatchObject({ waitMs: 60_000 })
 })

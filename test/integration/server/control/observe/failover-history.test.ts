@@ -5,7 +5,7 @@ import {
   historyText,
   masterChanges,
 } from '../../../../../src/server/control/observe/failover-history.ts'
-import { keysUnder } from '../../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
@@ -21,13 +21,13 @@ const T = 1_795_000_000_000
  */
 const change = (at: number, why: string, last: number, from = '10.0.0.5') =>
   redis.admin.xadd(
-    keysUnder(redis.secrets.prefix).events,
+    buildStoreKeys(redis.secrets.prefix).events,
     `${T + at}-0`,
     ...['from', from, 'to', '10.0.0.6', 'epoch', '2', 'why', why, 'last', String(T + last)],
   )
 const batch = (at: number) =>
   redis.admin.xadd(
-    keysUnder(redis.secrets.prefix).log,
+    buildStoreKeys(redis.secrets.prefix).log,
     `${T + at}-0`,
     ...['h', 'leaf01', 'p', '1', 'q', '2', 't', String(T + at), 'd', ''],
   )

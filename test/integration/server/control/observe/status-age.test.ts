@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { statusIn } from '../../../../../src/model/messages/server-status.ts'
 import type { ServerLine } from '../../../../../src/server/control/observe/server-status.ts'
 import { RowTimes } from '../../../../../src/server/control/observe/status-age.ts'
-import { keysUnder } from '../../../../../src/store/client/keys.ts'
+import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 import { A, B, C, D } from '../../../../support/server/model/reports.ts'
 
@@ -78,7 +78,7 @@ describe('the store', () => {
   afterAll(() => redis.stop())
 
   test('says when the master or the list of servers changed last', async () => {
-    const keys = keysUnder(redis.secrets.prefix)
+    const keys = buildStoreKeys(redis.secrets.prefix)
     const past = '1000'
     const changedBy = async (roles: Record<string, string>) => {
       await redis.admin.hset(keys.cluster, 'changed', past)

@@ -4,8 +4,8 @@ import { reasons } from '../../../../../src/model/messages/controller-reasons.ts
 import { EXIT } from '../../../../../src/model/messages/exit.ts'
 import { type Step, steps } from '../../../../../src/model/messages/progress.ts'
 import { unreachable } from '../../../../../src/model/messages/unreachable.ts'
-import { follow, type Taken } from '../../../../../src/server/api/cluster/add-server.ts'
-import type { ServerParts } from '../../../../../src/server/api/core/deps.ts'
+import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
+import type { CommandDeps } from '../../../../../src/server/api/core/deps.ts'
 import type { Outcome } from '../../../../../src/server/control/decide/proposal.ts'
 import { A, B, C, D, healthy, member, ORDER, said, told } from '../../../../support/server/model/reports.ts'
 
@@ -49,14 +49,14 @@ const parts = {
       proposal = asked
     },
   },
-} as unknown as ServerParts
+} as unknown as CommandDeps
 
 /** Follows it for so long; how it ended is undefined while it goes on. */
-function following(taken: Taken, stays = true) {
+function following(taken: ServerListChange, stays = true) {
   const lines: string[] = []
   const command = { lines, exit: undefined as number | undefined }
   const say = (step: Step) => lines.push(steps.words(step))
-  void follow(parts, taken, say, () => stays).then((exit) => {
+  void applyServerList(parts, taken, say, () => stays).then((exit) => {
     command.exit = exit
   })
   return command
@@ -64,7 +64,7 @@ function following(taken: Taken, stays = true) {
 const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
 
 describe('a list for servers that are in no cluster', () => {
-  const formation: Taken = { kind: 'formation', order: ORDER, self: A }
+  const formation: ServerListChange = { kind: 'formation', order: ORDER, self: A }
 
   test('is to be typed on the servers that do not have it', async () => {
     reports = [told(A, ORDER), told(B, ORDER)]
@@ -128,7 +128,11 @@ describe('a list for servers that are in no cluster', () => {
 })
 
 describe('another list for a cluster', () => {
-  const change = (...order: string[]): Taken => ({ kind: 'change', asked: { order, base: 1 }, from: ORDER })
+  const change = (...order: string[]): ServerListChange => ({
+    kind: 'change',
+    request: { order, base: 1 },
+    from: ORDER,
+  })
 
   test('is none if it has that: where its first is not the master, it says how to have another', async () => {
     const same = { kind: 'same', order: ORDER } as const

@@ -10,11 +10,11 @@ import { EXIT } from '../../../../../src/model/messages/exit.ts'
 import { type Say, steps } from '../../../../../src/model/messages/progress.ts'
 import { unreachable } from '../../../../../src/model/messages/unreachable.ts'
 import { EXIT_MARK } from '../../../../../src/model/protocol/local-api.ts'
-import { cancelChanges } from '../../../../../src/server/api/cluster/cancel.ts'
+import { cancelPendingChanges } from '../../../../../src/server/api/cluster/cancel.ts'
 import { resetCluster } from '../../../../../src/server/api/cluster/reset.ts'
 import { stepDown } from '../../../../../src/server/api/cluster/step-down.ts'
-import { Telling } from '../../../../../src/server/api/core/progress.ts'
-import { type ApiParts, configurationApi } from '../../../../../src/server/api/routes.ts'
+import { ProgressReporter } from '../../../../../src/server/api/core/progress.ts'
+import { type AdminApiDeps, createAdminApi } from '../../../../../src/server/api/routes.ts'
 import {
   A,
   asMaster,
@@ -30,7 +30,7 @@ import {
 } from '../../../../support/server/model/reports.ts'
 
 /** A server that sees just this; it stands for cts-auth, whose commands are asked here how they end. */
-function seeing(reports: readonly ServerReport[]): ApiParts {
+function seeing(reports: readonly ServerReport[]): AdminApiDeps {
   const [mine, ...others] = reports
   const peers = new Map(others.map((report) => [report.ip, { report }]))
   return {
@@ -46,7 +46,7 @@ function seeing(reports: readonly ServerReport[]): ApiParts {
     state: { desired: mine!.desired },
     peers: { hurry: async () => {} },
     renewSentinel: async () => {},
-  } as unknown as ApiParts
+  } as unknown as AdminApiDeps
 }
 
 const working = {
@@ -74,11 +74,11 @@ describe('how long nothing happens is by the clock of the test', () => {
 
   test('a command that waits says for what, and every 10 s for how long already', async () => {
     const said: string[] = []
-    const telling = new Telling((step) => said.push(steps.words(step)))
+    const telling = new ProgressReporter((step) => said.push(steps.words(step)))
     const why = unreachable.of('not-running', { server: C })
     const doing = reasons.of('waiting-for-server', { server: C, why })
     for (let second = 0; second < 25; second++) {
-      telling.progress(healthy(A, { [A]: { ...working[A], doing } })(A))
+      telling.reportMasterActivity(healthy(A, { [A]: { ...working[A], doing } })(A))
       await vi.advanceTimersByTimeAsync(1000)
     }
     const waits = `  ${A}: waiting for ${C}: cts-auth on ${C} is not running`
@@ -103,7 +103,7 @@ describe('how long nothing happens is by the clock of the test', () => {
     const asked = healthy(A, { ...working, [B]: { ...working[B], proposal } })(A)
     const parts = seeing(asked)
     const peers = { cancel: async () => Promise.reject(new Error('no answer within 1.2 s')) }
-    const { exit, said } = await ended((say) => cancelChanges({ ...parts, peers } as never, say))
+    const { exit, said } = await ended((say) => cancelPendingChanges({ ...parts, peers } as never, say))
     expect(said).toContain(`${B} has not confirmed that it is taken back: no answer within 1.2 s`)
     expect(exit).toBe(EXIT.unjudged)
   })
@@ -132,7 +132,7 @@ describe('an operation that throws', () => {
   async function answer(error: Error, body = {}): Promise<string> {
     const parts = cluster()
     Object.assign(parts.controller, { report: async () => Promise.reject(error) })
-    const api = configurationApi(parts)
+    const api = createAdminApi(parts)
     const socket = join(folder, 'socket')
     await api.listen({ path: socket })
     try {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { lacking } from '../../../../../src/server/api/core/convergence.ts'
+import { findConvergenceGap } from '../../../../../src/server/api/core/convergence.ts'
 import { told } from '../../../../support/server/model/reports.ts'
 
 const order = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
@@ -32,7 +32,7 @@ function servers(changes: Partial<Record<string, (report: ServerReport) => Serve
   })
 }
 const said = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
-  const lack = lacking(reports, order, absent)
+  const lack = findConvergenceGap(reports, order, absent)
   return lack && reasons.words(lack)
 }
 

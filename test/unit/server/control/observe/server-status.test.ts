@@ -6,7 +6,7 @@ import { situationOf } from '../../../../../src/app/health-snapshot.ts'
 import type { Seen } from '../../../../../src/model/cluster/report.ts'
 import { statuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
 import { pathsUnder } from '../../../../../src/platform/paths.ts'
-import { pendingChanges, pendingText } from '../../../../../src/server/api/core/pending.ts'
+import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
 import type { View } from '../../../../../src/server/control/decide/types.ts'
 import { serverDetail } from '../../../../../src/server/control/observe/server-detail.ts'
 import {
@@ -145,8 +145,8 @@ describe('servers whose clocks are apart', () => {
 
   test('a change that waits is as old as the server says that it was asked for on', () => {
     const proposal = { id: 'x', order: [B, A, C], base: 1, at: NOW - HOUR - 5000 }
-    const pending = pendingChanges([member(A, { clock: NOW - HOUR, proposal })])
-    expect(pendingText(pending, NOW)).toContain(`(on ${A}, 5s ago)`)
+    const pending = listPendingChanges([member(A, { clock: NOW - HOUR, proposal })])
+    expect(formatPendingChanges(pending, NOW)).toContain(`(on ${A}, 5s ago)`)
   })
 
   test('health and check judge by the same clock', () => {
