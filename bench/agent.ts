@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withFormedInNamespaces } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
 import { HOST, withNodeAgent, withPort } from './node-agent.ts'
@@ -78,7 +78,7 @@ async function measure(when: string, pid: number, windows: number, findings: Fin
 
 async function routesOn(socket: string): Promise<number> {
   const request: ShowRequest = { question: 'ip-routes', hostname: HOST, args: { count: true, json: true } }
-  return (await ask<{ count: number }>(socket, '/v1/show', request)).count
+  return (await callDaemon<{ count: number }>(socket, '/v1/show', request)).count
 }
 
 const routeLine = (verb: string, i: number, via: number) =>

@@ -69,12 +69,12 @@ class Counted {
       root: join(folder, 'agents', host),
       servers,
       heartbeatMs,
-      readings: (onRows) => {
+      createSource: (onRows) => {
         const readings = madeUp(what, onRows, () => this.onTheWay())
         this.quiet = () => void readings.stop()
         return readings
       },
-      watch: {
+      observer: {
         spooled: ({ seq, payload }) => {
           const changes = changesIn(payload).filter(isOfRow).length
           this.made += changes

@@ -8,8 +8,8 @@ import { HistoryImporter } from '../src/history/backup/import.ts'
 import { seal } from '../src/history/ingest/compactor.ts'
 import { stateAt } from '../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../src/history/storage/history-db.ts'
-import { makeLog } from '../src/platform/log.ts'
-import { type Paths, pathsUnder } from '../src/platform/paths.ts'
+import { createLog } from '../src/platform/log.ts'
+import { type Paths, resolvePaths } from '../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../src/store/client/keys.ts'
 import { type HistoryBackup, sumFileSizes } from '../src/store/history-backup.ts'
@@ -23,7 +23,7 @@ const CHANGES_PER_HOST = 100_000
 const CHANGES_PER_INTERVAL = 12
 /** netq-history compacts a host every third interval, and leaves three intervals uncompacted. */
 const COMPACTION_INTERVALS = 3
-const log = makeLog('bench', 'warning')
+const log = createLog('bench', 'warning')
 
 export const backup: Bench = {
   usage:
@@ -31,7 +31,7 @@ export const backup: Bench = {
   async run({ parts, agents: hosts = 3000, trials = 10 }, findings) {
     const root = mkdtempSync(join(tmpdir(), 'netq-bench-'))
     try {
-      const paths = pathsUnder(join(root, 'lost'))
+      const paths = resolvePaths(join(root, 'lost'))
       const startMs = Date.now() - (trials + 1) * INTERVAL_MS
       writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
       using file = open(paths)
@@ -43,7 +43,7 @@ export const backup: Bench = {
         previous = await measureBackup('incremental backup', paths, previous, findings)
       }
       if (parts.includes('restore'))
-        await measureRestore(paths, file, pathsUnder(join(root, 'new')), findings)
+        await measureRestore(paths, file, resolvePaths(join(root, 'new')), findings)
     } finally {
       rmSync(root, { recursive: true, force: true })
     }

@@ -1,4 +1,4 @@
-import { sentenceOf } from '../src/platform/log.ts'
+import { errorMessage } from '../src/platform/log.ts'
 import { agent } from './agent.ts'
 import { runMadeUpNodes } from './agents-child.ts'
 import { backup } from './backup.ts'
@@ -53,7 +53,7 @@ async function main(words: readonly string[]): Promise<number> {
   try {
     await bench.run(asked, findings)
   } catch (error) {
-    findings.wrong(`it could not be measured to its end: ${sentenceOf(error)}`)
+    findings.wrong(`it could not be measured to its end: ${errorMessage(error)}`)
   }
   process.stdout.write(findings.summary(`npm run bench -- ${words.join(' ')}`))
   return findings.failed ? 1 : 0
@@ -75,7 +75,7 @@ function askedFor(words: readonly string[]): Asked | undefined {
 main(process.argv.slice(2)).then(
   (status) => process.exit(status),
   (error: unknown) => {
-    process.stderr.write(`bench: ${sentenceOf(error)}\n`)
+    process.stderr.write(`bench: ${errorMessage(error)}\n`)
     process.exit(1)
   },
 )

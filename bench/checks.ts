@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import type { LabServer } from '../lab/cluster/server.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
 import { checkLines } from '../src/model/queries/check-specs.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
 import { withCluster } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
@@ -67,7 +67,7 @@ interface Way {
 }
 
 function answered({ paths }: LabServer, request: ShowRequest): Promise<Record<string, unknown>> {
-  return ask(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
+  return callDaemon(paths.netqdSocket, '/v1/show', request, 60_000, LIMITS)
 }
 
 /** A network that is in order has to be called so, or the figures are of something else. */

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { adminOf, withFormedInNamespaces } from './clusters.ts'
 import type { Bench } from './frame.ts'
 import { HOST, withNodeAgent, withPort } from './node-agent.ts'
@@ -30,7 +30,7 @@ export const fullTable: Bench = {
       /** Once the rows are told that there is room for, the agent says how many more there are. */
       const isComplete = async () => {
         const request: ShowRequest = { question: 'agents', hostname: HOST, args: { json: true } }
-        const { notes = [] } = await ask<{ notes?: { code: string }[] }>(
+        const { notes = [] } = await callDaemon<{ notes?: { code: string }[] }>(
           server.paths.netqdSocket,
           '/v1/show',
           request,

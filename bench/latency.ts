@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { withFormedInNamespaces } from './clusters.ts'
 import type { Bench } from './frame.ts'
 import { HOST, withNodeAgent } from './node-agent.ts'
@@ -58,6 +58,10 @@ async function stateOn(socket: string): Promise<string | undefined> {
     hostname: HOST,
     args: { 'remote-interface': INTERFACE, json: true },
   }
-  const answer = await ask<{ link?: { interface: string; state: string }[] }>(socket, '/v1/show', request)
+  const answer = await callDaemon<{ link?: { interface: string; state: string }[] }>(
+    socket,
+    '/v1/show',
+    request,
+  )
   return answer.link?.find((row) => row.interface === INTERFACE)?.state
 }

@@ -1,4 +1,4 @@
-import type { Readings } from '../src/agent/agent.ts'
+import type { RowSource } from '../src/agent/agent.ts'
 import type { Row, Table } from '../src/tables/core/table.ts'
 import { tableNamed } from '../src/tables/index.ts'
 
@@ -26,11 +26,11 @@ export type Objects = keyof typeof OBJECTS
 
 type OnRows = (table: Table, rows: readonly Row[]) => void
 
-export function madeUp(what: MadeUp, onRows: OnRows, onTheWay: () => number): Readings {
+export function madeUp(what: MadeUp, onRows: OnRows, onTheWay: () => number): RowSource {
   return what.kind === 'flood' ? new Flood(what.changesABatch, onRows, onTheWay) : new Node(onRows)
 }
 
-class Flood implements Readings {
+class Flood implements RowSource {
   private readonly size: number
   private readonly onRows: OnRows
   private readonly onTheWay: () => number
@@ -65,7 +65,7 @@ class Flood implements Readings {
   }
 }
 
-class Node implements Readings {
+class Node implements RowSource {
   private readonly onRows: OnRows
   private readonly mtus = Array.from({ length: OBJECTS.link }, () => 9216)
   private timer: NodeJS.Timeout | undefined

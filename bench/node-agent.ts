@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { until } from '../lab/util/until.ts'
-import { pathsUnder } from '../src/platform/paths.ts'
+import { resolvePaths } from '../src/platform/paths.ts'
 
 /** What the node on the agents' host calls itself. */
 export const HOST = 'leaf01'
@@ -15,7 +15,7 @@ export async function withNodeAgent(
   servers: readonly string[],
   run: (pid: number) => Promise<void>,
 ): Promise<void> {
-  const paths = pathsUnder(join(folder, 'leaf01'))
+  const paths = resolvePaths(join(folder, 'leaf01'))
   mkdirSync(join(paths.root, 'etc/netq'), { recursive: true })
   writeFileSync(
     paths.netqConfig,

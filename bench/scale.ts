@@ -4,7 +4,7 @@ import type { LabCluster } from '../lab/cluster/cluster.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { type AgentProcess, withAgents } from './agents.ts'
 import { ADDRESSES, adminOf, withFormed } from './clusters.ts'
 import { type Bench, type Findings, say } from './frame.ts'
@@ -107,7 +107,7 @@ async function screens(
 ): Promise<void> {
   const socket = replica.paths.netqdSocket
   const json = { json: true } as const
-  const { agents = [] } = await ask<{ agents?: { status: string }[] }>(
+  const { agents = [] } = await callDaemon<{ agents?: { status: string }[] }>(
     socket,
     '/v1/show',
     requestOf('agents', json),
@@ -145,7 +145,7 @@ const requestOf = (question: string, args: ShowRequest['args'], hostname?: strin
 
 async function took(socket: string, request: ShowRequest): Promise<number> {
   const begun = performance.now()
-  await ask(socket, '/v1/show', request, 60_000, { bytes: ANSWER_BYTES })
+  await callDaemon(socket, '/v1/show', request, 60_000, { maxBytes: ANSWER_BYTES })
   return performance.now() - begun
 }
 

@@ -1,6 +1,6 @@
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
-import { ask } from '../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { keyOf } from '../src/tables/core/table.ts'
 import { tableNamed } from '../src/tables/index.ts'
 import type { Told } from './clos.ts'
@@ -20,7 +20,7 @@ export async function pushed(
   nodes: Iterable<readonly [hostname: string, told: Told]>,
 ): Promise<number> {
   await until('the store answers', async () => {
-    await ask(server.paths.netqdSocket, '/v1/show', { question: 'agents', args: { json: true } })
+    await callDaemon(server.paths.netqdSocket, '/v1/show', { question: 'agents', args: { json: true } })
     return true
   })
   const { redis, keys } = await adminOf(server)

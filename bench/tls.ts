@@ -3,8 +3,8 @@ import { ok } from '../lab/cluster/form.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { KnownServers } from '../src/http/known-servers.ts'
-import { makeLog } from '../src/platform/log.ts'
-import { pathsUnder } from '../src/platform/paths.ts'
+import { createLog } from '../src/platform/log.ts'
+import { resolvePaths } from '../src/platform/paths.ts'
 import { REDIS_PORT, toTlsPort } from '../src/store/client/constants.ts'
 import { createAgentDialer, type Dialer, dialPlaintext } from '../src/store/ingest/dial.ts'
 import { finish, withAgents } from './agents.ts'
@@ -24,7 +24,7 @@ export const tls: Bench = {
   async run({ trials = 5, agents: count = 4 }, findings) {
     await withFormed(async (cluster) => {
       const master = await cluster.master()
-      const known = new KnownServers(pathsUnder(cluster.folder).agentServers, makeLog('bench', 'error'))
+      const known = new KnownServers(resolvePaths(cluster.folder).agentServers, createLog('bench', 'error'))
       for (let n = 0; n < trials; n++) {
         const measured = []
         for (const way of ['over', 'in-clear', 'only'] as const) {

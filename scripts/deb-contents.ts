@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process'
 import { chmodSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { pathsUnder } from '../src/platform/paths.ts'
+import { resolvePaths } from '../src/platform/paths.ts'
 import {
+  filterServices,
+  getServiceDeclaration,
+  listServicesInStopOrder,
   type ServiceName,
-  serverServicesToStop,
-  service,
-  servicesWhere,
 } from '../src/platform/service-catalog.ts'
 import { influxConfig } from '../src/stats/influx/config.ts'
 import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './deb-modules.ts'
@@ -32,37 +32,40 @@ const LIB = 'usr/lib/netq'
 export const packages = ['netq-agent', 'netq-ts'] as const
 export type Package = (typeof packages)[number]
 
-const servicesOf = (name: Package) => servicesWhere((declared) => declared.package === name)
+const servicesOf = (name: Package) => filterServices((declared) => declared.package === name)
 /** What netq-agent has; every other program of src/cmd is the telemetry server's, and in netq-ts. */
 const agentPrograms = ['netq.cjs', ...servicesOf('netq-agent').map((name) => `${name}.js`)]
 const agentUnits = unitsOf(servicesOf('netq-agent'))
 
 function unitsOf(names: readonly ServiceName[]): string[] {
-  return names.map((name) => `${service(name).unit}.service`)
+  return names.map((name) => `${getServiceDeclaration(name).unit}.service`)
 }
 
 /** A text of a package, with its services where it asks for them: `@units@` and the like. */
 export function withServices(name: Package, text: string): string {
   const all = servicesOf(name)
-  const those = (fits: (declared: ReturnType<typeof service>) => boolean) =>
-    all.filter((one) => fits(service(one)))
-  const toLog = those(({ logsItself }) => !logsItself)
-  const logs = (names: readonly ServiceName[]) => names.map((one) => `/${service(one).log}`).join('\n')
+  const those = (fits: (declared: ReturnType<typeof getServiceDeclaration>) => boolean) =>
+    all.filter((one) => fits(getServiceDeclaration(one)))
+  const toLog = those(({ writesOwnLog }) => !writesOwnLog)
+  const logs = (names: readonly ServiceName[]) =>
+    names.map((one) => `/${getServiceDeclaration(one).log}`).join('\n')
   const lists: Record<string, string> = {
     units: unitsOf(all).join(' '),
     // By systemd, with the machine.
-    enabled: unitsOf(those(({ keptByCtsAuth }) => !keptByCtsAuth)).join(' '),
+    enabled: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
     // By netq-appliance, and without it.
-    together: unitsOf(those(({ keptByCtsAuth, apart }) => !keptByCtsAuth && !apart)).join(' '),
-    apart: unitsOf(those(({ apart }) => apart === true)).join(' '),
+    together: unitsOf(
+      those(({ supervisedByCtsAuth, standalone }) => !supervisedByCtsAuth && !standalone),
+    ).join(' '),
+    apart: unitsOf(those(({ standalone }) => standalone === true)).join(' '),
     stopped: unitsOf(
-      name === 'netq-ts' ? serverServicesToStop().filter((one) => all.includes(one)) : all,
+      name === 'netq-ts' ? listServicesInStopOrder().filter((one) => all.includes(one)) : all,
     ).join(' '),
     // With an upgrade: all that cts-auth does not restart by itself, InfluxDB with its settings too.
-    restarted: unitsOf(those(({ keptByCtsAuth }) => !keptByCtsAuth)).join(' '),
+    restarted: unitsOf(those(({ supervisedByCtsAuth }) => !supervisedByCtsAuth)).join(' '),
     programs: toLog.map((one) => `"${one}"`).join(', '),
     logs: logs(toLog),
-    'own-logs': logs(those(({ logsItself }) => logsItself === true)),
+    'own-logs': logs(those(({ writesOwnLog }) => writesOwnLog === true)),
   }
   return text.replace(/@([a-z-]+)@/g, (mark, list) => lists[list] ?? mark)
 }
@@ -145,7 +148,7 @@ function agent(place: string, { root, version, cpu, cache, time }: Build): void 
 }
 
 function server(place: string, { root, version }: Build): void {
-  put(place, 'etc/netq/influxdb.conf', influxConfig(pathsUnder('/'), undefined))
+  put(place, 'etc/netq/influxdb.conf', influxConfig(resolvePaths('/'), undefined))
   const release = readFileSync(join(root, 'packaging/netq-ts/app-release'), 'utf8')
   put(place, 'etc/app-release', release.replace('@version@', version))
   for (const name of ['cts-backup', 'cts-support']) {

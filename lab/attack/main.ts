@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { formCluster } from '../cluster/form.ts'
 import { portsInUse } from '../cluster/preflight.ts'
@@ -53,7 +53,7 @@ async function main(words: readonly string[]): Promise<number> {
   try {
     return await Promise.race([attacked(cluster, history, agents, names), interrupted.then(() => 130)])
   } catch (error) {
-    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    process.stderr.write(`lab: ${errorMessage(error)}\n`)
     return 1
   } finally {
     await each(
@@ -131,7 +131,7 @@ function attackLine({
 main(process.argv.slice(2)).then(
   (status) => process.exit(status),
   (error: unknown) => {
-    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    process.stderr.write(`lab: ${errorMessage(error)}\n`)
     process.exit(1)
   },
 )

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { childServices, type Services } from '../../src/platform/daemon/supervisor.ts'
-import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import { createChildProcessSupervisor, type ServiceSupervisor } from '../../src/platform/daemon/supervisor.ts'
+import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { until } from '../util/until.ts'
 import { type Answer, type Running, run, typedHere } from './run-cli.ts'
 import { LabServer, stopServers } from './server.ts'
@@ -15,7 +15,7 @@ export class LabCluster {
   readonly folder: string
   readonly servers: LabServer[]
   readonly node: Paths
-  readonly nodeServices: Services
+  readonly nodeServices: ServiceSupervisor
   /** The file that tells `netq` where the servers and the node are. */
   places: string
   /** The bundled command line. */
@@ -38,8 +38,8 @@ export class LabCluster {
       const name = `ts0${i + 1}`
       return new LabServer(name, address, join(folder, name), inside(address), environment(address))
     })
-    this.node = pathsUnder(join(folder, 'node'))
-    this.nodeServices = childServices(this.node)
+    this.node = resolvePaths(join(folder, 'node'))
+    this.nodeServices = createChildProcessSupervisor(this.node)
     this.places = join(folder, 'places.json')
     this.program = program
   }

@@ -2,15 +2,15 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import {
-  childServices,
+  createChildProcessSupervisor,
+  listStartedServices,
   type ServiceName,
-  type Services,
-  startedServices,
+  type ServiceSupervisor,
 } from '../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../src/platform/files.ts'
-import { ask } from '../../src/platform/net/rpc-client.ts'
-import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
-import { serverServicesToStop, servicesWhere } from '../../src/platform/service-catalog.ts'
+import { callDaemon } from '../../src/platform/net/rpc-client.ts'
+import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
+import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
 import { influxConfig } from '../../src/stats/influx/config.ts'
 import { endAllIn } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
@@ -21,7 +21,7 @@ export class LabServer {
   readonly name: string
   readonly address: string
   readonly paths: Paths
-  readonly services: Services
+  readonly services: ServiceSupervisor
   /** What is started with the server beyond what it cannot be without, in this order. */
   extras: readonly ServiceName[] = []
   /**
@@ -44,8 +44,8 @@ export class LabServer {
   ) {
     this.name = name
     this.address = address
-    this.paths = pathsUnder(root)
-    this.services = childServices(
+    this.paths = resolvePaths(root)
+    this.services = createChildProcessSupervisor(
       this.paths,
       { ...process.env, ...environment, NETQ_ADDRESS: address },
       inside,
@@ -98,7 +98,7 @@ export class LabServer {
   private async startNetqd(): Promise<void> {
     await this.services.start('netqd')
     await until(`netqd answers on ${this.name}`, async () => {
-      await ask(this.paths.netqdSocket, '/v1/alive')
+      await callDaemon(this.paths.netqdSocket, '/v1/alive')
       return true
     })
   }
@@ -107,10 +107,10 @@ export class LabServer {
    * What was started with it before and is dead by now runs again: after `kill`, or whatever else ended it.
    */
   async startAgain(): Promise<void> {
-    const before = startedServices(this.paths)
+    const before = listStartedServices(this.paths)
     // Of what `kill` has ended nothing is written down any more.
     const ran = (name: ServiceName) => before.includes(name) || this.extras.includes(name)
-    this.extras = servicesWhere(({ optional }) => optional === true).filter(ran)
+    this.extras = filterServices(({ optional }) => optional === true).filter(ran)
     await this.start()
   }
 
@@ -122,13 +122,13 @@ export class LabServer {
 
   /** In order: first what would start the others again, the store last. */
   async stop(): Promise<void> {
-    for (const name of serverServicesToStop()) await this.services.stop(name, 8000)
+    for (const name of listServicesInStopOrder()) await this.services.stop(name, 8000)
     await endAllIn(this.paths.root)
     transcript.stopped(this.paths.logs['cts-auth'])
   }
 
   private started(): ServiceName[] {
-    const names = startedServices(this.paths)
+    const names = listStartedServices(this.paths)
     return [...names].sort((a, b) => Number(b === 'cts-auth') - Number(a === 'cts-auth'))
   }
 }

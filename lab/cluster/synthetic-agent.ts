@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
-import { Agent, type AgentOptions, type Readings } from '../../src/agent/agent.ts'
-import { type Level, makeLog } from '../../src/platform/log.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { Agent, type AgentOptions, type RowSource } from '../../src/agent/agent.ts'
+import { createLog, type LogLevel } from '../../src/platform/log.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { tableNamed } from '../../src/tables/index.ts'
@@ -19,13 +19,13 @@ export interface Load {
    */
   readonly everyMs?: number
   /** Is told what the agent makes and what is acknowledged. */
-  readonly history: { watch(host: string): NonNullable<AgentOptions['watch']> }
+  readonly history: { watch(host: string): NonNullable<AgentOptions['observer']> }
   /** Where the MTUs go on from that an earlier agent of this node made up. */
   readonly from?: number
   /** Whether interfaces go and come back, too. */
   readonly flapping?: boolean
   /** How much the agent logs, on the standard error. */
-  readonly logLevel?: Level
+  readonly logLevel?: LogLevel
 }
 
 export interface SyntheticAgent {
@@ -48,18 +48,18 @@ export function agentOver(
   node: Pick<Load, 'host' | 'root' | 'servers' | 'logLevel'> &
     Required<Pick<AgentOptions, 'heartbeatMs' | 'readings' | 'watch'>>,
 ): Agent {
-  const { host, root, servers, logLevel = 'error', heartbeatMs, readings, watch } = node
+  const { host, root, servers, logLevel = 'error', heartbeatMs, createSource, observer } = node
   mkdirSync(root, { recursive: true })
-  const log = makeLog(host, logLevel)
+  const log = createLog(host, logLevel)
   return new Agent({
-    paths: pathsUnder(root),
+    paths: resolvePaths(root),
     host,
     servers,
     port: REDIS_PORT,
     heartbeatMs,
     log,
-    readings,
-    watch,
+    createSource,
+    observer,
   })
 }
 
@@ -75,11 +75,11 @@ export function syntheticAgent({ host, root, servers, history, logLevel, ...node
     servers,
     heartbeatMs: 1000,
     ...(logLevel === undefined ? {} : { logLevel }),
-    readings: (onRows) => {
+    createSource: (onRows) => {
       load = new MadeUpInterfaces(node, onRows)
       return load
     },
-    watch: history.watch(host),
+    observer: history.watch(host),
   })
   return {
     agent,
@@ -92,7 +92,7 @@ export function syntheticAgent({ host, root, servers, history, logLevel, ...node
 /** One in so many of the MTUs is not shown: the interface is gone until its next change. */
 const GONE_EVERY = 7
 
-class MadeUpInterfaces implements Readings {
+class MadeUpInterfaces implements RowSource {
   private readonly perSecond: number
   private readonly everyMs: number
   private readonly flapping: boolean

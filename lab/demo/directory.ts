@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { belongsToAnotherUser, fitsDemoSockets } from '../../src/platform/installation.ts'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 
 /** Where `--check` runs: below the demo's directory, unless that is too long for the sockets of a backup. */
 export function chooseCheckDirectory(demoDirectory: string): string {
@@ -20,7 +20,7 @@ export function createPrivateDirectory(directory: string): void {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
   } catch (error) {
-    throw new Error(`${directory} cannot be created (${sentenceOf(error)}). ${advice}`)
+    throw new Error(`${directory} cannot be created (${errorMessage(error)}). ${advice}`)
   }
   if (belongsToAnotherUser(directory)) throw new Error(`${directory} belongs to another user. ${advice}`)
 }

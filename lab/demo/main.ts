@@ -4,17 +4,17 @@ import { hostname } from 'node:os'
 import { basename, join, relative } from 'node:path'
 import { CONSOLE_PORT } from '../../src/model/protocol/console.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
-import { readIfThere } from '../../src/platform/files.ts'
+import { readFileIfExists } from '../../src/platform/files.ts'
 import {
+  BUNDLE_DIR,
   findDemoDirectory,
   findNetqCommand,
   formatDemoCommand,
-  installation,
-  packageRoot,
-  programs,
+  INSTALLATION_KIND,
+  PACKAGE_ROOT,
   quoteForShell,
 } from '../../src/platform/installation.ts'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_OWN_PORT, INFLUX_PORT } from '../../src/stats/influx/constants.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { formCluster, ok } from '../cluster/form.ts'
@@ -30,10 +30,10 @@ import { check } from './smoke-test.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
 const folder = findDemoDirectory(process.env)
-const program = join(programs, 'netq.cjs')
+const program = join(BUNDLE_DIR, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
 
-const inCheckout = installation === 'checkout'
+const inCheckout = INSTALLATION_KIND === 'checkout'
 /** The commands that the hints name. */
 const netq = findNetqCommand(process.env)
 const demoWith = (options?: string) => formatDemoCommand(process.env, options)
@@ -68,7 +68,7 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(`demo: ${why}. Nothing was started.\n`)
     return 1
   }
-  const fabric = onFabric ? new FabricDemo(folder, packageRoot, process.pid) : undefined
+  const fabric = onFabric ? new FabricDemo(folder, PACKAGE_ROOT, process.pid) : undefined
   const clusterFolder = checking ? chooseCheckDirectory(folder) : folder
   if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
   const cluster = fabric?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
@@ -103,7 +103,7 @@ async function main(words: readonly string[]): Promise<number> {
     return await Promise.race([run, interrupted.then(() => 130)])
   } catch (error) {
     process.stderr.write(
-      `demo: ${sentenceOf(error)}\nWhat happened is in the logs below ${cluster.folder}/*/var/log\n`,
+      `demo: ${errorMessage(error)}\nWhat happened is in the logs below ${cluster.folder}/*/var/log\n`,
     )
     return 1
   } finally {
@@ -212,8 +212,8 @@ async function startAgain(words: readonly string[]): Promise<number> {
 /** That of the demo that runs, if one does: it may be on a network of its own. */
 function runningCluster(): LabCluster {
   const pid = otherDemo()
-  const fabric = pid === undefined ? undefined : new FabricDemo(folder, packageRoot, pid).cluster
-  const isThere = fabric && readIfThere(fabric.places)?.includes(fabric.addresses[0]!)
+  const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
+  const isThere = fabric && readFileIfExists(fabric.places)?.includes(fabric.addresses[0]!)
   return isThere ? fabric : new LabCluster(folder, ADDRESSES, program)
 }
 
@@ -252,11 +252,11 @@ function otherDemo(): number | undefined {
 
 /** A path as the user types it in the second terminal. */
 function formatPath(path: string): string {
-  return quoteForShell(inCheckout ? relative(packageRoot, path) : path)
+  return quoteForShell(inCheckout ? relative(PACKAGE_ROOT, path) : path)
 }
 
 process.exitCode = await main(process.argv.slice(2)).catch((error: unknown) => {
-  process.stderr.write(`demo: ${sentenceOf(error)}\n`)
+  process.stderr.write(`demo: ${errorMessage(error)}\n`)
   return 1
 })
 process.exit()

@@ -1,7 +1,7 @@
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { formCluster } from '../cluster/form.ts'
 import { clusterInNamespaces } from '../cluster/netns.ts'
 import { Progress } from '../demo/progress.ts'
@@ -34,7 +34,7 @@ async function main(words: readonly string[]): Promise<number> {
   try {
     return await run(options, folder, interrupted)
   } catch (error) {
-    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    process.stderr.write(`lab: ${errorMessage(error)}\n`)
     return 1
   } finally {
     await removeFolder(folder)

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { until } from '../util/until.ts'
 import { monotonic } from '../verify/agent-journal.ts'
 import { AGREE_MS, type Checker, type Findings } from './checkers/checker.ts'
@@ -55,7 +55,7 @@ export async function runRound(parts: RoundParts, plan: readonly Episode[]): Pro
   const told = (sentence: string) => {
     missing = sentence
   }
-  await field.agreed(AGREE_MS, told).catch((error: unknown) => problems.push(sentenceOf(error)))
+  await field.agreed(AGREE_MS, told).catch((error: unknown) => problems.push(errorMessage(error)))
   const agreedMs = Math.round(monotonic() - healed)
   if (agreedMs > LATE_MS) say(`what was missing last before the servers agreed: ${missing}`)
   // Also when they were late: whether they lost anything is one question, whether they found each other in
@@ -95,7 +95,7 @@ async function carryOut(parts: RoundParts, { kind, at, hold, choice }: Strike): 
   try {
     struck = await faultOf(parts, kind).begin(parts.field, new Random(choice))
   } catch (error) {
-    parts.say(`${kind}: cannot begin now: ${sentenceOf(error)}`)
+    parts.say(`${kind}: cannot begin now: ${errorMessage(error)}`)
     return undefined
   }
   const begun = monotonic()

@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { signalled } from '../util/wait-signal.ts'
 import { Checker } from './checkers/checker.ts'
 import { RottenWatch } from './checkers/liveness.ts'
@@ -43,7 +43,7 @@ async function main(options: Options): Promise<number> {
       if (!found) break
       if (summary.add(round, found)) continue
     } catch (error) {
-      summary.broken(round, sentenceOf(error))
+      summary.broken(round, errorMessage(error))
     }
     if (live) await close(live, join(folder, `round-${round}`))
     live = undefined

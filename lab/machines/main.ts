@@ -1,7 +1,7 @@
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import { Progress } from '../demo/progress.ts'
 import { signalled } from '../util/wait-signal.ts'
 import { baseImage, OPERATOR, whyNoMachines } from './base-image.ts'
@@ -52,7 +52,7 @@ async function main(words: readonly string[]): Promise<number> {
     await (kernel ? withKernels : withoutKernels)(folder, of)
     return 0
   } catch (error) {
-    process.stderr.write(`lab: ${sentenceOf(error)}\n`)
+    process.stderr.write(`lab: ${errorMessage(error)}\n`)
     return 1
   } finally {
     rmSync(folder, { recursive: true, force: true })

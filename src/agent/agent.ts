@@ -4,8 +4,8 @@ import { type Batch, Payloads } from '../model/protocol/batch.ts'
 import type { AgentStatus } from '../model/protocol/local-api.ts'
 import { PROTOCOL_VERSION } from '../model/protocol/version.ts'
 import type { AgentInfo, Unreadable } from '../model/queries/store-reader.ts'
-import { readIfThere, replaceFile } from '../platform/files.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
+import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject } from '../platform/versioned-files.ts'
 import type { ClusterInfo } from '../store/ingest/cluster-info.ts'
@@ -14,21 +14,21 @@ import { shownAs } from '../tables/index.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { VERSION } from '../version.ts'
 import { Backlog } from './collect/backlog.ts'
-import { fitting } from './collect/collection-health.ts'
-import { SAMPLE_EVERY_MS } from './collect/counters.ts'
-import { Differ } from './collect/differ.ts'
-import type { Parts } from './collect/incremental-table.ts'
-import { Reporter } from './collect/throttled-log.ts'
-import { isAnybodys } from './hostname-watcher.ts'
-import { BatchTimes, ClockState, StartTime, sinceBoot } from './identity/clock.ts'
-import { identityOf, machineOf } from './identity/machine-id.ts'
+import { truncateToFitHeartbeat } from './collect/collection-health.ts'
+import { COUNTER_SAMPLE_INTERVAL_MS } from './collect/counters.ts'
+import { RowDiffer } from './collect/differ.ts'
+import type { RowSink } from './collect/incremental-table.ts'
+import { ThrottledLog } from './collect/throttled-log.ts'
+import { isDefaultHostname } from './hostname-watcher.ts'
+import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from './identity/clock.ts'
+import { deriveAgentId, readMachineId } from './identity/machine-id.ts'
 import { AgentSecret } from './identity/secret.ts'
 import { Pusher } from './push/pusher.ts'
 import type { PushStatus } from './push/status.ts'
 import { Spool } from './spool/spool.ts'
 
 /** What gives readings of tables: the collector on a node, or something made up in tests and benches. */
-export interface Readings {
+export interface RowSource {
   start(): void
   readAll(): void
   stop(): Promise<void>
@@ -49,17 +49,17 @@ export interface AgentOptions {
   /** The VRF in which the servers are; the default one if left out. */
   readonly vrf?: string
   /** What tells this machine from others of the same image (agent/identity/machine-id.ts); found out if left out. */
-  readonly machine?: string
+  readonly machineId?: string
   readonly spoolCapBytes?: number
   /**
    * Makes what reads the tables, and is told what to call with each reading, when other tables are
    * unreadable, and what takes large tables in parts.
    */
-  readings(
+  createSource(
     onRows: (table: Table, rows: readonly Row[]) => void,
     onReadability: () => void,
-    parts: Parts,
-  ): Readings
+    parts: RowSink,
+  ): RowSource
   /**
    * Gives one sample of the counters of the interfaces, as lines of a batch; absent: they are not sampled.
    * What it throws is logged, and the next sample is taken all the same.
@@ -69,7 +69,7 @@ export interface AgentOptions {
    * Told of every batch when it is spooled, and of every number when this server acknowledges it: for
    * checkers.
    */
-  readonly watch?: { spooled?(batch: Batch): void; acknowledged?(seq: number, ip: string): void }
+  readonly observer?: { spooled?(batch: Batch): void; acknowledged?(seq: number, ip: string): void }
 }
 
 const SPOOL_CAP_BYTES = 256 * 1024 * 1024
@@ -101,27 +101,27 @@ export class Agent {
   private readonly options: AgentOptions
   private readonly began = performance.now()
   private readonly agentStart = new StartTime(() => performance.now() - this.began)
-  private readonly systemStart = new StartTime(sinceBoot)
-  private readonly clock = new ClockState()
-  private readonly times = new BatchTimes((by) => this.clockWasSet(by))
-  private readonly differ = new Differ()
+  private readonly systemStart = new StartTime(readUptimeMs)
+  private readonly clock = new NtpSyncState()
+  private readonly times = new BatchClock((by) => this.clockWasSet(by))
+  private readonly differ = new RowDiffer()
   private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
   /** A table that was unknown stays so until its rows are in the store: old ones would pass for new. */
   private readonly unreadableBefore = new Map<string, { readonly was: Unreadable; lastSeq?: number }>()
   private readonly fullReadingOf = new Set<string>()
   private spool: Spool | undefined
   private pusher: Pusher | undefined
-  private readings: Readings | undefined
+  private readings: RowSource | undefined
   private known: z.infer<typeof memory>
   private lossPending = false
   private sampling: NodeJS.Timeout | undefined
-  private readonly reporter: Reporter
+  private readonly reporter: ThrottledLog
   private readonly secret: AgentSecret
   private readonly certificates: KnownServers
 
   constructor(options: AgentOptions) {
     this.options = options
-    this.reporter = new Reporter(options.log)
+    this.reporter = new ThrottledLog(options.log)
     this.secret = new AgentSecret(options.paths, options.log)
     this.certificates = new KnownServers(options.paths.agentServers, options.log)
     this.known = { id: '', configured: [...options.servers], learned: [], cluster: '', machine: '' }
@@ -155,10 +155,10 @@ export class Agent {
       servers: () => (this.known.learned.length > 0 ? this.known.learned : options.servers),
       configured: options.servers,
       // The first switch that ZTP has not named yet would own the name of all that come after it.
-      credentials: () => (isAnybodys(options.host) ? {} : this.secret.credentials()),
+      credentials: () => (isDefaultHostname(options.host) ? {} : this.secret.credentials()),
       inCluster: () => this.known.cluster !== '',
       info: () => this.info(),
-      requireOwn: (standing) => this.requireOwn(standing),
+      requireOwnCluster: (standing) => this.requireOwn(standing),
       onStanding: (standing) => this.believe(standing),
       onStatus: (status) => this.writeStatus(status),
       onFullReadingDue: () => this.fullReading(),
@@ -169,24 +169,27 @@ export class Agent {
         this.arrived(this.spool!.last)
       },
       onAcknowledged: (seq, ip) => {
-        options.watch?.acknowledged?.(seq, ip)
-        if (this.backlog.count > 0) this.backlog.taken(this.spool!.countAfter(seq))
+        options.observer?.acknowledged?.(seq, ip)
+        if (this.backlog.count > 0) this.backlog.onAcknowledged(this.spool!.countAfter(seq))
         this.arrived(seq)
       },
     })
-    this.readings = options.readings(
+    this.readings = options.createSource(
       (table, rows) => this.take(table, rows),
-      () => this.pusher!.beatSoon(),
+      () => this.pusher!.requestHeartbeat(),
       {
-        reading: (table) => this.takeParts(table),
-        change: (table, before, after) => this.send(table, this.differ.some(table, before, after)),
+        beginSnapshot: (table) => this.takeParts(table),
+        update: (table, before, after) => this.send(table, this.differ.diffRows(table, before, after)),
       },
     )
     this.pusher.start()
     this.readings.start()
     if (options.sample) {
       this.takeSample()
-      this.sampling = setInterval(() => this.takeSample(), options.sample.everyMs ?? SAMPLE_EVERY_MS)
+      this.sampling = setInterval(
+        () => this.takeSample(),
+        options.sample.everyMs ?? COUNTER_SAMPLE_INTERVAL_MS,
+      )
     }
   }
 
@@ -204,13 +207,13 @@ export class Agent {
   }
 
   private take(table: Table, rows: readonly Row[]): void {
-    this.clock.note(table, rows)
+    this.clock.update(table, rows)
     const reading = this.takeParts(table)
     reading.add(rows)
     reading.end()
   }
 
-  private takeParts(table: Table): ReturnType<Parts['reading']> {
+  private takeParts(table: Table): ReturnType<RowSink['beginSnapshot']> {
     const reading = this.differ.reading(table)
     return {
       add: reading.add,
@@ -237,13 +240,13 @@ export class Agent {
       else one.lastSeq = Math.min(one.lastSeq ?? Infinity, this.spool!.last)
       if (seq < (one.lastSeq ?? Infinity)) continue
       this.unreadableBefore.delete(name)
-      this.pusher!.beatSoon()
+      this.pusher!.requestHeartbeat()
     }
   }
 
   private append(payload: string, ageMs = 0): void {
     const batch = this.spool!.append(Math.max(0, this.times.next() - ageMs), payload)
-    this.options.watch?.spooled?.(batch)
+    this.options.observer?.spooled?.(batch)
     this.pusher!.notify()
   }
 
@@ -259,7 +262,7 @@ export class Agent {
     try {
       for (const line of this.options.sample!.lines()) payloads.add(line)
     } catch (error) {
-      this.reporter.warn(`the counters of the interfaces cannot be read: ${sentenceOf(error)}`)
+      this.reporter.warn(`the counters of the interfaces cannot be read: ${errorMessage(error)}`)
       return
     }
     for (const payload of payloads.end()) this.append(payload)
@@ -272,7 +275,7 @@ export class Agent {
   }
 
   private info(): AgentInfo {
-    const { synchronised } = this.clock
+    const { isSynchronized } = this.clock
     const { unreadable, leftOut = {} } = this.readings ?? {}
     const onTheirWay = [...this.unreadableBefore].map(([name, { was }]) => [shownAs(name), was] as const)
     return {
@@ -286,28 +289,28 @@ export class Agent {
       heartbeatMs: this.options.heartbeatMs,
       ...(unreadable === undefined
         ? {}
-        : { unreadable: fitting({ ...Object.fromEntries(onTheirWay), ...unreadable }) }),
+        : { unreadable: truncateToFitHeartbeat({ ...Object.fromEntries(onTheirWay), ...unreadable }) }),
       ...(Object.keys(leftOut).length === 0 ? {} : { leftOut }),
-      ...(synchronised === undefined ? {} : { ntpSync: synchronised }),
+      ...(isSynchronized === undefined ? {} : { ntpSync: isSynchronized }),
     }
   }
 
   private clockWasSet(by: number): void {
     const how = `${formatAge(Math.abs(by))} ${by > 0 ? 'forward' : 'back'}`
     this.options.log.warning(`the clock of this node was set ${how}: what is spooled is dated by it`)
-    this.pusher?.clockWasSet()
+    this.pusher?.onClockStep()
   }
 
   private remember(): void {
     const { paths, servers, log } = this.options
-    const text = readIfThere(paths.agentState)
+    const text = readFileIfExists(paths.agentState)
     const parsed = text === undefined ? undefined : memory.safeParse(parseJsonObject(text))
     if (parsed?.success) this.known = parsed.data
     else if (parsed) log.warning(`${paths.agentState} is damaged; it is written again`)
     if (this.known.configured.join() !== servers.join()) {
       this.known = { ...this.known, configured: [...servers], learned: [], cluster: '' }
     }
-    const machine = this.options.machine ?? machineOf()
+    const machine = this.options.machineId ?? readMachineId()
     const isCopy = this.known.machine !== '' && machine !== '' && this.known.machine !== machine
     if (isCopy)
       log.warning('the files of this agent were made on another machine: it gets an identity of its own')
@@ -315,9 +318,9 @@ export class Agent {
     this.known = {
       ...this.known,
       machine: machine || this.known.machine,
-      ...(isNew ? { id: identityOf(paths.root, machine) } : {}),
+      ...(isNew ? { id: deriveAgentId(paths.root, machine) } : {}),
     }
-    if (isCopy) this.secret.mustBeAnother()
+    if (isCopy) this.secret.discard()
     // Else the files would be of this machine, with the secret of another.
     if (!isCopy || this.secret.credentials().secret !== undefined) this.save()
   }
@@ -380,7 +383,7 @@ export class Agent {
     try {
       write()
     } catch (error) {
-      this.options.log.debug(sentenceOf(error))
+      this.options.log.debug(errorMessage(error))
     }
   }
 }

@@ -1,25 +1,25 @@
-import { type Log, sentenceOf } from '../platform/log.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
 import { normalizeHostname } from '../text/net/hostname.ts'
 
 /** Names that say nothing: of a machine that DHCP or its administrator has not named yet. */
 const NO_NAMES = /^(localhost\d?(\.localdomain\d?|\.local)?|debian|cumulus|linux|sonic|switch)$/i
 
 /** Whether others may be called so as well, until they are named. */
-export const isAnybodys = (name: string) => NO_NAMES.test(name)
+export const isDefaultHostname = (name: string) => NO_NAMES.test(name)
 
 interface Work {
   start(): void
   stop(): Promise<void>
 }
 
-export interface NamedParts {
+export interface HostnameWatcherOptions {
   /** The name of this node as it is now; '' or '(none)' where it has none yet. */
-  readonly nameOf: () => string
-  readonly make: (name: string) => Work
+  readonly readHostname: () => string
+  readonly createAgent: (name: string) => Work
   readonly log: Log
   /** Called every so often while there is no name: the process is alive, though it does nothing. */
-  readonly waiting?: () => void
-  readonly everyMs?: number
+  readonly onWaiting?: () => void
+  readonly intervalMs?: number
 }
 
 /**
@@ -27,22 +27,22 @@ export interface NamedParts {
  * while: when the name changes, the agent goes on under the new one, with everything that it reads; without a
  * name it waits for one.
  */
-export class Named {
-  private readonly parts: NamedParts
+export class HostnameWatcher {
+  private readonly parts: HostnameWatcherOptions
   private current: { readonly name: string; readonly work: Work | undefined } | undefined
   private timer: NodeJS.Timeout | undefined
   private changing: Promise<void> = Promise.resolve()
   private stopped = false
 
-  constructor(parts: NamedParts) {
+  constructor(parts: HostnameWatcherOptions) {
     this.parts = parts
   }
 
   /** Throws one sentence if the agent cannot run here at all. */
   start(): void {
-    this.use(normalizeHostname(this.parts.nameOf()))
-    const { everyMs = 5_000 } = this.parts
-    this.timer = setInterval(() => this.look(), everyMs)
+    this.use(normalizeHostname(this.parts.readHostname()))
+    const { intervalMs = 5_000 } = this.parts
+    this.timer = setInterval(() => this.look(), intervalMs)
   }
 
   async stop(): Promise<void> {
@@ -53,9 +53,9 @@ export class Named {
   }
 
   private look(): void {
-    const { nameOf, log, waiting } = this.parts
-    const name = normalizeHostname(nameOf())
-    if (!isName(name)) waiting?.()
+    const { readHostname, log, onWaiting } = this.parts
+    const name = normalizeHostname(readHostname())
+    if (!isName(name)) onWaiting?.()
     const before = this.current
     if (!before || name === before.name) return
     this.current = undefined
@@ -70,13 +70,13 @@ export class Named {
         this.use(name)
       })
       .catch((error: unknown) => {
-        log.error(`the agent cannot go on as ${name}: ${sentenceOf(error)}`)
+        log.error(`the agent cannot go on as ${name}: ${errorMessage(error)}`)
         this.current = { name: before.name, work: undefined }
       })
   }
 
   private use(name: string): void {
-    const { make, log } = this.parts
+    const { createAgent, log } = this.parts
     if (!isName(name)) {
       log.warning(
         'this node has no host name yet: nothing is reported until it has one, or netq.yml has `hostname`',
@@ -84,11 +84,11 @@ export class Named {
       this.current = { name, work: undefined }
       return
     }
-    if (isAnybodys(name))
+    if (isDefaultHostname(name))
       log.warning(
         `this node calls itself ${name}, as others may: of several of one name the servers take one; name it, or set \`hostname\` in netq.yml`,
       )
-    const work = make(name)
+    const work = createAgent(name)
     work.start()
     this.current = { name, work }
   }

@@ -1,7 +1,7 @@
 import type { UserCommand } from '../config/user-commands.ts'
-import { readIfThere, replaceFile } from '../platform/files.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
-import { run } from './sources/exec.ts'
+import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
+import { execCommand } from './sources/exec.ts'
 
 /** How long a command may run, in seconds; one that is due more often, only until it is due again. */
 const LONGEST = 30
@@ -27,7 +27,7 @@ interface Options {
  * Runs an operator's commands, each once in its period and never twice at a time, as the agent's user and
  * with its restrictions. What they print is thrown away: whether they succeed is what is told.
  */
-export class UserCommands {
+export class UserCommandRunner {
   private readonly options: Options
   private readonly results: Map<string, Result>
   private readonly ending = new AbortController()
@@ -62,7 +62,7 @@ export class UserCommands {
   private async perform(command: UserCommand): Promise<void> {
     const name = nameOf(command)
     const timeoutMs = Math.min(LONGEST, command.periodSeconds - 1) * 1000
-    const outcomeOf = (argv: readonly string[]) => run(argv, timeoutMs, this.ending.signal)
+    const outcomeOf = (argv: readonly string[]) => execCommand(argv, timeoutMs, this.ending.signal)
     const isActive =
       command.always ||
       (await outcomeOf(['systemctl', 'is-active', '--quiet', command.service])).kind === 'output'
@@ -76,7 +76,7 @@ export class UserCommands {
     else if (before?.status !== status)
       this.results.set(name, { status, since: Math.floor(Date.now() / 1000) })
     if (status === 'error' && outcome && before?.status !== status) {
-      const why = outcome.kind === 'failed' ? outcome.sentence : 'a program of it is not installed'
+      const why = outcome.kind === 'failed' ? outcome.message : 'a program of it is not installed'
       this.options.log.warning(`the command ${name} does not succeed: ${why}`)
     }
     this.write()
@@ -95,7 +95,7 @@ export class UserCommands {
     try {
       replaceFile(file, `${JSON.stringify({ commands: all, backend: { server } })}\n`, OWN_ONLY)
     } catch (error) {
-      log.warning(`${file} cannot be written: ${sentenceOf(error)}`)
+      log.warning(`${file} cannot be written: ${errorMessage(error)}`)
     }
   }
 }
@@ -104,7 +104,7 @@ const nameOf = ({ service, key }: Pick<UserCommand, 'service' | 'key'>) => `${se
 
 function resultsIn(file: string): Map<string, Result> {
   try {
-    const { commands } = JSON.parse(readIfThere(file) ?? '{"commands":[]}') as {
+    const { commands } = JSON.parse(readFileIfExists(file) ?? '{"commands":[]}') as {
       commands: (UserCommand & Partial<Result>)[]
     }
     return new Map(

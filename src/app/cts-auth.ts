@@ -1,12 +1,12 @@
 import { createServer } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import {
+  type ClusterSecrets,
   ensureSecrets,
-  mendSecrets,
-  newAdminPassword,
+  generateAdminPassword,
   readAdminPassword,
   readSecrets,
-  type Secrets,
+  repairSecrets,
 } from '../config/secrets.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import type { ServerReport } from '../model/cluster/report.ts'
@@ -20,16 +20,16 @@ import { silenceOf } from '../notifier/status.ts'
 import { LocalStore } from '../notifier/store/connection.ts'
 import { answerNotifier, otherMasterStore, ownMasterStore } from '../notifier/store/master-proxy.ts'
 import { SettingsKeeper } from '../notifier/store/settings-sync.ts'
-import { administratorsGroup, servicesAccount } from '../platform/accounts.ts'
-import { Daemon, type DaemonParts } from '../platform/daemon/daemon.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { passedSockets } from '../platform/daemon/sd-notify.ts'
-import { makeServices, type Services } from '../platform/daemon/supervisor.ts'
-import { DamagedFile, putAside } from '../platform/files.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
-import { peerReader } from '../platform/native/ffi.ts'
-import { ask } from '../platform/net/rpc-client.ts'
-import { listenForEveryone, listenForGroup } from '../platform/net/unix-listen.ts'
+import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
+import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { takeActivationSockets } from '../platform/daemon/sd-notify.ts'
+import { createSupervisor, type ServiceSupervisor } from '../platform/daemon/supervisor.ts'
+import { DamagedFileError, quarantineFile } from '../platform/files.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
+import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
+import { listenOnGroupSocket, listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import type { Paths } from '../platform/paths.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { ChecksFolder } from '../query/checks/custom/loader.ts'
@@ -94,7 +94,7 @@ const USERS_QUESTIONS = 50
 /** What shows a certificate, and goes on with that one until it is restarted. */
 const RUNNING = ['redis', 'sentinel'] as const
 
-interface CtsAuthParts extends Omit<DaemonParts, 'address'> {
+interface CtsAuthParts extends Omit<DaemonDeps, 'address'> {
   /** The address to work with; undefined: the one of this machine that an operator's list names. */
   readonly given: string | undefined
   /** Ends this process in order, so that the next one works with what this one was told. */
@@ -104,12 +104,12 @@ interface CtsAuthParts extends Omit<DaemonParts, 'address'> {
 /** The cts-auth of one server: its configuration, its control loop, what it answers. Redis outlives it. */
 export class CtsAuth extends Daemon<CtsAuthParts> {
   start(): Promise<void> {
-    return start(this.parts)
+    return start(this.deps)
   }
 }
 
 async function start(parts: CtsAuthParts): Promise<void> {
-  const { paths, given, log, manager, releasers } = parts
+  const { paths, given, log, systemd, shutdownHooks } = parts
   requireSupportedFiles(paths, 'cts-auth')
   const identity = loadIdentity(paths, log.warning)
   const doorFingerprint = ensureDoorCertificate(paths, identity, log.warning)
@@ -121,7 +121,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     log.warning(
       `the certificate of this server was lost: it has another one, which the other servers do not believe. To have them believe it, type on one of them: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
     )
-  mendSecrets(paths, log.warning)
+  repairSecrets(paths, log.warning)
   if (state.desired?.formed && !secretsOfMember(paths, log)) {
     log.warning(
       'the secrets of the cluster are lost here; this server joins it again, and its copy is made again',
@@ -129,14 +129,14 @@ async function start(parts: CtsAuthParts): Promise<void> {
     state.setDesired({ ...state.desired, formed: false })
   }
   const secrets = ensureSecrets(paths, log.warning)
-  const services = makeServices(paths)
+  const services = createSupervisor(paths)
   const admin = readAdminPassword(paths) ?? (await logInAnew(paths, services, log))
   const lookAgain = () => controller.hurry()
   const local = new LocalConnections(paths, address, () => actor.secrets, lookAgain)
-  releasers.add('connections to Redis', () => local.close())
+  shutdownHooks.add('connections to Redis', () => local.close())
   const candidates = () => controller.candidates()
   const peers = address ? new PeerClient(identity, state, address, candidates, lookAgain) : undefined
-  if (peers) releasers.add('connections to the other servers', () => peers.close())
+  if (peers) shutdownHooks.add('connections to the other servers', () => peers.close())
   const outdated = ensureStoreCertificate(paths, identity, log.warning) ? RUNNING : outdatedIn(paths)
   const actor = new Actor({ paths, address, services, local, state, peers, secrets, admin, outdated, log })
   const { fingerprint, certificate } = identity
@@ -167,11 +167,11 @@ async function start(parts: CtsAuthParts): Promise<void> {
         policed: refused.besides(policing.policed),
       }
     },
-    watch: feeding(watch, () => manager.alive(reasons.words(controller.decision.why))),
+    watch: feeding(watch, () => systemd.alive(reasons.words(controller.decision.why))),
   })
 
   const store = new HealthStore({ paths, secrets: () => controller.secrets }, statusOf)
-  releasers.add("the health endpoints' connections to Redis", () => store.close())
+  shutdownHooks.add("the health endpoints' connections to Redis", () => store.close())
   const api = createAdminApi({
     self,
     address,
@@ -191,7 +191,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   })
   const situation = () => situationOf(watch, controller, crowd.figures)
   const notifierStore = new LocalStore(paths)
-  releasers.add("the notifier's connections to Redis", () => notifierStore.close())
+  shutdownHooks.add("the notifier's connections to Redis", () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
   const keeper = new SettingsKeeper(paths, log)
   const own = async () => ownMasterStore(await notifierStore.store())
@@ -201,7 +201,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   }
   notifierApi(api, { paths, local: notifierStore, services, log, keeper, view, master })
   logInApi(api, paths, sessions)
-  const callers = new Callers({ paths, sessions, log, peerOf: await peerReader() })
+  const callers = new Callers({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
   const userOf = callers.userOf.bind(callers)
   const tokens = { self, controller, local, peers, view, userOf }
   registerApiTokenRoutes(api, tokens)
@@ -266,34 +266,37 @@ async function start(parts: CtsAuthParts): Promise<void> {
       await writeLimitLocally({ local, controller }, edit)
     },
     stats: (question) => statisticsFor(statistics, question),
-    past: (question) => ask(paths.historySocket, '/v1/past', question, undefined, { bytes: PAST_BYTES }),
+    past: (question) =>
+      callDaemon(paths.historySocket, '/v1/past', question, undefined, { maxBytes: PAST_BYTES }),
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, refused.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
-  releasers.add('the port for the other servers', () => server.close())
+  shutdownHooks.add('the port for the other servers', () => server.close())
   await serveHealth(store, situation, address, refused, parts)
-  const keeping = new Loop('the settings of the notifier', log, async () => {
+  const keeping = new BackgroundLoop('the settings of the notifier', log, async () => {
     // While Redis does not answer there is nothing to compare, and the control loop says so.
     const store = await notifierStore.store().catch(() => undefined)
     if (store) await keeper.look(store, async () => master(await view()))
     return KEEP_SETTINGS_MS
   })
-  releasers.add('the look at the settings of the notifier', () => keeping.stop())
-  const keepingRoom = new Loop('room for connections', log, () => crowd.look())
-  releasers.add('the look at the connections', () => keepingRoom.stop())
-  const backupsLoop = new Loop('the look at the backups', log, () => backups.look())
-  releasers.add('the look at the backups', () => backupsLoop.stop())
-  const ownChecksLoop = new Loop('the look at the checks of the operators', log, () => ownChecks.poll())
-  releasers.add('the look at the checks of the operators', () => ownChecksLoop.stop())
-  const policingLoop = new Loop('policing', log, () => policing.look())
-  releasers.add('the rules of the kernel', async () => {
+  shutdownHooks.add('the look at the settings of the notifier', () => keeping.stop())
+  const keepingRoom = new BackgroundLoop('room for connections', log, () => crowd.look())
+  shutdownHooks.add('the look at the connections', () => keepingRoom.stop())
+  const backupsLoop = new BackgroundLoop('the look at the backups', log, () => backups.look())
+  shutdownHooks.add('the look at the backups', () => backupsLoop.stop())
+  const ownChecksLoop = new BackgroundLoop('the look at the checks of the operators', log, () =>
+    ownChecks.poll(),
+  )
+  shutdownHooks.add('the look at the checks of the operators', () => ownChecksLoop.stop())
+  const policingLoop = new BackgroundLoop('policing', log, () => policing.look())
+  shutdownHooks.add('the rules of the kernel', async () => {
     await policingLoop.stop()
     policing.stop()
   })
   controller.start()
-  releasers.add('the control loop', () => controller.stop())
-  await manager.ready()
+  shutdownHooks.add('the control loop', () => controller.stop())
+  await systemd.ready()
   log.info(`started, version ${VERSION}`)
 }
 
@@ -304,20 +307,20 @@ async function start(parts: CtsAuthParts): Promise<void> {
 async function openSockets(
   api: FastifyInstance,
   callers: Callers,
-  { paths, log, releasers }: CtsAuthParts,
+  { paths, log, shutdownHooks }: CtsAuthParts,
 ): Promise<void> {
   const changes = createServer((request, reply) => api.routing(request, reply))
-  const services = servicesAccount(paths)?.uid ?? process.getuid?.()
+  const services = readServiceAccount(paths)?.uid ?? process.getuid?.()
   onlyAdministratorsChange(api, changes, callers, log, services)
   limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
   logThrottledClients(api.server, 'the socket', log)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
-  const passed = passedSockets()
-  const group = administratorsGroup(paths)
-  await listenForGroup(changes, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
-  await listenForEveryone(api.server, paths.ctsAuthSocket, passed.get('cts-auth'))
-  releasers.add('the configuration sockets', () => {
+  const passed = takeActivationSockets()
+  const group = readAdminGroupId(paths)
+  await listenOnGroupSocket(changes, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
+  await listenOnPublicSocket(api.server, paths.ctsAuthSocket, passed.get('cts-auth'))
+  shutdownHooks.add('the configuration sockets', () => {
     changes.close()
     for (const server of [changes, api.server]) server.closeAllConnections()
     return api.close()
@@ -336,12 +339,12 @@ function loggedOutAmong(
 }
 
 /** What a member can get from the others it does not have to have. */
-function secretsOfMember(paths: Paths, log: Log): Secrets | undefined {
+function secretsOfMember(paths: Paths, log: Log): ClusterSecrets | undefined {
   try {
     return readSecrets(paths)
   } catch (error) {
-    if (!(error instanceof DamagedFile)) throw error
-    log.warning(`${paths.secrets} was damaged, and is kept as ${putAside(paths.secrets)}`)
+    if (!(error instanceof DamagedFileError)) throw error
+    log.warning(`${paths.secrets} was damaged, and is kept as ${quarantineFile(paths.secrets)}`)
     return undefined
   }
 }
@@ -350,11 +353,11 @@ function secretsOfMember(paths: Paths, log: Log): Secrets | undefined {
  * With the log-in of their administrator lost, those that run with it can be reached no more: they are
  * restarted.
  */
-async function logInAnew(paths: Paths, services: Services, log: Log): Promise<string> {
-  const password = newAdminPassword(paths, log.warning)
+async function logInAnew(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
+  const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
     if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
-    log.warning(`the log-in to ${service} is lost here (${paths.admin}): it restarts with another`)
+    log.warning(`the log-in to ${service} is lost here (${paths.adminPassword}): it restarts with another`)
     await services.stop(service)
   }
   return password
@@ -379,15 +382,15 @@ async function serveHealth(
   situation: () => Situation,
   address: string | undefined,
   refused: RefusedAddresses,
-  { paths, log, releasers }: CtsAuthParts,
+  { paths, log, shutdownHooks }: CtsAuthParts,
 ): Promise<void> {
-  const past = () => ask(paths.historySocket, FIGURES, {}, PAST_MS, { as: pastFigures })
+  const past = () => callDaemon(paths.historySocket, FIGURES, {}, PAST_MS, { schema: pastFigures })
   const server = healthServer({ version: VERSION, store, situation, past })
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, refused.add)
-  releasers.add('the port for health', () => server.close())
+  shutdownHooks.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })
   } catch (error) {
-    log.warning(`health is not served over HTTP, and all else is: ${sentenceOf(error)}`)
+    log.warning(`health is not served over HTTP, and all else is: ${errorMessage(error)}`)
   }
 }

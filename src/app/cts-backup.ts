@@ -4,7 +4,7 @@ import { type BackupSettings, readNetqConfig } from '../config/netq-yml.ts'
 import { readServiceSecrets } from '../config/secrets.ts'
 import { backUpHistory } from '../history/backup/create.ts'
 import { EXIT } from '../model/messages/exit.ts'
-import { isJournal, type Log, makeLog, sentenceOf } from '../platform/log.ts'
+import { createLog, errorMessage, isStderrJournal, type Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { takeBackup } from '../server/backup/create.ts'
 import { roomIn } from '../server/backup/disk-space.ts'
@@ -29,11 +29,11 @@ export async function backUp(words: readonly string[], paths: Paths): Promise<nu
     process.stderr.write('Usage: cts-backup [--due]\n')
     return EXIT.failed
   }
-  const log = makeLog('cts-backup', 'info', (line) => keepLine(paths, line))
+  const log = createLog('cts-backup', 'info', (line) => keepLine(paths, line))
   try {
     return await make(paths, log, words.includes('--due') && !wasAskedFor(paths))
   } catch (error) {
-    log.error(`no backup was made: ${sentenceOf(error)}`)
+    log.error(`no backup was made: ${errorMessage(error)}`)
     return EXIT.no
   }
 }
@@ -45,7 +45,7 @@ async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   let status: number = EXIT.done
   const afterBackup = (): Promise<void> =>
     runHistoryBackup(paths, settings, log).catch((error: unknown) => {
-      log.error(`the history was not backed up: ${sentenceOf(error)}`)
+      log.error(`the history was not backed up: ${errorMessage(error)}`)
       status = EXIT.no
     })
   const made = await takeBackup({ paths, secrets, settings, log, ifDue, afterBackup })
@@ -70,7 +70,7 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
 
 /** Under systemd rsyslog keeps what is written to standard error; what a person starts keeps it itself. */
 function keepLine({ ctsLogs, backupLog }: Paths, line: string): void {
-  if (isJournal()) return
+  if (isStderrJournal()) return
   try {
     mkdirSync(ctsLogs, { recursive: true })
     appendFileSync(backupLog, line, { mode: 0o640 })

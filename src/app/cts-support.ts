@@ -1,7 +1,7 @@
 import { hostname } from 'node:os'
 import { readSecrets } from '../config/secrets.ts'
 import { EXIT } from '../model/messages/exit.ts'
-import { sentenceOf } from '../platform/log.ts'
+import { errorMessage } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { makeArchive } from '../support/archive.ts'
 
@@ -28,7 +28,7 @@ export async function support(
     )
     return EXIT.done
   } catch (error) {
-    process.stderr.write(`No archive was made: ${sentenceOf(error)}\n`)
+    process.stderr.write(`No archive was made: ${errorMessage(error)}\n`)
     return EXIT.no
   }
 }

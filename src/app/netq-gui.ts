@@ -6,8 +6,8 @@ import { Pages } from '../console/static-files.ts'
 import { HttpsServer } from '../http/https-server.ts'
 import { CONSOLE_PORT } from '../model/protocol/console.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { programs } from '../platform/daemon/supervisor.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { BUNDLE_DIR } from '../platform/daemon/supervisor.ts'
 import { VERSION } from '../version.ts'
 
 /** How often it is looked whether the plain port is open, in milliseconds. */
@@ -16,30 +16,30 @@ const LOOK_MS = 5000
 /** The console of one server. It has no right of its own: netqd and cts-auth answer what it asks. */
 export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
-    const { paths, address, log, manager, releasers } = this.parts
-    const pages = new Pages(join(programs, 'web'))
+    const { paths, address, log, systemd, shutdownHooks } = this.deps
+    const pages = new Pages(join(BUNDLE_DIR, 'web'))
     const listener = consoleListener({ paths, accounts: new Accounts(paths), pages, log })
     const door = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
-    releasers.add('the port of the console', () => door.close())
+    shutdownHooks.add('the port of the console', () => door.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
-    const opening = new Loop(
+    const opening = new BackgroundLoop(
       'the console',
       log,
       () => door.reloadCertificate(),
-      () => manager.alive(),
+      () => systemd.alive(),
     )
-    releasers.add('the look for the certificate', () => opening.stop())
+    shutdownHooks.add('the look for the certificate', () => opening.stop())
     let plain: Awaited<ReturnType<typeof redirectToConsole>> | undefined
-    releasers.add('the plain port', () => {
+    shutdownHooks.add('the plain port', () => {
       plain?.close()
       plain?.closeAllConnections()
     })
-    const leading = new Loop('the way to the console', log, async () => {
+    const leading = new BackgroundLoop('the way to the console', log, async () => {
       plain ??= await redirectToConsole(address)
       return LOOK_MS
     })
-    releasers.add('the look at the plain port', () => leading.stop())
-    await manager.ready()
+    shutdownHooks.add('the look at the plain port', () => leading.stop())
+    await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
 }

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { serviceSecrets } from '../config/secrets.ts'
+import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
 import { Follower } from '../history/ingest/log-consumer.ts'
 import { isDamage, openAnother, openHistory } from '../history/maintenance/recover.ts'
@@ -12,8 +12,8 @@ import { Backfill } from '../history/sync/backfill.ts'
 import { othersBy } from '../history/sync/peer-client.ts'
 import { pastDoor } from '../history/sync/rpc-handler.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { listenForGroup } from '../platform/net/unix-listen.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
 import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
@@ -27,13 +27,17 @@ const IMPORT_POLL_MS = 1000
 /** The netq-history of one server: it keeps what the log of this server's own store says. */
 export class HistoryDaemon extends Daemon {
   async start(): Promise<void> {
-    const { paths, log, manager, releasers } = this.parts
+    const { paths, log, systemd, shutdownHooks } = this.deps
     mkdirSync(dirname(paths.history), { recursive: true, mode: 0o750 })
-    await migrateHistory(paths.history, log, manager)
+    await migrateHistory(paths.history, log, systemd)
     let file = openHistory(paths.history, log)
-    releasers.add('the past', () => file.close())
-    const own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
-    releasers.add('the connection to Redis', () => own.close())
+    shutdownHooks.add('the past', () => file.close())
+    const own = createReaderConnection({
+      paths,
+      secrets: () => requireServiceSecrets(paths),
+      commandMs: 5000,
+    })
+    shutdownHooks.add('the connection to Redis', () => own.close())
     let follower = new Follower(own, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
     const mending = (step: () => Promise<number> | number) => async () => {
@@ -47,49 +51,49 @@ export class HistoryDaemon extends Daemon {
         return 0
       }
     }
-    const following = new Loop(
+    const following = new BackgroundLoop(
       'the past',
       log,
       mending(() => follower.step()),
-      () => manager.alive(),
+      () => systemd.alive(),
     )
-    releasers.add('the look at the log', () => following.stop())
-    const forgetting = new Loop('what is old of the past', log, async () => {
+    shutdownHooks.add('the look at the log', () => following.stop())
+    const forgetting = new BackgroundLoop('what is old of the past', log, async () => {
       const { redis, keys } = await own.get()
       forgetOld(file, await redis.hgetall(keys.limits), Date.now())
       return OLD_MS
     })
-    releasers.add('the look at its age', () => forgetting.stop())
-    const clearing = new Loop('room for the past', log, async () => {
+    shutdownHooks.add('the look at its age', () => forgetting.stop())
+    const clearing = new BackgroundLoop('room for the past', log, async () => {
       makeRoom(file, paths.history, log)
       return ROOM_MS
     })
-    releasers.add('the look at the disk', () => clearing.stop())
+    shutdownHooks.add('the look at the disk', () => clearing.stop())
     const scrub = new Scrub(log)
-    const scrubbing = new Loop(
+    const scrubbing = new BackgroundLoop(
       'damage of the past',
       log,
       mending(() => scrub.step(file)),
     )
-    releasers.add('the look for damage', () => scrubbing.stop())
+    shutdownHooks.add('the look for damage', () => scrubbing.stop())
     const door = pastDoor(
       () => file,
       paths.history,
       (id) => cutOut(file, id, log),
     )
-    await listenForGroup(door, paths.historySocket, undefined)
-    releasers.add('the socket', () => {
+    await listenOnGroupSocket(door, paths.historySocket, undefined)
+    shutdownHooks.add('the socket', () => {
       door.close()
       door.closeAllConnections()
     })
     const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
     const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
-      migrateHistory(path, log, manager),
+      migrateHistory(path, log, systemd),
     )
-    releasers.add('the history import', () => importer.close())
+    shutdownHooks.add('the history import', () => importer.close())
     // One loop for both sources: the database records the progress of a single transfer.
     let backfillDueMs = 0
-    const filling = new Loop(
+    const filling = new BackgroundLoop(
       'history backfill',
       log,
       mending(async () => {
@@ -100,8 +104,8 @@ export class HistoryDaemon extends Daemon {
         return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
       }),
     )
-    releasers.add('the look at the other servers', () => filling.stop())
-    await manager.ready()
+    shutdownHooks.add('the look at the other servers', () => filling.stop())
+    await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
 }

@@ -1,7 +1,7 @@
 import type { AccountAnswer, AccountRequest, LogInAnswer, LogInRequest } from '../model/protocol/login.ts'
-import { mayAdminister } from '../platform/accounts.ts'
-import { accountOf } from '../platform/native/ffi.ts'
-import { logInProblem, WRONG } from '../platform/native/pam.ts'
+import { isAdministrator } from '../platform/accounts.ts'
+import { lookUpUnixAccount } from '../platform/native/ffi.ts'
+import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/pam.ts'
 import type { Paths } from '../platform/paths.ts'
 
 /** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */
@@ -10,15 +10,15 @@ export async function answerLogIn(json: string, paths: Paths): Promise<LogInAnsw
   if ('account' in question) return { administers: await administers(question.account, paths) }
   const { user, password } = question
   // The C library would read a text with a NUL only up to there.
-  if (/\0/.test(user + password)) return { ok: false, why: WRONG }
-  const why = await logInProblem(user, password, paths.pam)
+  if (/\0/.test(user + password)) return { ok: false, why: INVALID_CREDENTIALS_MESSAGE }
+  const why = await checkPamLogin(user, password, paths.pam)
   if (why !== undefined) return { ok: false, why }
   return { ok: true, user, administers: await administers(user, paths) }
 }
 
 async function administers(user: string, paths: Paths): Promise<boolean> {
-  const account = await accountOf(user)
-  return account !== undefined && mayAdminister(account.uid, account.groups, paths)
+  const account = await lookUpUnixAccount(user)
+  return account !== undefined && isAdministrator(account.uid, account.groups, paths)
 }
 
 function questionIn(json: string): LogInRequest | AccountRequest {

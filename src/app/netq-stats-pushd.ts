@@ -1,7 +1,7 @@
 import { readNetqConfig } from '../config/netq-yml.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { sentenceOf } from '../platform/log.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { errorMessage } from '../platform/log.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { Filler } from '../stats/backfill.ts'
 import { INFLUX_PORT, influxHost } from '../stats/influx/constants.ts'
@@ -18,30 +18,30 @@ import { VERSION } from '../version.ts'
  */
 export class StatsPushd extends Daemon {
   async start(): Promise<void> {
-    const { paths, address, log, manager, releasers } = this.parts
+    const { paths, address, log, systemd, shutdownHooks } = this.deps
     requireSupportedFiles(paths, 'netq-stats-pushd')
     const { retentionDays } = (await readNetqConfig(paths)).stats
     const database = new Database(influxOf(paths))
     const passwords = () =>
       [ensurePassword(paths.influxPassword), ensurePassword(paths.grafanaPassword)] as const
     const stream = new StatsStream(paths)
-    releasers.add('the connection to Redis', () => stream.close())
+    shutdownHooks.add('the connection to Redis', () => stream.close())
     const filler = new Filler({ database, others: othersBy(paths.ctsAuthSocket), retentionDays, log })
     const onGap = () => filler.begin()
     const pushd = new Pushd({ stream, database, passwords, retentionDays, onGap, log })
-    const passed = () => manager.alive()
-    const pushing = new Loop('statistics', log, () => pushd.step(), passed)
-    releasers.add('the pushing', () => pushing.stop())
-    const filling = new Loop('statistics of before', log, (signal) => filler.step(signal))
-    releasers.add('the filling', () => filling.stop())
+    const passed = () => systemd.alive()
+    const pushing = new BackgroundLoop('statistics', log, () => pushd.step(), passed)
+    shutdownHooks.add('the pushing', () => pushing.stop())
+    const filling = new BackgroundLoop('statistics of before', log, (signal) => filler.step(signal))
+    shutdownHooks.add('the filling', () => filling.stop())
     const door = new Door(influxOf(paths))
-    releasers.add('the port for Grafana', () => door.close())
+    shutdownHooks.add('the port for Grafana', () => door.close())
     try {
       await door.open(influxHost(address), INFLUX_PORT)
     } catch (error) {
-      log.warning(`Grafana cannot ask for the statistics here, and all else works: ${sentenceOf(error)}`)
+      log.warning(`Grafana cannot ask for the statistics here, and all else works: ${errorMessage(error)}`)
     }
-    await manager.ready()
+    await systemd.ready()
     log.info(`started, version ${VERSION}; samples are kept for ${retentionDays} days`)
   }
 }

@@ -7,12 +7,12 @@ import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseBudget } from '../http/response-budget.ts'
 import { problemOf } from '../model/messages/problem.ts'
 import type { ShowRequest } from '../model/protocol/local-api.ts'
-import { Daemon, type DaemonParts } from '../platform/daemon/daemon.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { peerReader } from '../platform/native/ffi.ts'
-import { boundVrf } from '../platform/native/vrf.ts'
-import { ask } from '../platform/net/rpc-client.ts'
-import { listenForEveryone } from '../platform/net/unix-listen.ts'
+import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
+import { toVrfDevice } from '../platform/native/vrf.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
+import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import { Relay } from '../query/relay/relay.ts'
 import { serversNow } from '../query/relay/upstreams.ts'
 import { restListener } from '../query/rest/handler.ts'
@@ -35,17 +35,17 @@ export class Netqd extends Daemon {
   private readonly copy: LocalCopy
   private relay: Relay | undefined
 
-  constructor(parts: DaemonParts) {
+  constructor(parts: DaemonDeps) {
     super(parts)
     this.copy = new LocalCopy(parts.paths, parts.address)
   }
 
   async start(): Promise<void> {
-    const { paths, address, log, manager, releasers } = this.parts
-    releasers.add('the connection to Redis', () => this.copy.close())
+    const { paths, address, log, systemd, shutdownHooks } = this.deps
+    shutdownHooks.add('the connection to Redis', () => this.copy.close())
     const unread = new ResponseBudget()
     const listener = showListener({ show: (request) => this.show(request), log, unread })
-    const peerOf = await peerReader()
+    const peerOf = await loadPeerCredentialsReader()
     const own = process.getuid?.()
     // Everybody on this machine may ask what is shown: who it is, is only for taking turns. The console,
     // which runs as the same user, says for whom it asks; the others are who they are.
@@ -58,8 +58,8 @@ export class Netqd extends Daemon {
     const server = createServer(byPath(listener, local))
     limitConnectionsPerUser(server, peerOf, own, USERS_QUESTIONS)
     logThrottledClients(server, 'the socket', log)
-    await listenForEveryone(server, paths.netqdSocket)
-    releasers.add('the socket', () => {
+    await listenOnPublicSocket(server, paths.netqdSocket)
+    shutdownHooks.add('the socket', () => {
       server.close()
       server.closeAllConnections()
     })
@@ -72,22 +72,22 @@ export class Netqd extends Daemon {
       followed: new Followed(),
     })
     const door = networkDoor({ paths, address, log }, listener, rest)
-    releasers.add('the port for the nodes', () => door.close())
-    const opening = new Loop('answers to the nodes', log, () => door.reloadCertificate())
-    releasers.add('the look for the certificate', () => opening.stop())
-    const checking = new Loop('a question to myself', log, async () => {
-      await ask(paths.netqdSocket, '/v1/alive')
-      manager.alive()
+    shutdownHooks.add('the port for the nodes', () => door.close())
+    const opening = new BackgroundLoop('answers to the nodes', log, () => door.reloadCertificate())
+    shutdownHooks.add('the look for the certificate', () => opening.stop())
+    const checking = new BackgroundLoop('a question to myself', log, async () => {
+      await callDaemon(paths.netqdSocket, '/v1/alive')
+      systemd.alive()
       return ASK_MYSELF_MS
     })
-    releasers.add('the question to myself', () => checking.stop())
-    await manager.ready()
+    shutdownHooks.add('the question to myself', () => checking.stop())
+    await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
 
   /** From the copy of this server, once cts-auth has made it one; on a node, from a server's netqd. */
   private async show(request: ShowRequest): Promise<HttpReply> {
-    const { paths, log } = this.parts
+    const { paths, log } = this.deps
     if (existsSync(paths.serviceSecrets)) return this.copy.show(request)
     if (this.relay) return this.relay.show(request)
     const { servers, vrf } = (await readNetqConfig(paths)).agent
@@ -97,7 +97,7 @@ export class Netqd extends Daemon {
       return toProblemReply(problemOf(503, 'told-of-no-server', problem))
     }
     const now = () => serversNow(paths.agentStatus, servers)
-    this.relay = new Relay(now, new KnownServers(paths.knownServers, log), log, boundVrf(vrf))
+    this.relay = new Relay(now, new KnownServers(paths.knownServers, log), log, toVrfDevice(vrf))
     return this.relay.show(request)
   }
 }

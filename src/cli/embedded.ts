@@ -1,5 +1,5 @@
 import { EXIT, Refusal } from '../model/messages/exit.ts'
-import { sentenceOf } from '../platform/log.ts'
+import { errorMessage } from '../platform/log.ts'
 import type { Arguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
@@ -45,7 +45,7 @@ export async function runAfar(words: readonly string[], visitor: Visitor, io: Io
     const context = { io, places, commands, session: visitor.session }
     return await ('run' in command ? command.run(args, context) : ask(command, args, context))
   } catch (error) {
-    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(sentenceOf(error)) }
+    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
     return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
   }
 }

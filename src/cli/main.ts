@@ -1,5 +1,5 @@
 import { EXIT, Refusal } from '../model/messages/exit.ts'
-import { sentenceOf } from '../platform/log.ts'
+import { errorMessage } from '../platform/log.ts'
 import type { Arguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
@@ -59,7 +59,7 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
   } catch (error) {
     const status = error instanceof NeedsRoot ? await runAsRoot(words) : undefined
     if (status !== undefined) return status
-    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(sentenceOf(error)) }
+    const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
     return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
   }
 }

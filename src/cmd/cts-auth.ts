@@ -1,10 +1,10 @@
 import { CtsAuth } from '../app/cts-auth.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
-import { makeLog } from '../platform/log.ts'
+import { createLog } from '../platform/log.ts'
 
-const log = makeLog('cts-auth')
+const log = createLog('cts-auth')
 runDaemon(log, ({ address: given, ...parts }) => {
   // Whoever keeps this service running (systemd) starts it again.
-  const end = () => void parts.releasers.releaseAll(log).then(() => process.exit(0))
+  const end = () => void parts.shutdownHooks.runAll(log).then(() => process.exit(0))
   return new CtsAuth({ ...parts, given, end })
 })

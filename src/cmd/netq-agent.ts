@@ -1,18 +1,18 @@
 import { setFlagsFromString } from 'node:v8'
 import { AgentDaemon } from '../app/netq-agent.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
-import { type Level, makeLog } from '../platform/log.ts'
+import { createLog, type LogLevel } from '../platform/log.ts'
 
 // A switch has little memory and a reading of a large table is all garbage a moment later: with 10,000 routes
 // that change 110 MB instead of 290 MB, at 2.6 times the processor time of such a reading (measured), which
 // the rest after it bounds. The room for what is new stays at 1 or 2 MB: it would grow to 16, and stay so.
 setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1')
 
-let level: Level = 'info'
-const logLevel = (wanted: Level) => {
+let level: LogLevel = 'info'
+const logLevel = (wanted: LogLevel) => {
   level = wanted
 }
 runDaemon(
-  makeLog('netq-agent', () => level),
+  createLog('netq-agent', () => level),
   (parts) => new AgentDaemon({ ...parts, logLevel }),
 )

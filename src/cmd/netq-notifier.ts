@@ -1,12 +1,12 @@
 import { NotifierDaemon } from '../app/netq-notifier.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
-import { type Level, makeLog } from '../platform/log.ts'
+import { createLog, type LogLevel } from '../platform/log.ts'
 
-let level: Level = 'info'
-const logLevel = (wanted: Level) => {
+let level: LogLevel = 'info'
+const logLevel = (wanted: LogLevel) => {
   level = wanted
 }
 runDaemon(
-  makeLog('netq-notifier', () => level),
+  createLog('netq-notifier', () => level),
   (parts) => new NotifierDaemon({ ...parts, logLevel }),
 )

@@ -1,5 +1,5 @@
 import { readSync, writeFileSync } from 'node:fs'
-import { confine } from '../platform/native/seccomp.ts'
+import { applySeccompSandbox } from '../platform/native/seccomp.ts'
 import { answerQuery } from '../query/sql/engine.ts'
 import { createLineReader } from '../text/parse/line-reader.ts'
 
@@ -9,7 +9,7 @@ import { createLineReader } from '../text/parse/line-reader.ts'
  * processor and of memory.
  */
 const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
-const end = await confine(seconds, mebibytes * 2 ** 20)
+const end = await applySeccompSandbox(seconds, mebibytes * 2 ** 20)
 const next = createLineReader((buffer) => readSync(0, buffer))
 answerQuery(next, (line) => writeFileSync(1, line))
 end()

@@ -1,8 +1,8 @@
 import { realpathSync, statSync } from 'node:fs'
-import { readIfThere, replaceFile } from '../platform/files.ts'
-import type { Level } from '../platform/log.ts'
+import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import type { LogLevel } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { ConfigMistakes, parseFile } from './yml-file.ts'
+import { ConfigError, parseYamlFile } from './yml-file.ts'
 
 /**
  * Which servers an agent reports to. A key that is absent takes its default, whatever the file said before.
@@ -26,7 +26,7 @@ export function writeAgentStats(paths: Paths, on: boolean): Promise<boolean> {
 }
 
 /** Writes from which level on the agent logs; undefined: the default (see writeAgentKeys). */
-export function writeAgentLogLevel(paths: Paths, level: Level | undefined): Promise<boolean> {
+export function writeAgentLogLevel(paths: Paths, level: LogLevel | undefined): Promise<boolean> {
   return writeAgentKeys(paths, { log_level: level })
 }
 
@@ -38,15 +38,15 @@ export function writeAgentLogLevel(paths: Paths, level: Level | undefined): Prom
  * it was
  */
 async function writeAgentKeys(paths: Paths, wanted: Readonly<Record<string, unknown>>): Promise<boolean> {
-  const text = readIfThere(paths.netqConfig)
-  const { document } = await parseFile(paths.netqConfig, text ?? '')
+  const text = readFileIfExists(paths.netqConfig)
+  const { document } = await parseYamlFile(paths.netqConfig, text ?? '')
   const { isMap } = await import('yaml')
   const before = document.get(section)
   if (before === undefined || before === null) {
     if (Object.values(wanted).every((value) => value === undefined)) return false
     document.set(section, document.createNode({}))
   } else if (!isMap(before)) {
-    throw new ConfigMistakes([{ path: paths.netqConfig, what: `\`${section}\` must be a section of keys` }])
+    throw new ConfigError([{ path: paths.netqConfig, message: `\`${section}\` must be a section of keys` }])
   }
   for (const [key, value] of Object.entries(wanted)) {
     if (value !== undefined) document.setIn([section, key], document.createNode(value))

@@ -1,21 +1,21 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { z } from 'zod'
-import { readIfThere } from '../platform/files.ts'
-import type { Level } from '../platform/log.ts'
+import { readFileIfExists } from '../platform/files.ts'
+import type { LogLevel } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseDuration } from '../text/parse/time.ts'
-import { isNotifierSection, wholeFile } from './sections.ts'
-import { whatIsWrong } from './servers.ts'
-import { type UserCommand, userCommandsOf, userCommandsSchema } from './user-commands.ts'
+import { configFileSchema, isNotifierSection } from './sections.ts'
+import { findServerListProblem } from './servers.ts'
+import { toUserCommands, type UserCommand, userCommandsSchema } from './user-commands.ts'
 import {
-  ConfigMistakes,
-  type Mistake,
-  mistakeAt,
-  mistakesOf,
-  type ParsedFile,
-  parseFile,
-  section,
+  ConfigError,
+  type ConfigIssue,
+  createConfigIssue,
+  type ParsedYamlFile,
+  parseYamlFile,
+  sectionSchema,
+  toConfigIssues,
 } from './yml-file.ts'
 
 /** netq.yml and config.d/*.yml, merged, with defaults. */
@@ -26,7 +26,7 @@ export interface NetqConfig {
     readonly port: number
     readonly vrf: string
     readonly heartbeatSeconds: number
-    readonly logLevel: Level
+    readonly logLevel: LogLevel
     /** What this node calls itself; absent: the system's host name. */
     readonly hostname?: string
     /** Whether it samples the counters of its interfaces. */
@@ -68,17 +68,17 @@ const LEAST_INTERVAL_MS = 5 * 60_000
 export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
   const { z } = await import('zod')
   const file = schemaOf(z)
-  const mistakes: Mistake[] = []
+  const mistakes: ConfigIssue[] = []
   const merged: Record<string, unknown> = {}
   const stats: Record<string, unknown> = {}
   const backup: Record<string, unknown> = {}
   let userCommands: readonly UserCommand[] = []
-  for (const path of configFiles(paths)) {
-    const text = readIfThere(path)
+  for (const path of listConfigFiles(paths)) {
+    const text = readFileIfExists(path)
     if (text === undefined) continue
-    const parsed = await parseFile(path, text).catch((error: unknown) => {
-      if (!(error instanceof ConfigMistakes)) throw error
-      mistakes.push(...error.found)
+    const parsed = await parseYamlFile(path, text).catch((error: unknown) => {
+      if (!(error instanceof ConfigError)) throw error
+      mistakes.push(...error.issues)
     })
     if (!parsed) continue
     const result = file.safeParse(parsed.value)
@@ -87,11 +87,11 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
       Object.assign(stats, result.data['netq-stats'])
       Object.assign(backup, result.data['netq-backup'])
       const commands = result.data['user-commands']
-      if (commands) userCommands = userCommandsOf(commands)
-    } else mistakes.push(...result.error.issues.flatMap((issue) => mistakesOf(issue, parsed)))
+      if (commands) userCommands = toUserCommands(commands)
+    } else mistakes.push(...result.error.issues.flatMap((issue) => toConfigIssues(issue, parsed)))
     if (path !== paths.netqConfig) mistakes.push(...misplaced(parsed, paths.netqConfig))
   }
-  if (mistakes.length > 0) throw new ConfigMistakes(mistakes)
+  if (mistakes.length > 0) throw new ConfigError(mistakes)
   const agent = merged as AgentSection
   return {
     agent: {
@@ -111,11 +111,8 @@ export async function readNetqConfig(paths: Paths): Promise<NetqConfig> {
 }
 
 /** The files that are read, in order; the last one that has a key decides. */
-export function configFiles(paths: Paths): string[] {
-  return [
-    paths.netqConfig,
-    ...settingsIn(paths.netqConfigFolder).map((name) => join(paths.netqConfigFolder, name)),
-  ]
+export function listConfigFiles(paths: Paths): string[] {
+  return [paths.netqConfig, ...settingsIn(paths.netqConfigDir).map((name) => join(paths.netqConfigDir, name))]
 }
 
 function settingsIn(folder: string): string[] {
@@ -129,10 +126,10 @@ function settingsIn(folder: string): string[] {
   }
 }
 
-function misplaced(file: ParsedFile, netqConfig: string): Mistake[] {
+function misplaced(file: ParsedYamlFile, netqConfig: string): ConfigIssue[] {
   return Object.keys(file.value)
     .filter(isNotifierSection)
-    .map((key) => mistakeAt(file, [key], `\`${key}\` is read from ${netqConfig} only: move it there`))
+    .map((key) => createConfigIssue(file, [key], `\`${key}\` is read from ${netqConfig} only: move it there`))
 }
 
 const DAY_MS = 86_400_000
@@ -149,18 +146,21 @@ type AgentSection = NonNullable<z.infer<ReturnType<typeof schemaOf>>['netq-agent
 
 function schemaOf(zod: typeof z) {
   const { string, array, number, literal, boolean } = zod
-  const levels = ['debug', 'info', 'warning', 'error'] as const satisfies Level[]
-  const agent = section(
+  const levels = ['debug', 'info', 'warning', 'error'] as const satisfies LogLevel[]
+  const agent = sectionSchema(
     zod,
     {
       servers: array(string(), '`servers` must be a list of IPv4 addresses').superRefine(
         (servers, context) => {
-          const wrong = whatIsWrong(servers, 'agent')
+          const wrong = findServerListProblem(servers, 'agent')
           if (wrong) context.addIssue({ code: 'custom', message: `\`servers\`: ${wrong}` })
         },
       ),
       port: whole(number, 'port', 1025, 65535),
-      vrf: string('`vrf` must be the name of a VRF').regex(vrfName, '`vrf` must be the name of a VRF'),
+      vrf: string('`vrf` must be the name of a VRF').regex(
+        VRF_NAME_PATTERN,
+        '`vrf` must be the name of a VRF',
+      ),
       heartbeat_seconds: whole(number, 'heartbeat_seconds', 1, 300),
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       hostname: string('`hostname` must be a name').regex(
@@ -174,12 +174,12 @@ function schemaOf(zod: typeof z) {
   ).partial()
   const kept = '`retention` must be whole days, from 1d to 9999d, such as 30d or 26w'
   const canBeKept = (days: number) => Number.isInteger(days) && days >= 1 && days <= 9999
-  const stats = section(
+  const stats = sectionSchema(
     zod,
     { retention: string(kept).refine((text) => canBeKept(daysOf(text)), kept) },
     '`netq-stats` must be a section of keys',
   ).partial()
-  return wholeFile(zod, {
+  return configFileSchema(zod, {
     'netq-agent': agent.nullish(),
     'netq-stats': stats.nullish(),
     'netq-backup': backupSchema(zod).nullish(),
@@ -194,7 +194,7 @@ function backupSchema(zod: typeof z) {
   const age = '`max_age` must be a time such as 12h, 7d or 4w'
   const spanOf = (sentence: string, least: number) =>
     string(sentence).refine((text) => (parseDuration(text) ?? 0) >= least, sentence)
-  return section(
+  return sectionSchema(
     zod,
     {
       interval: spanOf(interval, LEAST_INTERVAL_MS),
@@ -207,7 +207,7 @@ function backupSchema(zod: typeof z) {
 }
 
 /** What a VRF may be called: the kernel's rule for the names of interfaces. */
-export const vrfName = /^[^\s/:]{1,15}$/
+export const VRF_NAME_PATTERN = /^[^\s/:]{1,15}$/
 
 function whole(number: typeof z.number, key: string, low: number, high: number) {
   const sentence = `\`${key}\` must be a whole number from ${low} to ${high}`

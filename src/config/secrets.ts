@@ -1,13 +1,13 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import { lstatSync } from 'node:fs'
-import { servicesAccount } from '../platform/accounts.ts'
+import { readServiceAccount } from '../platform/accounts.ts'
 import {
-  DamagedFile,
-  keepCopy,
-  putAside,
-  putFolderAside,
-  readIfThere,
+  DamagedFileError,
+  quarantineFile,
+  quarantineIfDirectory,
+  readFileIfExists,
   replaceFile,
+  writeRecoveryCopy,
 } from '../platform/files.ts'
 import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.ts'
@@ -16,7 +16,7 @@ import { parseJsonObject, readVersionedFile } from '../platform/versioned-files.
  * Everything secret that a cluster has, from one key: log-ins of the Redis and Sentinel users, and the key
  * prefix.
  */
-export interface Secrets {
+export interface ClusterSecrets {
   readonly key: string
   readonly prefix: string
   readonly reader: string
@@ -24,18 +24,18 @@ export interface Secrets {
   readonly replica: string
   readonly sentinel: string
   /** Of build f0105f5, where every server administered every other's Redis with it. */
-  readonly formerAdmin: string
+  readonly legacyAdmin: string
 }
 
 /**
  * What the services of a server need: not what lets a server in, nor what replicates, watches or administers.
  */
-export type ServiceSecrets = Pick<Secrets, 'prefix' | 'reader' | 'notifier'>
+export type ServiceSecrets = Pick<ClusterSecrets, 'prefix' | 'reader' | 'notifier'>
 
 /** Is told what was damaged and is rewritten. */
 type Tell = (sentence: string) => void
 
-export function secretsFrom(key: string): Secrets {
+export function deriveSecrets(key: string): ClusterSecrets {
   const derive = (what: string) => createHmac('sha256', key).update(what).digest('hex').slice(0, 40)
   return {
     key,
@@ -44,14 +44,14 @@ export function secretsFrom(key: string): Secrets {
     notifier: derive('notifier'),
     replica: derive('replica'),
     sentinel: derive('sentinel'),
-    formerAdmin: derive('admin'),
+    legacyAdmin: derive('admin'),
   }
 }
 
 /** The secrets of this server, made at its first start. Throws a sentence if the file is damaged. */
-export function ensureSecrets(paths: Paths, tell: Tell = () => {}): Secrets {
+export function ensureSecrets(paths: Paths, tell: Tell = () => {}): ClusterSecrets {
   const secrets = readSecrets(paths)
-  if (!secrets) return newSecrets(paths, tell)
+  if (!secrets) return generateSecrets(paths, tell)
   // Build f0105f5 had none for the services; and it may have ended between the two files.
   const stored = parseServiceSecrets(readVersionedFile('service-secrets', paths.serviceSecrets))
   if (!stored || textFor(stored) !== textFor(secrets)) writeServiceSecrets(paths, secrets, tell)
@@ -59,22 +59,22 @@ export function ensureSecrets(paths: Paths, tell: Tell = () => {}): Secrets {
 }
 
 /** Other secrets than before, if there were some. */
-export function newSecrets(paths: Paths, tell?: Tell): Secrets {
+export function generateSecrets(paths: Paths, tell?: Tell): ClusterSecrets {
   const key = randomBytes(32).toString('hex')
   writeSecrets(paths, key, tell)
-  return secretsFrom(key)
+  return deriveSecrets(key)
 }
 
 /** The secrets of this server; undefined before its first start. Throws a sentence if the file is damaged. */
-export function readSecrets(paths: Paths): Secrets | undefined {
-  const text = readVersionedFile('secrets', paths.secrets, readIfThere)
+export function readSecrets(paths: Paths): ClusterSecrets | undefined {
+  const text = readVersionedFile('secrets', paths.secrets, readFileIfExists)
   if (text === undefined) return undefined
   const key = keyIn(text)
   if (!key)
-    throw new DamagedFile(
+    throw new DamagedFileError(
       `${paths.secrets} is damaged. It was left as it is: take it from a server of the same cluster, or from a backup of this one's files`,
     )
-  return secretsFrom(key)
+  return deriveSecrets(key)
 }
 
 const KEY = /^[0-9a-f]{64}$/
@@ -93,14 +93,14 @@ const keyIn = (text: string | undefined) => parseField(text, 'key', KEY)
  * Mends a damaged file of secrets from its copy, if there is one: without the key nobody finds what a single
  * server has stored, and a member joins its cluster again.
  */
-export function mendSecrets(paths: Paths, tell: Tell): void {
+export function repairSecrets(paths: Paths, tell: Tell): void {
   const { secrets, secretsCopy } = paths
   if (!lstatSync(secrets, { throwIfNoEntry: false })) return
   const [own, copy] = [secrets, secretsCopy].map((path) => readVersionedFile('secrets', path))
   if (keyIn(own)) {
-    if (own !== copy) keepCopy(secretsCopy, own!)
+    if (own !== copy) writeRecoveryCopy(secretsCopy, own!)
   } else if (keyIn(copy)) {
-    const aside = putAside(secrets)
+    const aside = quarantineFile(secrets)
     replaceFile(secrets, copy!, 0o600)
     tell(
       `${secrets} was damaged, and is as before again, from ${secretsCopy}; what was there is kept as ${aside}`,
@@ -112,9 +112,9 @@ export function mendSecrets(paths: Paths, tell: Tell): void {
 export function writeSecrets(paths: Paths, key: string, tell?: Tell): void {
   // The copy first, so that it is never that of another cluster.
   const text = `{"key":"${key}"}\n`
-  keepCopy(paths.secretsCopy, text)
+  writeRecoveryCopy(paths.secretsCopy, text)
   replaceFile(paths.secrets, text, 0o600)
-  writeServiceSecrets(paths, secretsFrom(key), tell)
+  writeServiceSecrets(paths, deriveSecrets(key), tell)
 }
 
 function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefined {
@@ -128,7 +128,7 @@ function parseServiceSecrets(text: string | undefined): ServiceSecrets | undefin
  * it is damaged.
  */
 export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
-  const text = readVersionedFile('service-secrets', paths.serviceSecrets, readIfThere)
+  const text = readVersionedFile('service-secrets', paths.serviceSecrets, readFileIfExists)
   if (text === undefined) return undefined
   const secrets = parseServiceSecrets(text)
   if (!secrets)
@@ -139,15 +139,15 @@ export function readServiceSecrets(paths: Paths): ServiceSecrets | undefined {
 }
 
 /** The same of a server that has to have them: throws a sentence where cts-auth has not made them yet. */
-export function serviceSecrets(paths: Paths): ServiceSecrets {
+export function requireServiceSecrets(paths: Paths): ServiceSecrets {
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this server is not set up yet: cts-auth has not run on it')
   return secrets
 }
 
-function writeServiceSecrets(paths: Paths, secrets: Secrets, tell: Tell = () => {}): void {
-  const gid = servicesAccount(paths)?.gid
-  putFolderAside(paths.serviceSecrets, tell)
+function writeServiceSecrets(paths: Paths, secrets: ClusterSecrets, tell: Tell = () => {}): void {
+  const gid = readServiceAccount(paths)?.gid
+  quarantineIfDirectory(paths.serviceSecrets, tell)
   replaceFile(paths.serviceSecrets, textFor(secrets), 0o640, gid === undefined ? undefined : { uid: 0, gid })
 }
 
@@ -160,12 +160,12 @@ const textFor = ({ prefix, reader, notifier }: ServiceSecrets) =>
  * knows, and never leaves it.
  */
 export function readAdminPassword(paths: Paths): string | undefined {
-  return parseField(readVersionedFile('admin-password', paths.admin), 'password', PASSWORD)
+  return parseField(readVersionedFile('admin-password', paths.adminPassword), 'password', PASSWORD)
 }
 
-export function newAdminPassword(paths: Paths, tell: Tell = () => {}): string {
+export function generateAdminPassword(paths: Paths, tell: Tell = () => {}): string {
   const password = randomBytes(20).toString('hex')
-  putFolderAside(paths.admin, tell)
-  replaceFile(paths.admin, `{"password":"${password}"}\n`, 0o600)
+  quarantineIfDirectory(paths.adminPassword, tell)
+  replaceFile(paths.adminPassword, `{"password":"${password}"}\n`, 0o600)
   return password
 }

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { section } from './yml-file.ts'
+import { sectionSchema } from './yml-file.ts'
 
 const notifierSections = [
   'netq-notifier',
@@ -15,12 +15,12 @@ export const isNotifierSection = (name: string): name is NotifierSection =>
   notifierSections.some((known) => known === name)
 
 /** A file of sections: these are validated, the other known ones are left to whom they concern. */
-export function wholeFile<Shape extends z.core.$ZodLooseShape>(zod: typeof z, mine: Shape) {
+export function configFileSchema<Shape extends z.core.$ZodLooseShape>(zod: typeof z, mine: Shape) {
   const known = Object.fromEntries(
     ['netq-agent', ...notifierSections, 'netq-stats', 'netq-backup', 'user-commands'].map((name) => [
       name,
       zod.unknown().optional(),
     ]),
   )
-  return section(zod, { ...known, ...mine } as Shape, 'sections such as `netq-agent:` are expected')
+  return sectionSchema(zod, { ...known, ...mine } as Shape, 'sections such as `netq-agent:` are expected')
 }

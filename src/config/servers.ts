@@ -5,9 +5,9 @@ import { toPrintable } from '../text/format/table.ts'
  * Which command's servers: those of the cluster (exactly three), or those that an agent reports to (one or
  * three).
  */
-export type ServersOf = 'ts' | 'agent'
+export type ServerListKind = 'ts' | 'agent'
 
-const usage: Readonly<Record<ServersOf, string>> = {
+const usage: Readonly<Record<ServerListKind, string>> = {
   ts: 'netq config ts add server <ip-master> <ip-replica> <ip-replica>',
   agent: 'netq config add server <ip>, or all three of a cluster: netq config add server <ip> <ip> <ip>',
 }
@@ -18,15 +18,15 @@ const usage: Readonly<Record<ServersOf, string>> = {
  */
 export function validateServers(
   words: readonly string[],
-  servers: ServersOf = 'ts',
+  servers: ServerListKind = 'ts',
 ): { addresses: string[] } | { problem: string } {
-  const wrong = whatIsWrong(words, servers)
+  const wrong = findServerListProblem(words, servers)
   if (wrong === undefined) return { addresses: [...words] }
   return { problem: `${wrong}. Nothing was changed. Type: ${usage[servers]}` }
 }
 
 /** What is wrong with the addresses, as a sentence without its full stop; undefined if nothing is. */
-export function whatIsWrong(words: readonly string[], servers: ServersOf): string | undefined {
+export function findServerListProblem(words: readonly string[], servers: ServerListKind): string | undefined {
   for (const word of words) {
     const wrong = whatIsWrongWith(word)
     if (wrong) return wrong

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { section } from './yml-file.ts'
+import { sectionSchema } from './yml-file.ts'
 
 /** A command that an operator has the agent run every so often, and that is shown as a service. */
 export interface UserCommand {
@@ -28,7 +28,7 @@ export function userCommandsSchema(zod: typeof z) {
   }
   const period = '`period` must be whole seconds, from 10 to 86400'
   const command = '`command` must be a line for the shell, or a list of a program and its arguments'
-  const one = section(
+  const one = sectionSchema(
     zod,
     {
       period: union([number(), string()], period)
@@ -41,7 +41,7 @@ export function userCommandsSchema(zod: typeof z) {
     'a command must have the keys period, key and command',
   )
   const commands = '`commands` must be a list of commands'
-  const service = section(
+  const service = sectionSchema(
     zod,
     { service: named('service'), commands: array(one, commands) },
     'a list of services with their commands is expected',
@@ -62,7 +62,7 @@ export function userCommandsSchema(zod: typeof z) {
 }
 
 /** The commands of a section that is valid. */
-export function userCommandsOf(
+export function toUserCommands(
   services: z.infer<ReturnType<typeof userCommandsSchema>>,
 ): readonly UserCommand[] {
   return services.flatMap(({ service, commands }) =>

@@ -2,34 +2,34 @@ import type { Document, LineCounter, Node } from 'yaml'
 import type { z } from 'zod'
 
 /** What is wrong at one place of a configuration. */
-export interface Mistake {
+export interface ConfigIssue {
   readonly path: string
   /** Absent: it is about the file. */
   readonly line?: number
-  readonly what: string
+  readonly message: string
 }
 
 /** All that is wrong with the configuration. */
-export class ConfigMistakes extends Error {
-  readonly found: readonly Mistake[]
+export class ConfigError extends Error {
+  readonly issues: readonly ConfigIssue[]
 
-  constructor(found: readonly Mistake[]) {
+  constructor(found: readonly ConfigIssue[]) {
     super(found.map(mistakeLine).join('\n'))
-    this.found = found
+    this.issues = found
   }
 
   /** One line a mistake, each with its file and line. */
-  get mistakes(): string[] {
-    return this.found.map(mistakeLine)
+  get lines(): string[] {
+    return this.issues.map(mistakeLine)
   }
 }
 
-function mistakeLine({ path, line, what }: Mistake): string {
-  return `${path}${line === undefined ? '' : `, line ${line}`}: ${what}`
+function mistakeLine({ path, line, message }: ConfigIssue): string {
+  return `${path}${line === undefined ? '' : `, line ${line}`}: ${message}`
 }
 
 /** A configuration file, parsed and not yet validated. */
-export interface ParsedFile {
+export interface ParsedYamlFile {
   readonly path: string
   readonly document: Document.Parsed
   readonly lines: LineCounter
@@ -38,30 +38,32 @@ export interface ParsedFile {
 }
 
 /** @throws ConfigMistakes if the text is no YAML, or not one map of sections */
-export async function parseFile(path: string, text: string): Promise<ParsedFile> {
+export async function parseYamlFile(path: string, text: string): Promise<ParsedYamlFile> {
   const { isMap, LineCounter, parseDocument } = await import('yaml')
   const lines = new LineCounter()
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false })
   if (document.errors.length > 0) {
-    throw new ConfigMistakes(
+    throw new ConfigError(
       document.errors.map((error) => at(path, lines, error.pos[0], `not valid YAML (${error.message})`)),
     )
   }
   if (document.contents !== null && !isMap(document.contents)) {
-    throw new ConfigMistakes([
-      at(path, lines, document.range[0], 'a section such as `netq-agent:` is expected'),
-    ])
+    throw new ConfigError([at(path, lines, document.range[0], 'a section such as `netq-agent:` is expected')])
   }
   try {
     return { path, document, lines, value: document.toJS() ?? {} }
   } catch (error) {
     // An alias of nothing, or aliases that multiply to more than the library is willing to build.
-    throw new ConfigMistakes([at(path, lines, 0, `not valid YAML (${(error as Error).message})`)])
+    throw new ConfigError([at(path, lines, 0, `not valid YAML (${(error as Error).message})`)])
   }
 }
 
 /** A mistake at this key or entry of a list. */
-export function mistakeAt(file: ParsedFile, keys: readonly PropertyKey[], what: string): Mistake {
+export function createConfigIssue(
+  file: ParsedYamlFile,
+  keys: readonly PropertyKey[],
+  what: string,
+): ConfigIssue {
   return at(file.path, file.lines, keyOffset(file.document, keys), what)
 }
 
@@ -69,10 +71,10 @@ export function mistakeAt(file: ParsedFile, keys: readonly PropertyKey[], what: 
  * What a schema found wrong; a key that is not known is named with those that are (`section` below says
  * them).
  */
-export function mistakesOf(issue: z.core.$ZodIssue, file: ParsedFile): Mistake[] {
-  if (issue.code !== 'unrecognized_keys') return [mistakeAt(file, issue.path, issue.message)]
+export function toConfigIssues(issue: z.core.$ZodIssue, file: ParsedYamlFile): ConfigIssue[] {
+  if (issue.code !== 'unrecognized_keys') return [createConfigIssue(file, issue.path, issue.message)]
   return issue.keys.map((key) =>
-    mistakeAt(file, [...issue.path, key], `the key \`${key}\` is not known (${issue.message})`),
+    createConfigIssue(file, [...issue.path, key], `the key \`${key}\` is not known (${issue.message})`),
   )
 }
 
@@ -80,7 +82,7 @@ export function mistakesOf(issue: z.core.$ZodIssue, file: ParsedFile): Mistake[]
  * A map of exactly these keys.
  * @param wrong the sentence for what is no map
  */
-export function section<Shape extends z.core.$ZodLooseShape>(
+export function sectionSchema<Shape extends z.core.$ZodLooseShape>(
   { strictObject }: typeof z,
   shape: Shape,
   wrong: string,
@@ -113,6 +115,6 @@ function keyOffset(document: Document.Parsed, path: readonly PropertyKey[]): num
   return offset
 }
 
-function at(path: string, lines: LineCounter, offset: number, what: string): Mistake {
-  return { path, line: Math.max(1, lines.linePos(offset).line), what }
+function at(path: string, lines: LineCounter, offset: number, what: string): ConfigIssue {
+  return { path, line: Math.max(1, lines.linePos(offset).line), message: what }
 }

@@ -1,4 +1,4 @@
-import { ask } from '../platform/net/rpc-client.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 
 /**
@@ -7,7 +7,7 @@ import type { Paths } from '../platform/paths.ts'
  */
 export async function askCtsAuth<T>(paths: Paths, path: string, body: object, ms?: number): Promise<T> {
   try {
-    return await ask<T>(paths.ctsAuthSocket, path, body, ms)
+    return await callDaemon<T>(paths.ctsAuthSocket, path, body, ms)
   } catch (error) {
     // The system's own words name a file, which helps nobody in a browser.
     const { syscall } = ((error as Error).cause ?? error) as NodeJS.ErrnoException

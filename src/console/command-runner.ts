@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Visitor } from '../cli/embedded.ts'
 import type { ConsoleSaid } from '../model/protocol/console.ts'
 import { LONGEST_WORD } from '../model/protocol/local-api.ts'
-import { textWithin } from '../platform/net/body.ts'
+import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
 
 const LINE_BYTES = 16_384
@@ -30,7 +30,7 @@ export class Commands {
     call: IncomingMessage,
     response: ServerResponse,
   ): Promise<string | undefined> {
-    const words = wordsIn(await textWithin(call, LINE_BYTES))
+    const words = wordsIn(await readBodyText(call, LINE_BYTES))
     if (!words) return 'That is no line of words.'
     const own = this.running.filter((one) => one === user).length
     if (own >= AT_ONCE.each) return 'Too many commands of yours are carried out: wait for one of them.'

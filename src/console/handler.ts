@@ -3,8 +3,8 @@ import { sendReply, toErrorReply } from '../http/reply.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
-import { textWithin } from '../platform/net/body.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
+import { readBodyText } from '../platform/net/body.ts'
 import type { Paths } from '../platform/paths.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
@@ -57,7 +57,7 @@ export function consoleListener(parts: ConsoleParts): RequestListener {
       if (response.destroyed) return
       if (!response.headersSent)
         return void sendReply(response, toErrorReply(error, parts.log)).catch(() => {})
-      parts.log.warning(sentenceOf(error))
+      parts.log.warning(errorMessage(error))
       response.destroy()
     })
   }
@@ -148,7 +148,7 @@ class Door {
       response.setHeader('retry-after', wait)
       return refuse(response, 429, 'too-many', `There were too many log-ins from here: wait ${wait} s.`)
     }
-    const { user, password } = accountIn(await textWithin(call, LOG_IN_BYTES))
+    const { user, password } = accountIn(await readBodyText(call, LOG_IN_BYTES))
     const answer = await accounts.logIn(user, password)
     if (!answer.ok) {
       // Without the name: people type their passwords there.

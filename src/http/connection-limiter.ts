@@ -2,7 +2,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http
 import type { Server, Socket } from 'node:net'
 import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
 import type { Log } from '../platform/log.ts'
-import type { Peer } from '../platform/native/ffi.ts'
+import type { PeerCredentials } from '../platform/native/ffi.ts'
 import { TokenBucket } from './token-bucket.ts'
 
 export interface ConnectionLimits {
@@ -158,7 +158,7 @@ const SERVICE = 'a service: '
  */
 export function limitConnectionsPerUser(
   server: Server,
-  peerOf: (socket: Socket) => Peer | undefined,
+  peerOf: (socket: Socket) => PeerCredentials | undefined,
   services: number | undefined,
   questionsPerSecond: number,
 ): void {

@@ -3,9 +3,9 @@ import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
 import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
-import { readIfThere } from '../platform/files.ts'
+import { readFileIfExists } from '../platform/files.ts'
 import type { Log } from '../platform/log.ts'
-import { ask } from '../platform/net/rpc-client.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import {
   limitConnections,
@@ -49,7 +49,7 @@ export class HttpsServer {
    */
   async reloadCertificate(): Promise<number> {
     // Not by its time: that goes in ticks of some milliseconds, and `cp -p` brings any time along.
-    const pem = readIfThere(this.parts.paths.door)
+    const pem = readFileIfExists(this.parts.paths.httpsCertificate)
     if (pem === undefined || pem === this.shown) return LOOK_MS
     const pair = { key: pem, cert: pem }
     if (this.server) this.server.setSecureContext(pair)
@@ -79,7 +79,7 @@ export class HttpsServer {
     limitConnections(server, PLACES)
     logThrottledClients(server, `port ${this.parts.port}`, this.parts.log, (ip) => {
       // Where cts-auth does not answer, the log has it all the same.
-      ask(this.parts.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
+      callDaemon(this.parts.paths.ctsAuthSocket, '/v1/crowded', { ip }).catch(() => {})
     })
     server.setTimeout(STALL_MS)
     server.listen({ host: this.parts.address ?? '0.0.0.0', port: this.parts.port })

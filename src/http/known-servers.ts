@@ -1,5 +1,5 @@
-import { readIfThere, replaceFile } from '../platform/files.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
+import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
 
 /**
@@ -85,13 +85,13 @@ export class KnownServers {
       this.unwritten.clear()
     } catch (error) {
       for (const [address, fingerprint] of certificates) this.unwritten.set(address, fingerprint)
-      this.log.warning(`that is forgotten when this process ends: ${sentenceOf(error)}`)
+      this.log.warning(`that is forgotten when this process ends: ${errorMessage(error)}`)
     }
   }
 
   private read(): Map<string, string> {
     const known = new Map<string, string>()
-    const text = readVersionedFile('known-servers', this.file, readIfThere) ?? ''
+    const text = readVersionedFile('known-servers', this.file, readFileIfExists) ?? ''
     for (const [index, line] of text.split('\n').entries()) {
       if (line.trim() === '') continue
       const [, address, fingerprint] = /^(\S+) ([0-9A-F]{2}(?::[0-9A-F]{2}){31})$/.exec(line.trim()) ?? []

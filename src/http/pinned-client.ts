@@ -2,12 +2,12 @@ import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import type { Socket } from 'node:net'
 import { PROBLEM_TYPE } from '../model/messages/problem.ts'
-import { textWithin } from '../platform/net/body.ts'
-import { fingerprintOn, type SecureWay, secured } from '../platform/net/tls-connect.ts'
+import { readBodyText } from '../platform/net/body.ts'
+import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../platform/net/tls-connect.ts'
 import { formatSiUnits } from '../text/format/units.ts'
 
 /** How the connections are made. */
-export interface PinnedClientOptions extends SecureWay {
+export interface PinnedClientOptions extends TlsConnectOptions {
   /** How many connections to a server are kept for further questions; 0: each question has its own. */
   readonly maxKeepAliveSockets: number
 }
@@ -71,7 +71,7 @@ export class PinnedHttpsClient {
     call.on('error', reject)
     call.once('socket', (socket) => {
       try {
-        verifyCertificate(fingerprintOn(socket), socket)
+        verifyCertificate(getPeerFingerprint(socket), socket)
       } catch (error) {
         return giveUp(error as Error)
       }
@@ -99,7 +99,7 @@ export async function readResponseBody(
   bytes: number,
   who: string,
 ): Promise<string> {
-  const text = await textWithin(response, bytes)
+  const text = await readBodyText(response, bytes)
   if (text === undefined) throw new Error(`${who} more than ${formatSiUnits(bytes, 'B')}`)
   return text
 }
@@ -125,7 +125,7 @@ class SecuredAgent extends Agent {
     { host, port }: { host?: string | null; port?: number | string | null },
     done?: (error: Error | null, socket: Socket) => void,
   ): undefined {
-    secured({ host: host!, port: Number(port) }, this.way).then(
+    connectTls({ host: host!, port: Number(port) }, this.way).then(
       (socket) => done?.(null, socket),
       (error: Error) => done?.(error, undefined as never),
     )

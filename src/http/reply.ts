@@ -5,7 +5,7 @@ import { problemFor } from '../model/messages/error-http.ts'
 import { Declined } from '../model/messages/errors.ts'
 import { PROBLEM_TYPE, type Problem, problemOf } from '../model/messages/problem.ts'
 import { EXIT_HEADER, NOTE_HEADER } from '../model/protocol/local-api.ts'
-import { type Log, sentenceOf } from '../platform/log.ts'
+import { errorMessage, type Log } from '../platform/log.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
 import { OverloadedError } from './request-queue.ts'
@@ -41,8 +41,8 @@ export function toErrorReply(error: unknown, log: Log): HttpReply {
   if (error instanceof Declined) return toProblemReply(problemFor(error))
   const [code, seconds] =
     error instanceof OverloadedError ? ['busy', error.retryAfterSeconds] : ['unavailable', RETRY_S]
-  if (code === 'unavailable') log.warning(sentenceOf(error))
-  return toProblemReply(problemOf(503, code, sentenceOf(error)), {
+  if (code === 'unavailable') log.warning(errorMessage(error))
+  return toProblemReply(problemOf(503, code, errorMessage(error)), {
     headers: { 'retry-after': String(seconds) },
   })
 }

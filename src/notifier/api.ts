@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import { ConfigMistakes } from '../config/yml-file.ts'
+import { ConfigError } from '../config/yml-file.ts'
 import { wellFormed } from '../model/messages/error-http.ts'
 import { Declined, refusals } from '../model/messages/errors.ts'
 import { EXIT } from '../model/messages/exit.ts'
@@ -16,7 +16,7 @@ import {
   type NotifierTest,
 } from '../model/protocol/local-api.ts'
 import { NOTIFIER_BYTES, questions } from '../model/protocol/peer.ts'
-import type { Services } from '../platform/daemon/supervisor.ts'
+import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
@@ -34,7 +34,7 @@ import { type MasterStore, Stale } from './store/store.ts'
 export interface NotifierApiParts {
   readonly paths: Paths
   readonly local: LocalStore
-  readonly services: Services
+  readonly services: ServiceSupervisor
   readonly log: Log
   readonly keeper: SettingsKeeper
   view(): Promise<ClusterView>
@@ -153,8 +153,8 @@ async function checked(sections: Sections): Promise<string> {
       (await readNotifierSections(sectionsText(sections as NotifierSections), 'command')).sections,
     )
   } catch (error) {
-    if (!(error instanceof ConfigMistakes)) throw error
-    throw new Declined(refusals.of('mistakes', { mistakes: error.found.map(({ what }) => what) }))
+    if (!(error instanceof ConfigError)) throw error
+    throw new Declined(refusals.of('mistakes', { mistakes: error.issues.map(({ message }) => message) }))
   }
 }
 

@@ -7,8 +7,8 @@ import {
   type ValidationResult,
   withBuiltIn,
 } from '../model/settings/validation.ts'
-import { sentenceOf } from '../platform/log.ts'
-import { ask } from '../platform/net/rpc-client.ts'
+import { errorMessage } from '../platform/log.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/validations.ts'
 import { CLUSTER } from './observer.ts'
@@ -79,7 +79,7 @@ export class Validations {
     const question = { question: `check-${check}`, args: { ...args, json: true } }
     try {
       const as = answerSchema
-      const answer = await ask(this.paths.netqdSocket, '/v1/show', question, ANSWER_MS, { as })
+      const answer = await callDaemon(this.paths.netqdSocket, '/v1/show', question, ANSWER_MS, { schema: as })
       const { verdict, failedNodes, unknownNodes, judged } = answer
       const [first] = [...failedNodes, ...unknownNodes]
       return {
@@ -87,7 +87,7 @@ export class Validations {
         ...(first ? { what: whatOf(first) } : {}),
       }
     } catch (error) {
-      return { verdict: 'unknown', judged: 0, failed: 0, unknown: 0, what: sentenceOf(error) }
+      return { verdict: 'unknown', judged: 0, failed: 0, unknown: 0, what: errorMessage(error) }
     }
   }
 }

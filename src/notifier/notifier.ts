@@ -1,9 +1,9 @@
 import { clusterViewSchema } from '../model/cluster/view.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
-import { Loop } from '../platform/daemon/loop.ts'
-import { readIfThere, replaceFile } from '../platform/files.ts'
-import type { Level, Log } from '../platform/log.ts'
-import { ask } from '../platform/net/rpc-client.ts'
+import { BackgroundLoop } from '../platform/daemon/loop.ts'
+import { readFileIfExists, replaceFile } from '../platform/files.ts'
+import type { Log, LogLevel } from '../platform/log.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { Validations } from './check-scheduler.ts'
 import { Lanes } from './dispatch/dispatcher.ts'
@@ -23,7 +23,7 @@ export interface NotifierParts {
   readonly statusOf: StatusOf
   readonly unreadableOf: UnreadableOf
   /** Told how much is to be logged. */
-  logLevel(level: Level): void
+  logLevel(level: LogLevel): void
   /** Told when a look at the servers has ended, well or not. */
   looked(): void
 }
@@ -43,8 +43,8 @@ export class Notifier {
   private readonly unrecorded: Unrecorded
   private readonly log: Log
   private readonly validations: Validations
-  private loop: Loop | undefined
-  private validating: Loop | undefined
+  private loop: BackgroundLoop | undefined
+  private validating: BackgroundLoop | undefined
   /**
    * When the master last proved that it can be written to, as far as this server knows; ms since the epoch.
    */
@@ -70,8 +70,8 @@ export class Notifier {
       await this.look()
       return LOOK_MS
     }
-    this.loop = new Loop('the look at the servers', this.log, look, () => this.parts.looked())
-    this.validating = new Loop('the scheduled checks', this.log, () => this.validations.step())
+    this.loop = new BackgroundLoop('the look at the servers', this.log, look, () => this.parts.looked())
+    this.validating = new BackgroundLoop('the scheduled checks', this.log, () => this.validations.step())
   }
 
   async stop(): Promise<void> {
@@ -82,7 +82,9 @@ export class Notifier {
 
   /** Looks at everything that is not in the log. */
   private async look(): Promise<void> {
-    const view = await ask(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, { as: clusterViewSchema })
+    const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, {
+      schema: clusterViewSchema,
+    })
     const { store, reader, health, master } = await this.ownStore().catch((error: unknown) => {
       // Without its Redis this server is not the master; it may be one of those that are left to tell that
       // there is none, once it has had settings and so knows whom.
@@ -97,7 +99,7 @@ export class Notifier {
     this.judge(view, master)
     if (whyNoWrites(view) !== undefined) return
     await this.unrecorded.settle((records) =>
-      ask(this.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
+      callDaemon(this.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
     if (!master) return
     const observed = await store.observed()
@@ -136,7 +138,7 @@ export class Notifier {
 
   private toldStop(): Stop | undefined {
     try {
-      return (JSON.parse(readIfThere(this.paths.notifierAlarm) ?? 'null') as Stop | null) ?? undefined
+      return (JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') as Stop | null) ?? undefined
     } catch {
       return undefined
     }

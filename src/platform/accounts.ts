@@ -10,7 +10,7 @@ import {
   unlinkSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type FileOwner, readIfThere } from './files.ts'
+import { type FileOwner, readFileIfExists } from './files.ts'
 import type { Paths } from './paths.ts'
 
 /** Its members may administer, as root may; the packages make it. */
@@ -22,19 +22,19 @@ const ADMINISTRATORS = 'netq'
 const SERVICES = 'netqd'
 
 /** Whether a user with this number and these groups may administer the server or node of these paths. */
-export function mayAdminister(uid: number, groups: readonly number[], paths: Paths): boolean {
+export function isAdministrator(uid: number, groups: readonly number[], paths: Paths): boolean {
   if (uid === 0) return true
   const [administrators] = numbersOf(ADMINISTRATORS, paths.groups) ?? []
   return administrators !== undefined && groups.includes(administrators)
 }
 
 /** The group of those who may administer, by number; undefined where there is none. */
-export function administratorsGroup(paths: Paths): number | undefined {
+export function readAdminGroupId(paths: Paths): number | undefined {
   return asRoot() ? numbersOf(ADMINISTRATORS, paths.groups)?.[0] : undefined
 }
 
 /** The services' user and group; undefined where they run as whoever started them, as in a checkout. */
-export function servicesAccount(paths: Paths): FileOwner | undefined {
+export function readServiceAccount(paths: Paths): FileOwner | undefined {
   const [uid, gid] = (asRoot() && numbersOf(SERVICES, paths.users)) || []
   return uid === undefined || gid === undefined ? undefined : { uid, gid }
 }
@@ -43,16 +43,16 @@ export function servicesAccount(paths: Paths): FileOwner | undefined {
  * What is put before a command so that the services' user carries it out: nothing where it is this process's
  * anyway.
  */
-export function asServices(paths: Paths): string[] {
-  const account = servicesAccount(paths)
+export function serviceUserCommandPrefix(paths: Paths): string[] {
+  const account = readServiceAccount(paths)
   if (!account) return []
   return ['setpriv', `--reuid=${account.uid}`, `--regid=${account.gid}`, '--clear-groups', '--no-new-privs']
 }
 
 /** Makes a log that the services' user writes in a folder of root's, if it is gone: it could not itself. */
-export function ensureLog(paths: Paths, path: string): void {
+export function ensureServiceLogFile(paths: Paths, path: string): void {
   mkdirSync(dirname(path), { recursive: true })
-  const account = servicesAccount(paths)
+  const account = readServiceAccount(paths)
   if (!account || lstatSync(path, { throwIfNoEntry: false })) return
   const file = openSync(path, 'ax', 0o640)
   try {
@@ -66,8 +66,8 @@ export function ensureLog(paths: Paths, path: string): void {
  * Removes a folder that is in one of root's, with what the services' user has in it, who could put a link in
  * the way of root that removes it: that user removes it. What cannot be removed now is by the next.
  */
-export function removeTheirs(paths: Paths, folder: string): void {
-  const [command = '', ...rest] = [...asServices(paths), 'rm', '-rf', '--', folder]
+export function removeAsServiceUser(paths: Paths, folder: string): void {
+  const [command = '', ...rest] = [...serviceUserCommandPrefix(paths), 'rm', '-rf', '--', folder]
   spawnSync(command, rest, { stdio: 'ignore' })
   try {
     // What is left is root's: names in this folder, and this one itself, in folders that nobody can exchange.
@@ -79,8 +79,8 @@ export function removeTheirs(paths: Paths, folder: string): void {
 }
 
 /** The name of a user of this machine, or, where no file has it, its number: `uid 1000`. */
-export function userNamed(uid: number, paths: Paths): string {
-  const lines = readIfThere(paths.users)?.split('\n') ?? []
+export function readUserName(uid: number, paths: Paths): string {
+  const lines = readFileIfExists(paths.users)?.split('\n') ?? []
   const line = lines.find((entry) => entry.split(':')[2] === String(uid))
   return line?.split(':')[0] ?? `uid ${uid}`
 }
@@ -89,7 +89,7 @@ const asRoot = () => process.getuid?.() === 0
 
 /** The numbers in the line of a user or a group, by the file of these: `<name>:x:<number>[:<number>]:...`. */
 function numbersOf(name: string, file: string): number[] | undefined {
-  const line = readIfThere(file)
+  const line = readFileIfExists(file)
     ?.split('\n')
     .find((entry) => entry.startsWith(`${name}:`))
   const [, first, second] = /^[^:]*:[^:]*:(\d+):(\d*)/.exec(line ?? '') ?? []

@@ -59,7 +59,7 @@ export function replaceFile(path: string, text: string | Uint8Array, mode = 0o64
     rmSync(fresh, { force: true })
     throw error
   }
-  syncFolder(dirname(path))
+  syncDirectory(dirname(path))
   removeLeftovers(path)
 }
 
@@ -69,7 +69,7 @@ const LEFT_OVER_MS = 600_000
 /** What a process left that was killed while it replaced this file: it may be a copy of secrets. */
 function removeLeftovers(path: string): void {
   const own = basename(path)
-  for (const name of namesIn(dirname(path))) {
+  for (const name of listDirectory(dirname(path))) {
     if (!name.startsWith(own) || !/^\.[0-9a-f]{16}\.new$/.test(name.slice(own.length))) continue
     const left = join(dirname(path), name)
     try {
@@ -81,7 +81,7 @@ function removeLeftovers(path: string): void {
 }
 
 /** What is in a folder, by name; nothing where it cannot be read. */
-export function namesIn(folder: string): string[] {
+export function listDirectory(folder: string): string[] {
   try {
     return readdirSync(folder)
   } catch {
@@ -96,11 +96,11 @@ export function namesIn(folder: string): string[] {
 export function publishFile(fresh: string, path: string): void {
   sync(fresh)
   renameSync(fresh, path)
-  syncFolder(dirname(path))
+  syncDirectory(dirname(path))
 }
 
 /** Has the disk know the names in a folder: without it, a power loss undoes a rename. */
-export function syncFolder(folder: string): void {
+export function syncDirectory(folder: string): void {
   sync(folder)
 }
 
@@ -120,10 +120,10 @@ function sync(path: string): void {
 const NOT_THERE: readonly unknown[] = ['ENOENT', 'ENOTDIR', 'ESRCH']
 
 /** What is in the place of a file is not what belongs there. */
-export class DamagedFile extends Error {}
+export class DamagedFileError extends Error {}
 
 /** Not even a file. */
-class NoFile extends DamagedFile {
+class NoFile extends DamagedFileError {
   constructor(path: string) {
     super(
       `${path} is no file, and one belongs there. It was left as it is: move it away, or put the file back`,
@@ -132,7 +132,7 @@ class NoFile extends DamagedFile {
 }
 
 /** The text of a file, or undefined where there is none. Other errors are thrown. */
-export function readIfThere(path: string): string | undefined {
+export function readFileIfExists(path: string): string | undefined {
   let file: number
   try {
     // A pipe that somebody put there would hold up whoever opens it, for ever.
@@ -155,9 +155,9 @@ function notThere(error: unknown): undefined {
 }
 
 /** The same of a file that is rewritten where it is damaged: nothing, too, where it is no file. */
-export function readIfFile(path: string): string | undefined {
+export function readIfRegularFile(path: string): string | undefined {
   try {
-    return readIfThere(path)
+    return readFileIfExists(path)
   } catch (error) {
     if (error instanceof NoFile) return undefined
     throw error
@@ -165,18 +165,18 @@ export function readIfFile(path: string): string | undefined {
 }
 
 /** Makes room for a file where a folder is: it gets another name, and stays whole. */
-export function putFolderAside(path: string, tell: (sentence: string) => void): void {
+export function quarantineIfDirectory(path: string, tell: (sentence: string) => void): void {
   if (!lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return
-  tell(`${path} was no file: it is written again, and what was there is kept as ${putAside(path)}`)
+  tell(`${path} was no file: it is written again, and what was there is kept as ${quarantineFile(path)}`)
 }
 
 /**
  * Writes the copy from which a file is mended. Where that is not possible there is none rather than an old
  * one, and all goes on without.
  */
-export function keepCopy(path: string, text: string): void {
+export function writeRecoveryCopy(path: string, text: string): void {
   try {
-    putFolderAside(path, () => {})
+    quarantineIfDirectory(path, () => {})
     replaceFile(path, text, 0o600)
   } catch {
     rmSync(path, { force: true })
@@ -184,10 +184,10 @@ export function keepCopy(path: string, text: string): void {
 }
 
 /** Gives what is damaged another name beside its own. @returns that name */
-export function putAside(path: string): string {
+export function quarantineFile(path: string): string {
   const aside = `${path}.damaged-${new Date().toISOString().replace(/[-:.]/g, '')}`
   renameSync(path, aside)
-  syncFolder(dirname(path))
+  syncDirectory(dirname(path))
   return aside
 }
 
@@ -197,7 +197,7 @@ export function putAside(path: string): string {
  * @param folderToo the folder itself is in one of that user's
  * @returns the descriptor of the file, which is the caller's to close
  */
-export function openTheirs(path: string, folderToo = false): number {
+export function openUntrustedFile(path: string, folderToo = false): number {
   const folder = openSync(dirname(path), O_DIRECTORY | (folderToo ? O_NOFOLLOW : 0))
   try {
     const file = openSync(`/proc/self/fd/${folder}/${basename(path)}`, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)

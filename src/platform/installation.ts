@@ -4,14 +4,14 @@ import { basename, delimiter, dirname, isAbsolute, join } from 'node:path'
 
 const here = import.meta.dirname
 /** The bundled programs: this directory once bundled, the checkout's `dist` when run from source. */
-export const programs = basename(here) === 'platform' ? join(here, '../../dist') : here
+export const BUNDLE_DIR = basename(here) === 'platform' ? join(here, '../../dist') : here
 
 /** The checkout or npm package that contains `bin` and `dist`. */
-export const packageRoot = dirname(programs)
+export const PACKAGE_ROOT = dirname(BUNDLE_DIR)
 
 /** `bin/netq` makes the same distinction between a checkout and an npm package. */
-export const installation: 'checkout' | 'npm' | 'debian' =
-  basename(programs) !== 'dist' ? 'debian' : packageRoot.includes('/node_modules/') ? 'npm' : 'checkout'
+export const INSTALLATION_KIND: 'checkout' | 'npm' | 'debian' =
+  basename(BUNDLE_DIR) !== 'dist' ? 'debian' : PACKAGE_ROOT.includes('/node_modules/') ? 'npm' : 'checkout'
 
 /**
  * A unix socket path has at most 107 bytes. The longest one of a demo, that of the Redis that verifies a
@@ -28,7 +28,7 @@ export const fitsDemoSockets = (directory: string): boolean =>
  * npm installation uses the XDG state directory, or a temporary one if that is not writable or too long.
  */
 export function findDemoDirectory(env: NodeJS.ProcessEnv): string {
-  return installation === 'npm' ? findUserDemoDirectory(env) : join(packageRoot, '.demo')
+  return INSTALLATION_KIND === 'npm' ? findUserDemoDirectory(env) : join(PACKAGE_ROOT, '.demo')
 }
 
 /** The result may not exist yet. Check it with `belongsToAnotherUser` before using it. */
@@ -59,8 +59,8 @@ function isWritable(directory: string): boolean {
 
 /** What a user types to run this `netq` in another terminal. */
 export function findNetqCommand(env: NodeJS.ProcessEnv): string {
-  if (installation === 'checkout') return 'bin/netq'
-  const launcher = join(packageRoot, 'bin/netq')
+  if (INSTALLATION_KIND === 'checkout') return 'bin/netq'
+  const launcher = join(PACKAGE_ROOT, 'bin/netq')
   const first = (env.PATH ?? '')
     .split(delimiter)
     // npx and npm scripts add these for one command only.
@@ -72,7 +72,7 @@ export function findNetqCommand(env: NodeJS.ProcessEnv): string {
 
 /** What a user types to run the demo with these options. */
 export function formatDemoCommand(env: NodeJS.ProcessEnv, options = ''): string {
-  if (installation === 'npm') return `${findNetqCommand(env)} demo ${options}`.trimEnd()
+  if (INSTALLATION_KIND === 'npm') return `${findNetqCommand(env)} demo ${options}`.trimEnd()
   return options === '' ? 'npm run demo' : `npm run demo -- ${options}`
 }
 

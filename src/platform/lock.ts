@@ -1,13 +1,13 @@
 import { linkSync, readFileSync, renameSync, rmSync, unlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { readIfThere } from './files.ts'
+import { readFileIfExists } from './files.ts'
 import type { Log } from './log.ts'
-import { sentenceOf } from './log.ts'
+import { errorMessage } from './log.ts'
 
 /** Whose folder it is, for the sentences. */
-export interface Owner {
+export interface LockDescription {
   /** What the folder is called, e.g. `the spool folder`. */
-  readonly what: string
+  readonly label: string
   /** What to do where another process has it. */
   readonly advice: string
 }
@@ -17,7 +17,7 @@ export interface Owner {
  * was started and in which boot, because pids come again. A lock whose process is gone is taken over. Throws
  * one sentence if a living process (this one, too) has the folder. Returns how to release it.
  */
-export function lockFolder(folder: string, log: Log, owner: Owner): () => void {
+export function lockDirectory(folder: string, log: Log, owner: LockDescription): () => void {
   const path = join(folder, 'lock')
   const mine = `${process.pid} ${startOf(process.pid)} ${bootId()}\n`
   const draft = join(folder, `lock.${process.pid}`)
@@ -26,31 +26,31 @@ export function lockFolder(folder: string, log: Log, owner: Owner): () => void {
   } catch (error) {
     rmSync(draft, { force: true })
     // A full or read-only disk is no reason to go blind: whoever holds the folder is known without writing.
-    refuseIfOwned(folder, readIfThere(path), owner)
+    refuseIfOwned(folder, readFileIfExists(path), owner)
     log.warning(
-      `the lock of ${folder} cannot be written, so it does not keep a second process out: ${sentenceOf(error)}`,
+      `the lock of ${folder} cannot be written, so it does not keep a second process out: ${errorMessage(error)}`,
     )
     return () => {}
   }
   try {
     // A link appears with its content, so nobody ever reads a lock that is half written.
     for (let tries = 0; !tryLink(draft, path); tries++) {
-      const found = readIfThere(path)
+      const found = readFileIfExists(path)
       refuseIfOwned(folder, found, owner)
       if (tries > 20)
-        throw new Error(`${owner.what} ${folder} could not be locked, as others try too; ${owner.advice}`)
+        throw new Error(`${owner.label} ${folder} could not be locked, as others try too; ${owner.advice}`)
       if (found !== undefined) removeStale(folder, path, `${draft}.old`, owner)
     }
   } finally {
     unlinkSync(draft)
   }
   return () => {
-    if (readIfThere(path) === mine) unlinkSync(path)
+    if (readFileIfExists(path) === mine) unlinkSync(path)
   }
 }
 
 /** Moves the lock away first and looks again: another process may have replaced the stale one in between. */
-function removeStale(folder: string, path: string, aside: string, owner: Owner): void {
+function removeStale(folder: string, path: string, aside: string, owner: LockDescription): void {
   try {
     renameSync(path, aside)
   } catch (error) {
@@ -77,10 +77,12 @@ function tryLink(from: string, to: string): boolean {
   }
 }
 
-function refuseIfOwned(folder: string, text: string | undefined, owner: Owner): void {
+function refuseIfOwned(folder: string, text: string | undefined, owner: LockDescription): void {
   const [pid = '', start = '', boot = ''] = (text ?? '').trim().split(' ')
   if (!/^\d+$/.test(pid) || start === '' || boot !== bootId() || startOf(Number(pid)) !== start) return
-  throw new Error(`${owner.what} ${folder} is in use by process ${pid}; nothing was changed: ${owner.advice}`)
+  throw new Error(
+    `${owner.label} ${folder} is in use by process ${pid}; nothing was changed: ${owner.advice}`,
+  )
 }
 
 /** When a process was started, in clock ticks since the boot; empty if there is no such process. */
@@ -96,5 +98,5 @@ function startOf(pid: number): string {
 }
 
 function bootId(): string {
-  return (readIfThere('/proc/sys/kernel/random/boot_id') ?? 'unknown').trim()
+  return (readFileIfExists('/proc/sys/kernel/random/boot_id') ?? 'unknown').trim()
 }

@@ -1,8 +1,8 @@
 import { fstatSync } from 'node:fs'
 import { toPrintable } from '../text/format/table.ts'
 
-export type Level = 'debug' | 'info' | 'warning' | 'error'
-const order: readonly Level[] = ['debug', 'info', 'warning', 'error']
+export type LogLevel = 'debug' | 'info' | 'warning' | 'error'
+const order: readonly LogLevel[] = ['debug', 'info', 'warning', 'error']
 
 export interface Log {
   debug(sentence: string): void
@@ -15,7 +15,7 @@ export interface Log {
  * How the journal is told the level of a line: sd-daemon(3). It takes this off the line, and off that of the
  * log file.
  */
-const priorities: Readonly<Record<Level, string>> = {
+const priorities: Readonly<Record<LogLevel, string>> = {
   debug: '<7>',
   info: '<6>',
   warning: '<4>',
@@ -30,13 +30,13 @@ const priorities: Readonly<Record<Level, string>> = {
  * @param threshold what is less than this is left out; a function is asked each time, where it can change
  * @param also is given each line too, for a program that nobody keeps the lines of
  */
-export function makeLog(
+export function createLog(
   program: string,
-  threshold: Level | (() => Level) = 'info',
+  threshold: LogLevel | (() => LogLevel) = 'info',
   also: (line: string) => void = () => {},
 ): Log {
-  const journal = isJournal()
-  const at = (level: Level) => (sentence: string) => {
+  const journal = isStderrJournal()
+  const at = (level: LogLevel) => (sentence: string) => {
     const least = typeof threshold === 'string' ? threshold : threshold()
     if (order.indexOf(level) < order.indexOf(least)) return
     const line = `${new Date().toISOString()} ${program}[${process.pid}]: ${level.toUpperCase()}: ${toPrintable(sentence)}\n`
@@ -50,13 +50,13 @@ export function makeLog(
  * Whether standard error goes to the journal: its socket is the one that systemd has named, not what a shell
  * put in its place.
  */
-export function isJournal({ JOURNAL_STREAM: named }: NodeJS.ProcessEnv = process.env): boolean {
+export function isStderrJournal({ JOURNAL_STREAM: named }: NodeJS.ProcessEnv = process.env): boolean {
   if (named === undefined) return false
   const { dev, ino } = fstatSync(2)
   return named === `${dev}:${ino}`
 }
 
 /** The message of anything that was thrown, on one line. */
-export function sentenceOf(error: unknown): string {
+export function errorMessage(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, '; ')
 }

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os'
 import { join } from 'node:path'
-import { readIfThere } from './files.ts'
+import { readFileIfExists } from './files.ts'
 
 /**
  * What a control group's files are called that say how much memory it may use: version 2 (the second
@@ -16,8 +16,8 @@ const LIMITS = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
  * group.
  * @param root the folder in which /proc and /sys are
  */
-export function usableMemory(root = '/', machine = totalmem()): number {
-  const lines = (readIfThere(join(root, 'proc/self/cgroup')) ?? '').split('\n')
+export function readUsableMemoryBytes(root = '/', machine = totalmem()): number {
+  const lines = (readFileIfExists(join(root, 'proc/self/cgroup')) ?? '').split('\n')
   const limits = lines.flatMap((line) => {
     const [, controllers, path] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? []
     if (path === undefined) return []
@@ -31,7 +31,7 @@ function limitsUp(root: string, mount: string, path: string): number[] {
   const names = path.split('/').filter((name) => name !== '' && name !== '..')
   const folders = names.map((_, last) => names.slice(0, last + 1).join('/'))
   return ['', ...folders].flatMap((folder) =>
-    LIMITS.flatMap((file) => limitIn(readIfThere(join(root, 'sys/fs/cgroup', mount, folder, file)))),
+    LIMITS.flatMap((file) => limitIn(readFileIfExists(join(root, 'sys/fs/cgroup', mount, folder, file)))),
   )
 }
 

@@ -1,13 +1,13 @@
 import { join } from 'node:path'
-import { type ServiceName, service, servicesWhere } from './service-catalog.ts'
+import { filterServices, getServiceDeclaration, type ServiceName } from './service-catalog.ts'
 
 /** Where everything of one server or node is: the page's paths, below its root folder ('/' in production). */
-export function pathsUnder(root: string) {
+export function resolvePaths(root: string) {
   const at = (...parts: string[]) => join(root, ...parts)
   return {
     root,
     netqConfig: at('etc/netq/netq.yml'),
-    netqConfigFolder: at('etc/netq/config.d'),
+    netqConfigDir: at('etc/netq/config.d'),
     /** The checks that operators have written. */
     checks: at('etc/netq/checks.d'),
     /** The configuration that this server was given and what it has learned: kept by cts-auth, fsynced. */
@@ -20,18 +20,18 @@ export function pathsUnder(root: string) {
     secretsCopy: at('var/lib/cts/secrets.json'),
     secrets: at('etc/cts/secrets.json'),
     /** What netqd and the console show over TLS: a key and its certificates (server/pki/https-certificate.ts). */
-    door: at('etc/cts/door/door.pem'),
+    httpsCertificate: at('etc/cts/door/door.pem'),
     /** What the services of this server need of the secrets, and no more: they may read it. */
     serviceSecrets: at('etc/cts/run/services.json'),
     /** The log-in of the administrator of this server's Redis and Sentinel: root's, and no other server's. */
-    admin: at('etc/cts/admin.json'),
+    adminPassword: at('etc/cts/admin.json'),
     redisConfig: at('etc/cts/run/redis/redis_6379.conf'),
     sentinelConfig: at('etc/cts/run/redis/snt1.conf'),
     /** What Redis and Sentinel show who connects over TLS (server/pki/redis-certificate.ts). */
     storeKey: at('etc/cts/run/redis/tls.key'),
     storeCertificate: at('etc/cts/run/redis/tls.crt'),
     /** The certificates of the servers that they believe where they speak TLS with each other. */
-    storeAuthorities: at('etc/cts/run/redis/servers.crt'),
+    peerCaBundle: at('etc/cts/run/redis/servers.crt'),
     /**
      * Where each is administered: folders of the user that they run as, which only that one and root may
      * enter.
@@ -45,18 +45,18 @@ export function pathsUnder(root: string) {
      * it is one.
      */
     backup: at('var/log/backup'),
-    earlierBackups: at('var/backup'),
+    olderBackups: at('var/backup'),
     historyBackups: at('var/backup/history'),
     backupLog: at('var/log/cts/cts-backup.log'),
-    scratch: at('var/lib/cts/scratch'),
+    backupTempDir: at('var/lib/cts/scratch'),
     /** The same for a restore, which root makes. */
-    restoring: at('var/lib/cts/restoring'),
+    restoreTempDir: at('var/lib/cts/restoring'),
     /** Where cts-support puts its archives. */
     support: at('var/support'),
     ctsLogs: at('var/log/cts'),
     /** Of each service what its process says. */
     logs: Object.fromEntries(
-      servicesWhere(() => true).map((name) => [name, at(service(name).log)]),
+      filterServices(() => true).map((name) => [name, at(getServiceDeclaration(name).log)]),
     ) as Readonly<Record<ServiceName, string>>,
     /** The page's log of the notifier: a line a notification. */
     notifierLog: at('var/log/netq-notifier.log'),
@@ -107,4 +107,4 @@ export function pathsUnder(root: string) {
   }
 }
 
-export type Paths = ReturnType<typeof pathsUnder>
+export type Paths = ReturnType<typeof resolvePaths>

@@ -9,9 +9,9 @@ interface ServiceDeclaration {
   /** Where its log is, below the root folder. */
   readonly log: string
   /** It writes that file itself; of the others systemd takes what they say, and rsyslog writes it. */
-  readonly logsItself?: true
+  readonly writesOwnLog?: true
   /** cts-auth starts it, and starts it again; the others run by themselves. */
-  readonly keptByCtsAuth?: true
+  readonly supervisedByCtsAuth?: true
   /** What it is run with where it is no program of src/cmd: files are named as in paths.ts. */
   readonly command?: readonly (
     | string
@@ -20,25 +20,25 @@ interface ServiceDeclaration {
   /** A telemetry server can be without it. */
   readonly optional?: true
   /** `netq-appliance` neither starts nor stops it, as the page has it. */
-  readonly apart?: true
+  readonly standalone?: true
 }
 
 /** All of them, each after those that it works with: the order of starting. */
-export const services = {
+export const SERVICE_CATALOG = {
   redis: {
     package: 'netq-ts',
     unit: 'netq-redis',
     log: 'var/log/cts/cts-redis.log',
-    logsItself: true,
-    keptByCtsAuth: true,
+    writesOwnLog: true,
+    supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'redisConfig' }],
   },
   sentinel: {
     package: 'netq-ts',
     unit: 'netq-sentinel',
     log: 'var/log/cts/cts-sentinel.log',
-    logsItself: true,
-    keptByCtsAuth: true,
+    writesOwnLog: true,
+    supervisedByCtsAuth: true,
     command: ['redis-server', { file: 'sentinelConfig' }, '--sentinel'],
   },
   'cts-auth': { package: 'netq-ts', unit: 'cts-auth', log: 'var/log/cts/cts-auth.log' },
@@ -77,36 +77,36 @@ export const services = {
     unit: 'netq-gui',
     log: 'var/log/cts/netq-gui.log',
     optional: true,
-    apart: true,
+    standalone: true,
   },
   'netq-agent': { package: 'netq-agent', unit: 'netq-agent', log: 'var/log/netq-agent.log' },
 } as const satisfies Record<string, ServiceDeclaration>
 
-export type ServiceName = keyof typeof services
+export type ServiceName = keyof typeof SERVICE_CATALOG
 
 /** What there is to know of one of them. */
-export const service = (name: ServiceName): ServiceDeclaration => services[name]
+export const getServiceDeclaration = (name: ServiceName): ServiceDeclaration => SERVICE_CATALOG[name]
 
 /** The names of those of which this is so, in the order of starting. */
-export function servicesWhere(fits: (declared: ServiceDeclaration) => boolean): ServiceName[] {
-  return (Object.keys(services) as ServiceName[]).filter((name) => fits(service(name)))
+export function filterServices(fits: (declared: ServiceDeclaration) => boolean): ServiceName[] {
+  return (Object.keys(SERVICE_CATALOG) as ServiceName[]).filter((name) => fits(getServiceDeclaration(name)))
 }
 
 /**
  * Those of a telemetry server in the order of stopping: who starts others again first, who works with another
  * before that one.
  */
-export function serverServicesToStop(): ServiceName[] {
+export function listServicesInStopOrder(): ServiceName[] {
   const [kept, optional] = [
-    servicesWhere(({ keptByCtsAuth }) => keptByCtsAuth === true),
-    servicesWhere((declared) => declared.optional === true),
+    filterServices(({ supervisedByCtsAuth }) => supervisedByCtsAuth === true),
+    filterServices((declared) => declared.optional === true),
   ]
-  const rest = servicesWhere((declared) => !declared.keptByCtsAuth && !declared.optional)
+  const rest = filterServices((declared) => !declared.supervisedByCtsAuth && !declared.optional)
   return [...rest.filter((name) => name !== 'netq-agent'), ...optional.reverse(), ...kept.reverse()]
 }
 
 /** Starting and stopping the processes of one server or node. Only this knows how they are run. */
-export interface Services {
+export interface ServiceSupervisor {
   /** Starts it unless it runs. Rejects with a sentence if it cannot be started at all. */
   start(name: ServiceName): Promise<void>
   /**

@@ -1,4 +1,4 @@
-import { readIfFile } from './files.ts'
+import { readIfRegularFile } from './files.ts'
 import type { Paths } from './paths.ts'
 import type { ServiceName } from './service-catalog.ts'
 import { requireSupportedVersion, type StorageFormat } from './storage-format.ts'
@@ -40,7 +40,7 @@ export function requireSupportedFiles(paths: Paths, daemon: keyof typeof FILES_B
     const path = paths[key as FileKey]
     let text: string | undefined
     try {
-      text = readIfFile(path)
+      text = readIfRegularFile(path)
     } catch {
       // The file's own reader decides what an I/O error means.
     }
@@ -52,7 +52,7 @@ export function requireSupportedFiles(paths: Paths, daemon: keyof typeof FILES_B
 export function readVersionedFile(
   format: StorageFormat,
   path: string,
-  read: (path: string) => string | undefined = readIfFile,
+  read: (path: string) => string | undefined = readIfRegularFile,
 ): string | undefined {
   const text = read(path)
   requireSupportedText(format, path, text)

@@ -1,5 +1,5 @@
 import type { Log } from '../platform/log.ts'
-import { sentenceOf } from '../platform/log.ts'
+import { errorMessage } from '../platform/log.ts'
 import { pluralize } from '../text/format/plural.ts'
 import type { Database, Range } from './influx/store.ts'
 
@@ -103,7 +103,7 @@ export class Filler {
           `${server} gave ${pluralize(points, 'sample')} of before ${new Date(gap).toISOString()}`,
         )
       } catch (error) {
-        failures.push(`${server}: ${sentenceOf(error)}`)
+        failures.push(`${server}: ${errorMessage(error)}`)
       }
     }
     if (failures.length > 0)

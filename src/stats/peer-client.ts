@@ -1,8 +1,8 @@
 import { z } from 'zod'
 import { Declined, refusals } from '../model/messages/errors.ts'
 import { timeOfEntry } from '../model/protocol/entry-id.ts'
-import { otherServers } from '../platform/net/peer-addresses.ts'
-import { ask } from '../platform/net/rpc-client.ts'
+import { fetchPeerAddresses } from '../platform/net/peer-addresses.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Holding, Others } from './backfill.ts'
 import type { Database, Range } from './influx/store.ts'
 
@@ -44,9 +44,12 @@ export async function statisticsFor(database: Database, { what, from, to }: Ques
  */
 export function othersBy(ctsAuthSocket: string): Others {
   const question = <T>(server: string, body: Question, as: z.ZodType<T>) =>
-    ask(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, ANSWER_MS, { bytes: SAMPLES_BYTES, as })
+    callDaemon(ctsAuthSocket, '/v1/stats/ask', { server, ...body }, ANSWER_MS, {
+      maxBytes: SAMPLES_BYTES,
+      schema: as,
+    })
   return {
-    servers: () => otherServers(ctsAuthSocket),
+    servers: () => fetchPeerAddresses(ctsAuthSocket),
     holding: (server, range) => question(server, { what: 'holding', ...range }, answers.holding),
     points: async (server, range) =>
       (await question(server, { what: 'points', ...range }, answers.points)).points,

@@ -1,4 +1,4 @@
-import { serviceSecrets } from '../config/secrets.ts'
+import { requireServiceSecrets } from '../config/secrets.ts'
 import type { RawEntry } from '../model/protocol/batch.ts'
 import type { Paths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
@@ -23,7 +23,7 @@ export class StatsStream {
   private readonly portion = new AdaptivePageSize(ENTRIES_AT_ONCE)
 
   constructor(paths: Paths) {
-    this.own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.own = createReaderConnection({ paths, secrets: () => requireServiceSecrets(paths), commandMs: 5000 })
   }
 
   /** Some of the entries after `id`. Rejects with a sentence if Redis does not answer. */

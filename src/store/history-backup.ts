@@ -7,7 +7,7 @@ import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { parsed } from '../model/protocol/primitives.ts'
-import { namesIn, openTheirs } from '../platform/files.ts'
+import { listDirectory, openUntrustedFile } from '../platform/files.ts'
 import { requireSupportedVersion } from '../platform/storage-format.ts'
 
 const MAX_MANIFEST_BYTES = 4 * 2 ** 20
@@ -58,7 +58,7 @@ export const formatChainName = ({
 
 /** Lists the chains below `root`, newest first. */
 export function listBackupChains(root: string): HistoryBackupChain[] {
-  return namesIn(root)
+  return listDirectory(root)
     .flatMap((name) => {
       const [, store, databaseId = '', started] = CHAIN_NAME.exec(name) ?? []
       if (store === undefined) return []
@@ -69,7 +69,7 @@ export function listBackupChains(root: string): HistoryBackupChain[] {
 
 /** Lists the file names of a chain's manifests, newest first. A chain without one was never completed. */
 export const listManifests = ({ directory }: HistoryBackupChain): string[] =>
-  namesIn(directory)
+  listDirectory(directory)
     .filter((name) => MANIFEST_NAME.test(name))
     .sort()
     .reverse()
@@ -130,7 +130,7 @@ export const formatStagedFileName = (job: string, part: number): string =>
 
 /** Lists staged files in the order in which they are applied. */
 export function listStagedFiles(directory: string): { path: string; job: string; restoreId: string }[] {
-  return namesIn(directory)
+  return listDirectory(directory)
     .sort()
     .flatMap((name) => {
       const [, job, restoreId = ''] = /^restore_((.+)_\d+)\.\d{6}$/.exec(name) ?? []
@@ -140,13 +140,13 @@ export function listStagedFiles(directory: string): { path: string; job: string;
 
 /** Whether netq-history has yet to finish with the files of a restore: of this one, or of any. */
 export const isImportPending = (directory: string, restoreId = ''): boolean =>
-  namesIn(directory).some((name) => name.startsWith(`restore_${restoreId}`))
+  listDirectory(directory).some((name) => name.startsWith(`restore_${restoreId}`))
 
 /** cts-auth reads as root from a directory that the service user owns, so links are not followed. */
 function withFile<T>(path: string, read: (file: number) => T): T {
   let file: number
   try {
-    file = openTheirs(path, true)
+    file = openUntrustedFile(path, true)
   } catch (cause) {
     throw new Error(`${path} cannot be opened (${(cause as NodeJS.ErrnoException).code ?? 'not a file'})`, {
       cause,

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { configFiles } from '../config/netq-yml.ts'
-import { parseFile } from '../config/yml-file.ts'
-import { publishFile, readIfThere } from '../platform/files.ts'
+import { listConfigFiles } from '../config/netq-yml.ts'
+import { parseYamlFile } from '../config/yml-file.ts'
+import { publishFile, readFileIfExists } from '../platform/files.ts'
 import { collect, type Piece, type Source } from './collect.ts'
 import { Redactor } from './redact.ts'
 
@@ -16,9 +16,9 @@ import { Redactor } from './redact.ts'
 export async function makeArchive(source: Source, name: string): Promise<string> {
   const { paths } = source
   const redactor = new Redactor(source.secrets)
-  for (const path of configFiles(paths)) {
-    const text = readIfThere(path) ?? ''
-    const parsed = await parseFile(path, text).catch(() => undefined)
+  for (const path of listConfigFiles(paths)) {
+    const text = readFileIfExists(path) ?? ''
+    const parsed = await parseYamlFile(path, text).catch(() => undefined)
     if (parsed) redactor.learnFrom(parsed.value)
     else redactor.learnFromText(text)
   }

@@ -2,13 +2,13 @@ import { execFile } from 'node:child_process'
 import { closeSync, fstatSync, readFileSync, readSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
-import type { Secrets } from '../config/secrets.ts'
-import { makeServices } from '../platform/daemon/supervisor.ts'
-import { namesIn, openTheirs } from '../platform/files.ts'
-import { sentenceOf } from '../platform/log.ts'
-import { ask } from '../platform/net/rpc-client.ts'
+import type { ClusterSecrets } from '../config/secrets.ts'
+import { createSupervisor } from '../platform/daemon/supervisor.ts'
+import { listDirectory, openUntrustedFile } from '../platform/files.ts'
+import { errorMessage } from '../platform/log.ts'
+import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
-import { servicesWhere } from '../platform/service-catalog.ts'
+import { filterServices } from '../platform/service-catalog.ts'
 import { connectAsAdmin } from '../store/client/admin-connection.ts'
 import { SENTINEL_MASTER_NAME } from '../store/client/constants.ts'
 import { connectAsReader } from '../store/client/local-connection.ts'
@@ -28,7 +28,7 @@ export interface Piece {
 export interface Source {
   readonly paths: Paths
   readonly address: string | undefined
-  readonly secrets: Secrets | undefined
+  readonly secrets: ClusterSecrets | undefined
 }
 
 /**
@@ -48,7 +48,7 @@ export async function collect(source: Source): Promise<Piece[]> {
     piece('services.txt', () => stateOf(paths)),
     piece('versions.txt', versions),
     piece('files.txt', () =>
-      run('ls', '-lR', ...[paths.redisData, paths.archive, paths.backup, paths.earlierBackups]),
+      run('ls', '-lR', ...[paths.redisData, paths.archive, paths.backup, paths.olderBackups]),
     ),
     piece('disk.txt', () =>
       run('df', '-h', '-i', paths.root).then(async (inodes) => (await run('df', '-h')) + inodes),
@@ -65,7 +65,7 @@ export async function collect(source: Source): Promise<Piece[]> {
 /** What the daemons, Redis and the Sentinel say. */
 function asked(source: Source): Promise<Piece>[] {
   const cts = (path: string, body: object = {}) =>
-    ask<unknown>(source.paths.ctsAuthSocket, path, body, ANSWER_MS).then(json)
+    callDaemon<unknown>(source.paths.ctsAuthSocket, path, body, ANSWER_MS).then(json)
   const redis = (...words: string[]) => askRedis(asReader(source), words)
   const sentinel = (...words: string[]) =>
     askRedis(connectAsAdmin(source, 'sentinel', { commandMs: ANSWER_MS }), words)
@@ -76,7 +76,7 @@ function asked(source: Source): Promise<Piece>[] {
     piece('cluster/view.json', () => cts('/v1/view')),
     piece('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
     piece('past.json', () =>
-      ask<unknown>(source.paths.historySocket, '/v1/past/figures', {}, ANSWER_MS).then(json),
+      callDaemon<unknown>(source.paths.historySocket, '/v1/past/figures', {}, ANSWER_MS).then(json),
     ),
     piece('redis/info.txt', () => redis('INFO', 'everything')),
     piece('redis/role.txt', () => redis('ROLE')),
@@ -105,7 +105,7 @@ async function piece(path: string, text: () => string | Promise<string>): Promis
   try {
     return { path, text: await text() }
   } catch (error) {
-    return { path, text: `It could not be had: ${sentenceOf(error)}\n` }
+    return { path, text: `It could not be had: ${errorMessage(error)}\n` }
   }
 }
 
@@ -114,8 +114,8 @@ async function piece(path: string, text: () => string | Promise<string>): Promis
  * out.
  */
 function configurationOf(paths: Paths): string[] {
-  const more = [paths.netqConfigFolder, paths.checks].flatMap((folder) =>
-    namesIn(folder).map((name) => join(folder, name)),
+  const more = [paths.netqConfigDir, paths.checks].flatMap((folder) =>
+    listDirectory(folder).map((name) => join(folder, name)),
   )
   return [
     paths.netqConfig,
@@ -132,7 +132,7 @@ function logsOf(paths: Paths): string[] {
   // The one before, too: a rotation may have been a minute ago.
   const wanted = /^(cts|netq)[\w-]*\.log(\.1)?$/
   return folders.flatMap((folder) =>
-    namesIn(folder)
+    listDirectory(folder)
       .filter((name) => wanted.test(name))
       .map((name) => join(folder, name)),
   )
@@ -140,7 +140,7 @@ function logsOf(paths: Paths): string[] {
 
 /** Of a file in a folder of the services' user, of which an archive must not have what only root may read. */
 function endOf(path: string): string {
-  const file = openTheirs(path)
+  const file = openUntrustedFile(path)
   try {
     const { size } = fstatSync(file)
     const from = Math.max(0, size - LOG_BYTES)
@@ -156,8 +156,8 @@ function endOf(path: string): string {
 }
 
 async function stateOf(paths: Paths): Promise<string> {
-  const made = makeServices(paths)
-  const lines = servicesWhere(() => true).map(async (name) => {
+  const made = createSupervisor(paths)
+  const lines = filterServices(() => true).map(async (name) => {
     const running = await made.running(name).catch(() => undefined)
     return `${name.padEnd(18)}${running ? `runs, pid ${running.pid}` : 'does not run'}\n`
   })
@@ -168,7 +168,7 @@ async function versions(): Promise<string> {
   const programs = ['redis-server --version', 'influxd version', 'uname -a', 'cat /etc/os-release']
   const said = programs.map((line) => {
     const [command = '', ...args] = line.split(' ')
-    return run(command, ...args).catch((error: unknown) => `${line}: ${sentenceOf(error)}\n`)
+    return run(command, ...args).catch((error: unknown) => `${line}: ${errorMessage(error)}\n`)
   })
   return `netq ${VERSION}\nnode ${process.version}\n${(await Promise.all(said)).join('')}`
 }

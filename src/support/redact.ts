@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Secrets } from '../config/secrets.ts'
+import type { ClusterSecrets } from '../config/secrets.ts'
 
 /** What is put in the place of a secret. */
 const HIDDEN = '<hidden>'
@@ -30,7 +30,7 @@ const PATTERNS: readonly (readonly [RegExp, string])[] = [
 export class Redactor {
   private readonly known = new Set<string>()
 
-  constructor(secrets: Secrets | undefined) {
+  constructor(secrets: ClusterSecrets | undefined) {
     for (const secret of Object.values(secrets ?? {}) as string[]) {
       this.learn(secret)
       this.learn(createHash('sha256').update(secret).digest('hex'))

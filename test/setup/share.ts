@@ -1,5 +1,5 @@
 import { existsSync, writeFileSync } from 'node:fs'
-import { library } from '../../src/platform/native/ffi.ts'
+import { loadLibrary } from '../../src/platform/native/ffi.ts'
 
 /**
  * Gives each of vitest's processes a share of the processor of its own. Linux shares it out among sessions
@@ -12,7 +12,7 @@ const GROUP = '/proc/self/autogroup'
 const NICE = '-5'
 
 // It fails from the second file of a process on: that leads a session already.
-const isNew = existsSync(GROUP) && (await library('libc.so.6')).func('int setsid()')() > 0
+const isNew = existsSync(GROUP) && (await loadLibrary('libc.so.6')).func('int setsid()')() > 0
 try {
   if (isNew) writeFileSync(GROUP, NICE)
 } catch {

@@ -6,7 +6,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { type SyntheticAgent, syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { each, removeFolder } from '../../lab/util/cleanup.ts'
 import { History } from '../../lab/verify/recorder.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { freshAddresses } from './addresses.ts'
 import { until } from './until.ts'
 
@@ -156,7 +156,7 @@ export class TestCluster extends LabCluster {
 
   /** What the agent writes down of itself. */
   private statusOf(host: string): string {
-    return `${host}: ${readFileSync(pathsUnder(join(this.folder, 'agents', host)).agentStatus, 'utf8')}`
+    return `${host}: ${readFileSync(resolvePaths(join(this.folder, 'agents', host)).agentStatus, 'utf8')}`
   }
 
   /**

@@ -49,11 +49,11 @@ export class Consoles {
       root: join(cluster.folder, 'agents', host),
       servers: cluster.addresses,
       heartbeatMs: 1000,
-      readings: (onRows) => {
+      createSource: (onRows) => {
         const readAll = () => onRows(table, whole)
         return { start: readAll, readAll, stop: async () => {} }
       },
-      watch: cluster.history.watch(host),
+      observer: cluster.history.watch(host),
     })
     agent.start()
     onTestFinished(() => agent.stop())

@@ -9,7 +9,7 @@ import { Agent } from '../../src/agent/agent.ts'
 import { stateAt } from '../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../src/history/storage/history-db.ts'
 import type { Log } from '../../src/platform/log.ts'
-import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import type { StorageFormat } from '../../src/platform/storage-format.ts'
 import { BEGIN_MS, CHANGES, END_MS, GAP, replayLinks } from './history-scenario.ts'
 
@@ -19,7 +19,7 @@ export const FIXTURES = join(import.meta.dirname, '../fixtures/formats')
 export function createRoot(): Paths {
   const root = mkdtempSync(join(tmpdir(), 'formats-'))
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
-  return pathsUnder(root)
+  return resolvePaths(root)
 }
 
 export function createLog(): Log & { readonly lines: string[] } {
@@ -65,9 +65,9 @@ export async function restartAgent(
     servers,
     port,
     log,
-    readings,
+    createSource: readings,
     host: 'leaf01',
-    machine: 'machine-1',
+    machineId: 'machine-1',
     heartbeatMs: 1000,
   })
   agent.start()

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { influxConfig } from '../../src/stats/influx/config.ts'
 import { ensurePassword, type InfluxPlace, influxOf } from '../../src/stats/influx/credentials.ts'
 import { Database } from '../../src/stats/influx/store.ts'
@@ -20,7 +20,7 @@ export function needsInflux(): void {
 
 /** A real InfluxDB of its own, configured as a telemetry server's. */
 export class TestInflux {
-  readonly paths = pathsUnder(mkdtempSync(join(tmpdir(), 'in-')))
+  readonly paths = resolvePaths(mkdtempSync(join(tmpdir(), 'in-')))
   readonly address: string
   readonly place: InfluxPlace = influxOf(this.paths)
   private child: ChildProcess | undefined

@@ -8,7 +8,7 @@ import { LabServer } from '../../lab/cluster/server.ts'
 import { syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
 import { PlainWriter } from '../../lab/faults/testbed/naive-writer.ts'
 import { History } from '../../lab/verify/recorder.ts'
-import { sentenceOf } from '../../src/platform/log.ts'
+import { errorMessage } from '../../src/platform/log.ts'
 import type { LoadCalls, Made } from './load.ts'
 
 const made = JSON.parse(process.argv[2]!) as Made
@@ -51,7 +51,7 @@ process.on('message', async ({ id, call, args }: { id: number; call: keyof LoadC
     const value = await (calls[call] as (...args: never[]) => unknown)(...args)
     process.send!({ id, value })
   } catch (error) {
-    process.send!({ id, error: sentenceOf(error) })
+    process.send!({ id, error: errorMessage(error) })
   }
 })
 // The channel closes when the test is done with it, or has died.

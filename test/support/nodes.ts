@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { Agent, type Readings } from '../../src/agent/agent.ts'
-import { makeLog } from '../../src/platform/log.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { Agent, type RowSource } from '../../src/agent/agent.ts'
+import { createLog } from '../../src/platform/log.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { tableNamed } from '../../src/tables/index.ts'
 import type { TestCluster } from './cluster.ts'
@@ -11,7 +11,7 @@ import { until } from './until.ts'
 const table = tableNamed('link')!
 
 /** A made-up node under the real agent: its interfaces go up and down when the test says so. */
-export class Node implements Readings {
+export class Node implements RowSource {
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
   private readonly states: string[]
 
@@ -53,13 +53,13 @@ export class Nodes {
       const root = join(cluster.folder, 'agents', host)
       mkdirSync(root, { recursive: true })
       const agent = new Agent({
-        paths: pathsUnder(root),
+        paths: resolvePaths(root),
         host,
         servers: cluster.addresses.slice(0, 3),
         port: 6379,
         heartbeatMs: 1000,
-        log: makeLog(host, 'error'),
-        readings: (onRows) => {
+        log: createLog(host, 'error'),
+        createSource: (onRows) => {
           const node = new Node(interfaces, onRows)
           made.nodes.push(node)
           return node

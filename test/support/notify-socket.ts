@@ -1,4 +1,4 @@
-import { koffi, library } from '../../src/platform/native/ffi.ts'
+import { loadKoffi, loadLibrary } from '../../src/platform/native/ffi.ts'
 
 /** From the kernel's headers, x86-64 and arm64: a unix datagram socket that does not wait. */
 const AF_UNIX = 1
@@ -15,7 +15,12 @@ export class NotifySocket {
   /** Every line so far, in order. */
   readonly lines: string[] = []
 
-  private constructor(path: string, fd: number, c: Awaited<ReturnType<typeof library>>, errno: () => number) {
+  private constructor(
+    path: string,
+    fd: number,
+    c: Awaited<ReturnType<typeof loadLibrary>>,
+    errno: () => number,
+  ) {
     this.path = path
     this.fd = fd
     this.recv = c.func('int recv(int fd, void *buffer, size_t length, int flags)')
@@ -24,8 +29,8 @@ export class NotifySocket {
   }
 
   static async at(path: string): Promise<NotifySocket> {
-    const c = await library('libc.so.6')
-    const ffi = await koffi()
+    const c = await loadLibrary('libc.so.6')
+    const ffi = await loadKoffi()
     const fd = c.func('int socket(int domain, int type, int protocol)')(AF_UNIX, SOCK_DGRAM_NONBLOCK, 0)
     const address = Buffer.alloc(110)
     address.writeUInt16LE(AF_UNIX)

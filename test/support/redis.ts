@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { endChild } from '../../lab/util/child.ts'
-import { secretsFrom } from '../../src/config/secrets.ts'
+import { deriveSecrets } from '../../src/config/secrets.ts'
 import { NotifierStore } from '../../src/notifier/store/store.ts'
-import { type Paths, pathsUnder } from '../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../src/server/pki/redis-certificate.ts'
 import { networkRights } from '../../src/server/redis/acl.ts'
@@ -25,12 +25,12 @@ import { until } from './until.ts'
 export async function startStore() {
   const root = mkdtempSync(join(tmpdir(), 'st-'))
   const paths = {
-    ...pathsUnder(root),
+    ...resolvePaths(root),
     redisData: root,
-    logs: { ...pathsUnder(root).logs, redis: join(root, 'redis.log') },
+    logs: { ...resolvePaths(root).logs, redis: join(root, 'redis.log') },
     redisSocket: join(root, 'redis.sock'),
   }
-  const secrets = secretsFrom('ab'.repeat(32))
+  const secrets = deriveSecrets('ab'.repeat(32))
   const [address] = freshAddresses()
   ensureStoreCertificate(paths, loadIdentity(paths))
   const config = join(root, 'redis.conf')

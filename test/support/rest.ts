@@ -8,7 +8,7 @@ import type { HttpsServer } from '../../src/http/https-server.ts'
 import type { HttpReply } from '../../src/http/reply.ts'
 import { ResponseBudget } from '../../src/http/response-budget.ts'
 import { SHOW_PORT, type ShowRequest } from '../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { type RestParts, restListener } from '../../src/query/rest/handler.ts'
 import { networkDoor } from '../../src/query/service/https-server.ts'
 import { showListener } from '../../src/query/service/rpc-handler.ts'
@@ -77,7 +77,7 @@ export class TestDoor {
     const [address] = freshAddresses()
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
-    const paths = pathsUnder(this.folder)
+    const paths = resolvePaths(this.folder)
     ensureDoorCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }

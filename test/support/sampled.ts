@@ -1,8 +1,8 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { Agent } from '../../src/agent/agent.ts'
-import { makeLog } from '../../src/platform/log.ts'
-import { pathsUnder } from '../../src/platform/paths.ts'
+import { createLog } from '../../src/platform/log.ts'
+import { resolvePaths } from '../../src/platform/paths.ts'
 import { pointsOf } from '../../src/stats/influx/line-protocol.ts'
 
 /** Agents of made-up hosts that sample made-up counters, and what InfluxDB has to hold of it. */
@@ -49,13 +49,13 @@ export class SampledHosts {
     this.marks.set(host, mark)
     let bytes = 2 ** 53
     return new Agent({
-      paths: pathsUnder(root),
+      paths: resolvePaths(root),
       host,
       servers,
       port: 6379,
       heartbeatMs: 1000,
-      log: makeLog(host, 'error'),
-      readings: () => ({ start() {}, readAll() {}, async stop() {} }),
+      log: createLog(host, 'error'),
+      createSource: () => ({ start() {}, readAll() {}, async stop() {} }),
       sample: {
         everyMs,
         lines: () => {
@@ -66,7 +66,7 @@ export class SampledHosts {
           )
         },
       },
-      watch: {
+      observer: {
         spooled: ({ seq, time, payload }) => {
           mark.spooled = seq
           const lines = payload.replaceAll('A\tinterface-stats\t', '')

@@ -1,5 +1,5 @@
-import { readIfFile } from '../../../src/platform/files.ts'
-import { ask } from '../../../src/platform/net/rpc-client.ts'
+import { readIfRegularFile } from '../../../src/platform/files.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import type { LabServer } from '../../cluster/server.ts'
 
 /** How long a daemon may take to answer, in milliseconds; a frozen one does not answer at all. */
@@ -15,7 +15,7 @@ interface Shown {
 
 /** What `netq config ts show server json` says on a server. Rejects with a sentence if it says nothing. */
 async function shownOn({ paths }: LabServer): Promise<Shown[]> {
-  const { servers } = await ask<{ servers: Shown[] }>(
+  const { servers } = await callDaemon<{ servers: Shown[] }>(
     paths.ctsAuthSocket,
     '/v1/servers/show',
     { json: true },
@@ -26,7 +26,7 @@ async function shownOn({ paths }: LabServer): Promise<Shown[]> {
 
 /** The servers in order that a server has, as `netq config ts show server config json` says. */
 async function listOf({ paths, address }: LabServer): Promise<string[]> {
-  const { servers } = await ask<{ servers: { server: string; configured: string[] }[] }>(
+  const { servers } = await callDaemon<{ servers: { server: string; configured: string[] }[] }>(
     paths.ctsAuthSocket,
     '/v1/servers/config',
     { json: true },
@@ -57,7 +57,7 @@ const GOOD = ['ok', 'tilt']
  */
 export async function agreement(servers: readonly LabServer[]): Promise<Agreement> {
   // Before the lists: a change that is made between the two looks would be neither in these nor asked for.
-  const asking = servers.filter(({ paths }) => /"proposal"/.test(readIfFile(paths.clusterState) ?? ''))
+  const asking = servers.filter(({ paths }) => /"proposal"/.test(readIfRegularFile(paths.clusterState) ?? ''))
   const lists = await Promise.all(servers.map((server) => listOf(server).catch(() => [])))
   const members = lists.find(
     (list) => list.length === 3 && list.every((ip) => lists[indexOf(servers, ip)]?.join() === list.join()),

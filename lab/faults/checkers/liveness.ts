@@ -1,4 +1,4 @@
-import { ask } from '../../../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { type Acknowledgement, monotonic } from '../../verify/agent-journal.ts'
 import type { Field } from '../testbed/testbed.ts'
 
@@ -47,7 +47,7 @@ export class RottenWatch {
   private look(): void {
     const time = monotonic()
     for (const { name, paths } of this.field.own) {
-      ask<{ agents: { hostname: string; status: string }[] }>(
+      callDaemon<{ agents: { hostname: string; status: string }[] }>(
         paths.netqdSocket,
         '/v1/show',
         { question: 'agents', args: { json: true } },

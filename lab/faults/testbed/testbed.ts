@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { sentenceOf } from '../../../src/platform/log.ts'
+import { errorMessage } from '../../../src/platform/log.ts'
 import type { AttackName } from '../../attack/kinds/index.ts'
 import { type Attacker, startAttack } from '../../attack/spawn.ts'
 import { asAdmin } from '../../cluster/admin-connection.ts'
@@ -126,7 +126,7 @@ export class Field {
       'the servers agree',
       async () => {
         found = await agreement(this.servers).catch((error: unknown) => {
-          missing(sentenceOf(error))
+          missing(errorMessage(error))
           throw error
         })
         return true

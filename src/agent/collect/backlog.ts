@@ -63,7 +63,7 @@ export class Backlog {
   }
 
   /** The store has taken something, and so many batches of the spool it has not. */
-  taken(left: number): void {
+  onAcknowledged(left: number): void {
     if (left < FEW_BATCHES) this.release(PORTION)
   }
 

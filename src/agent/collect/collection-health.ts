@@ -28,7 +28,7 @@ interface Known {
  * has been read, and from the first reading that fails until the next that succeeds: what the store has of it
  * is then from before, and may be anything by now.
  */
-export class Readability {
+export class CollectionHealth {
   private readonly started = performance.now()
   private readonly known: ReadonlyMap<string, Known>
   private readonly changed: () => void
@@ -54,12 +54,12 @@ export class Readability {
   }
 
   /** There is no room for so many of its rows now, by what the kernel said since it was read. */
-  leaves(table: Table, left: number): void {
+  recordDropped(table: Table, left: number): void {
     if (setLeft(this.known.get(table.name)!, left)) this.changed()
   }
 
   /** A reading of the table that began then failed; `why` in one sentence. */
-  failed(table: Table, began: number, why: string): void {
+  recordFailure(table: Table, began: number, why: string): void {
     const known = this.known.get(table.name)!
     const before = known.failing
     known.failing = { since: before?.since ?? began, why }
@@ -90,7 +90,7 @@ export class Readability {
         why: failing?.why ?? NOT_YET,
       }
     }
-    return fitting(all)
+    return truncateToFitHeartbeat(all)
   }
 }
 
@@ -102,7 +102,9 @@ function setLeft(known: Known, left: number): boolean {
 }
 
 /** With reasons so short that a heartbeat has room for all. */
-export function fitting(all: Readonly<Record<string, Unreadable>>): Readonly<Record<string, Unreadable>> {
+export function truncateToFitHeartbeat(
+  all: Readonly<Record<string, Unreadable>>,
+): Readonly<Record<string, Unreadable>> {
   for (const length of LENGTHS) {
     const short = Object.fromEntries(
       Object.entries(all).map(([name, one]) => [name, { ...one, why: truncatePrintable(one.why, length) }]),

@@ -2,15 +2,15 @@ import type { Unreadable } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import { newsSocketOf } from '../../tables/core/script.ts'
 import type { Row, Source, Table } from '../../tables/core/table.ts'
-import { Kernel, triggerNames, triggerOf } from '../sources/netlink-monitor.ts'
-import { ProgramNews } from '../sources/process-watch.ts'
-import { DaemonNews } from '../sources/socket-watch.ts'
-import { Readability } from './collection-health.ts'
-import type { Parts } from './incremental-table.ts'
-import { Group } from './poll-group.ts'
-import { programKey } from './source-state.ts'
-import { Succession } from './table-ordering.ts'
-import { Reporter } from './throttled-log.ts'
+import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
+import { ProcessWatch } from '../sources/process-watch.ts'
+import { SocketWatch } from '../sources/socket-watch.ts'
+import { CollectionHealth } from './collection-health.ts'
+import type { RowSink } from './incremental-table.ts'
+import { PollGroup } from './poll-group.ts'
+import { toSourceKey } from './source-state.ts'
+import { TableOrdering } from './table-ordering.ts'
+import { ThrottledLog } from './throttled-log.ts'
 
 export interface CollectorOptions {
   readonly tables: readonly Table[]
@@ -20,18 +20,18 @@ export interface CollectorOptions {
    */
   onRows(table: Table, rows: Row[]): void
   /** Takes the tables that follow what the kernel says; what it throws is treated alike. */
-  readonly parts: Parts
+  readonly parts: RowSink
   /** Told when the tables that cannot be read, or the reasons for it, are others than before. */
-  onReadability?(): void
+  onHealthChange?(): void
   readonly log: Log
   /** Every program is read this often even if nothing seems to have changed; default 15000 ms. */
   readonly periodMs?: number
   /** How long a program may run, default 10000 ms. */
   readonly timeoutMs?: number
   /** How many rows of a table are collected at most, default 100,000. */
-  readonly most?: number
+  readonly maxRows?: number
   /** How much of what it says the kernel keeps until it is fetched, in bytes; default 32 MB. */
-  readonly keptBytes?: number
+  readonly netlinkBufferBytes?: number
 }
 
 /**
@@ -43,62 +43,72 @@ export interface CollectorOptions {
  */
 export class Collector {
   private readonly options: CollectorOptions
-  private readonly readability: Readability
-  private groups: readonly Group[] = []
-  private kernel: Kernel | undefined
-  private daemons: readonly (DaemonNews | ProgramNews)[] = []
+  private readonly readability: CollectionHealth
+  private groups: readonly PollGroup[] = []
+  private kernel: NetlinkMonitor | undefined
+  private daemons: readonly (SocketWatch | ProcessWatch)[] = []
   private clock: NodeJS.Timeout | undefined
 
   constructor(options: CollectorOptions) {
     this.options = options
-    this.readability = new Readability(options.tables, () => options.onReadability?.())
+    this.readability = new CollectionHealth(options.tables, () => options.onHealthChange?.())
   }
 
   /** Throws one sentence if a table names a trigger that does not exist; nothing is then started. */
   start(): void {
-    const { tables, log, onRows, parts, periodMs = 15_000, timeoutMs = 10_000, most = 100_000 } = this.options
+    const {
+      tables,
+      log,
+      onRows,
+      parts,
+      periodMs = 15_000,
+      timeoutMs = 10_000,
+      maxRows = 100_000,
+    } = this.options
     const sources = tables.flatMap((table) => table.sources)
     const triggers = new Set(sources.flatMap((source) => source.triggers))
     for (const name of triggers) {
-      if (!triggerNames.includes(name))
-        throw new Error(`a table names the trigger '${name}', which is not one of ${triggerNames.join(', ')}`)
+      if (!TRIGGER_NAMES.includes(name))
+        throw new Error(
+          `a table names the trigger '${name}', which is not one of ${TRIGGER_NAMES.join(', ')}`,
+        )
     }
-    for (const { lists } of sources) if (lists) triggers.add(triggerOf[lists.kind])
-    const kernel = new Kernel(
+    for (const { lists } of sources) if (lists) triggers.add(TRIGGER_BY_KIND[lists.kind])
+    const kernel = new NetlinkMonitor(
       triggers,
       {
-        said: (names, news) => {
+        onEvents: (names, news) => {
           for (const group of this.groups) group.trigger(names)
-          for (const group of this.groups) group.follow(news)
+          for (const group of this.groups) group.enqueueEvents(news)
         },
-        missed: (names) => {
-          for (const group of this.groups) group.missed(names)
+        onMissed: (names) => {
+          for (const group of this.groups) group.resync(names)
         },
       },
       log,
-      this.options.keptBytes,
+      this.options.netlinkBufferBytes,
     )
-    const succession = new Succession(
+    const succession = new TableOrdering(
       tables,
       () => this.groups,
-      () => kernel.fetch(),
+      () => kernel.drain(),
     )
     const emit = (table: Table, rows: Row[]) => {
-      if (succession.isEarly(table)) return
+      if (succession.shouldDefer(table)) return
       onRows(table, rows)
-      succession.told(table, rows)
+      succession.recordEmitted(table, rows)
     }
     const options = {
-      ...{ timeoutMs, parts, kernel, emit, most, succession },
-      ...{ reporter: new Reporter(log), readability: this.readability },
+      ...{ timeoutMs, parts, kernel, emit, most: maxRows, succession },
+      ...{ reporter: new ThrottledLog(log), readability: this.readability },
     }
     this.kernel = kernel
-    this.groups = groupsOf(tables).map((group) => new Group(group, options))
+    this.groups = groupsOf(tables).map((group) => new PollGroup(group, options))
     this.daemons = this.daemonsOf(sources)
-    for (const daemon of this.daemons) daemon.look()
+    for (const daemon of this.daemons) daemon.ensureStarted()
     this.clock = setInterval(() => {
-      for (const group of this.groups) group.readInTurn()
-      for (const daemon of this.daemons) daemon.look()
+      for (const group of this.groups) group.pollPeriodic()
+      for (const daemon of this.daemons) daemon.ensureStarted()
     }, periodMs)
     // The first reading waits until the kernel is heard, so that nothing falls in between.
     if (triggers.size === 0) this.readAll()
@@ -117,7 +127,7 @@ export class Collector {
 
   /** Reads everything now, or right after the reading that is going on. */
   readAll(): void {
-    for (const group of this.groups) group.readAll()
+    for (const group of this.groups) group.pollAll()
   }
 
   /** Resolves when no program of the collector's runs any more; nothing is given to onRows after the call. */
@@ -129,16 +139,16 @@ export class Collector {
     await Promise.all([...this.daemons, ...groups].map((one) => one.stop()))
   }
 
-  private daemonsOf(sources: readonly Source[]): (DaemonNews | ProgramNews)[] {
+  private daemonsOf(sources: readonly Source[]): (SocketWatch | ProcessWatch)[] {
     const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([newsSocketOf(one), one.watch]))
-    return [...byDaemon.values()].flatMap((its): (DaemonNews | ProgramNews)[] => {
+    return [...byDaemon.values()].flatMap((its): (SocketWatch | ProcessWatch)[] => {
       const [socket, watch] = [newsSocketOf(its[0]!), its[0]!.watch]
       const concerned = new Set(its)
       const said = () => {
-        for (const group of this.groups) group.makeDue((source) => concerned.has(source))
+        for (const group of this.groups) group.markDue((source) => concerned.has(source))
       }
-      if (socket) return [new DaemonNews(socket, said)]
-      return watch ? [new ProgramNews(watch, said)] : []
+      if (socket) return [new SocketWatch(socket, said)]
+      return watch ? [new ProcessWatch(watch, said)] : []
     })
   }
 }
@@ -147,9 +157,9 @@ export class Collector {
 function groupsOf(tables: readonly Table[]): Table[][] {
   let groups: Table[][] = []
   for (const table of tables.filter(({ followed }) => !followed)) {
-    const names = new Set(table.sources.map((source) => programKey(source.argv)))
+    const names = new Set(table.sources.map((source) => toSourceKey(source.argv)))
     const sharing = groups.filter((group) =>
-      group.some((other) => other.sources.some((source) => names.has(programKey(source.argv)))),
+      group.some((other) => other.sources.some((source) => names.has(toSourceKey(source.argv)))),
     )
     groups = [...groups.filter((group) => !sharing.includes(group)), [...sharing.flat(), table]]
   }

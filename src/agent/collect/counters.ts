@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { lineOf } from '../../model/protocol/batch.ts'
 
 /** How often the counters are read, in milliseconds. */
-export const SAMPLE_EVERY_MS = 15_000
+export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
 
 /** Where the counters are in a line of /proc/net/dev, counted from behind the interface's name. */
 const places: readonly (readonly [counter: string, place: number])[] = [
@@ -30,7 +30,7 @@ const NAME = /^[\w.@+-]{1,64}$/
  * is called like a port. Names are needed because the ports of some ASICs are tun devices, and a container's
  * eth0 is one end of a veth pair, whose other end, on the host, is called anything but a port.
  */
-export function isPhysical(name: string, hasDevice: (name: string) => boolean): boolean {
+export function isPhysicalInterface(name: string, hasDevice: (name: string) => boolean): boolean {
   return NAME.test(name) && (PORT.test(name) || hasDevice(name))
 }
 
@@ -38,7 +38,7 @@ export function isPhysical(name: string, hasDevice: (name: string) => boolean): 
  * The lines of a batch (docs/architecture.md) for one reading of /proc/net/dev. Counters are copied digit for
  * digit, as 64 bits are more than a JavaScript number holds; those at 0, which most are, are left out.
  */
-export function sampleLines(procNetDev: string, wanted: (name: string) => boolean): string[] {
+export function toCounterSampleLines(procNetDev: string, wanted: (name: string) => boolean): string[] {
   return procNetDev.split('\n').flatMap((line) => {
     const [, name, rest] = /^\s*([^\s:]+):\s*(.*)$/.exec(line) ?? []
     if (name === undefined || rest === undefined || !wanted(name)) return []
@@ -51,8 +51,8 @@ export function sampleLines(procNetDev: string, wanted: (name: string) => boolea
 }
 
 /** One sample of every physical interface of this node (of this network namespace). */
-export function readSample(): string[] {
-  return sampleLines(readFileSync('/proc/net/dev', 'utf8'), (name) =>
-    isPhysical(name, (one) => existsSync(`/sys/class/net/${one}/device`)),
+export function readCounterSample(): string[] {
+  return toCounterSampleLines(readFileSync('/proc/net/dev', 'utf8'), (name) =>
+    isPhysicalInterface(name, (one) => existsSync(`/sys/class/net/${one}/device`)),
   )
 }

@@ -9,7 +9,7 @@ import { keyOf } from '../../tables/core/table.ts'
  * A reading with the same key twice counts its last row. A row that does not have exactly the declared fields
  * makes a method throw one sentence; what was known of the table is then unchanged.
  */
-export class Differ {
+export class RowDiffer {
   private readonly known = new Map<string, Map<string, string>>()
 
   /** The names of the tables that were read so far. */
@@ -76,7 +76,7 @@ export class Differ {
    * The payloads of what became of some rows of a table that was read; the others are as they were.
    * @param before of which only the keys count
    */
-  some(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
+  diffRows(table: Table, before: readonly Row[], after: readonly Row[]): string[] {
     const known = this.known.get(table.name)
     if (!known) return []
     const now = new Map(after.map((row) => [usableKeyOf(table, row), rowText(table, row)]))

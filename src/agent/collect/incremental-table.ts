@@ -1,14 +1,14 @@
 import { setImmediate as others } from 'node:timers/promises'
 import { ItemStream } from '../../tables/core/json-stream.ts'
 import type { Item, News, ObjectKind, Row, Source, Table } from '../../tables/core/table.ts'
-import type { Outcome, Sink } from '../sources/exec.ts'
+import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
 /** Takes what is known of a followed table in parts, so that nothing else has to wait for all of it. */
-export interface Parts {
+export interface RowSink {
   /** A complete reading of the table: its rows by and by, and their end. */
-  reading(table: Table): { add(rows: readonly Row[]): void; end(): void }
+  beginSnapshot(table: Table): { add(rows: readonly Row[]): void; end(): void }
   /** How some rows were and how they are now; those that are not named are as before. */
-  change(table: Table, before: readonly Row[], after: readonly Row[]): void
+  update(table: Table, before: readonly Row[], after: readonly Row[]): void
 }
 
 /** Names whose rows are made at once, in some 10 ms; then others have their turn. */
@@ -20,9 +20,9 @@ const ROOM_AGAIN = 0.1
 type Listed = Map<string, string>
 
 /** The objects of a followed table, as a program listed them and the kernel changed them since. */
-export class Follower {
+export class IncrementalTable {
   private readonly table: Table
-  private readonly parts: Parts
+  private readonly parts: RowSink
   private readonly most: number
   private readonly lists = new Map<ObjectKind, Listed>()
   /** How many objects there was no room for. */
@@ -30,14 +30,14 @@ export class Follower {
   private rowsOf: ((name: string, items: readonly Item[]) => Row[]) | undefined
 
   /** @param most how many names are kept at most; there is always room for what is the host's own */
-  constructor(table: Table, parts: Parts, most: number) {
+  constructor(table: Table, parts: RowSink, most: number) {
     this.table = table
     this.parts = parts
     this.most = most
   }
 
   /** How many objects are not in the rows, as there was no room for them. */
-  get leftOut(): number {
+  get droppedCount(): number {
     return [...this.left.values()].reduce((sum, n) => sum + n, 0)
   }
 
@@ -45,7 +45,10 @@ export class Follower {
    * Lists the objects of a source again; they stay as they were if that fails.
    * @param run runs its program
    */
-  async list({ argv, lists }: Source, run: (sink: Sink) => Promise<Outcome>): Promise<Outcome> {
+  async dump(
+    { argv, lists }: Source,
+    run: (sink: OutputSink) => Promise<SourceResult>,
+  ): Promise<SourceResult> {
     const { kind, needed } = lists!
     const stream = new ItemStream(argv, needed)
     const before = this.lists.get(kind)
@@ -68,7 +71,7 @@ export class Follower {
       } else if (this.hasRoom(fresh.size, kind, item)) keep(name, JSON.stringify([item]))
       else left++
     }
-    const outcome = await run({ piece: (bytes) => stream.push(bytes).forEach(take), end: () => stream.end() })
+    const outcome = await run({ write: (bytes) => stream.push(bytes).forEach(take), end: () => stream.end() })
     if (outcome.kind === 'failed') return outcome
     for (const [name, texts] of several) keep(name, `[${texts.join()}]`)
     this.lists.set(kind, fresh)
@@ -77,9 +80,9 @@ export class Follower {
   }
 
   /** Gives all rows, made with these outputs of the other sources (in their places). */
-  async tell(outputs: readonly (string | undefined)[], signal: AbortSignal): Promise<void> {
+  async emitSnapshot(outputs: readonly (string | undefined)[], signal: AbortSignal): Promise<void> {
     const rowsOf = this.table.followed!.rowsWith(outputs, [])
-    const reading = this.parts.reading(this.table)
+    const reading = this.parts.beginSnapshot(this.table)
     for (const list of this.lists.values()) {
       let rows: Row[] = []
       let names = 0
@@ -101,7 +104,7 @@ export class Follower {
    * Follows the news, in their order, and gives the rows that are others now.
    * @returns of which kinds the objects must be listed again, as the news do not say how they are
    */
-  follow(news: readonly News[]): ReadonlySet<ObjectKind> {
+  applyEvents(news: readonly News[]): ReadonlySet<ObjectKind> {
     const unclear = new Set<ObjectKind>()
     const { rowsOf } = this
     const before = new Map<string, readonly [ObjectKind, readonly Row[]]>()
@@ -117,7 +120,7 @@ export class Follower {
     }
     const after = [...before].flatMap(([name, [kind]]) => rowsNow(kind, name))
     const rowsBefore = [...before.values()].flatMap(([, rows]) => rows)
-    if (rowsOf) this.parts.change(this.table, rowsBefore, after)
+    if (rowsOf) this.parts.update(this.table, rowsBefore, after)
     return unclear
   }
 
@@ -136,7 +139,7 @@ export class Follower {
     if (!after) return false
     if (after.length > 0) list.set(name, JSON.stringify(after))
     else list.delete(name)
-    return this.leftOut === 0 || this.sizeWith(list.size, kind) > (1 - ROOM_AGAIN) * this.most
+    return this.droppedCount === 0 || this.sizeWith(list.size, kind) > (1 - ROOM_AGAIN) * this.most
   }
 
   private hasRoom(size: number, kind: ObjectKind, item: Item): boolean {

@@ -1,24 +1,24 @@
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { News, Row, Source, Table } from '../../tables/core/table.ts'
-import { run } from '../sources/exec.ts'
-import { read } from '../sources/frr-vty.ts'
-import { type Kernel, triggerOf } from '../sources/netlink-monitor.ts'
-import type { Readability } from './collection-health.ts'
-import { Follower, type Parts } from './incremental-table.ts'
-import { programKey, Reading } from './source-state.ts'
-import type { Reporter } from './throttled-log.ts'
+import { execCommand } from '../sources/exec.ts'
+import { readSource } from '../sources/frr-vty.ts'
+import { type NetlinkMonitor, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
+import type { CollectionHealth } from './collection-health.ts'
+import { IncrementalTable, type RowSink } from './incremental-table.ts'
+import { SourceState, toSourceKey } from './source-state.ts'
+import type { ThrottledLog } from './throttled-log.ts'
 
-export interface GroupOptions {
+export interface PollGroupOptions {
   readonly timeoutMs: number
-  readonly reporter: Reporter
-  readonly readability: Readability
+  readonly log: ThrottledLog
+  readonly health: CollectionHealth
   /** How many rows of a table are collected at most. */
-  readonly most: number
+  readonly maxRows: number
   emit(table: Table, rows: Row[]): void
   /** Takes followed tables. */
-  readonly parts: Parts
-  readonly kernel: Pick<Kernel, 'listening' | 'fetch'>
-  readonly succession: { turnOf(table: Table): Promise<void> }
+  readonly sink: RowSink
+  readonly netlink: Pick<NetlinkMonitor, 'listening' | 'fetch'>
+  readonly ordering: { waitForDependency(table: Table): Promise<void> }
 }
 
 /**
@@ -43,11 +43,11 @@ const MOST_NEWS = 50_000
  * waits only for a reading that goes on, and for one that is due of what rows are made with: a route may name
  * an interface that is new. What was listed already is then said once more, and the last word counts.
  */
-export class Group {
+export class PollGroup {
   readonly tables: readonly Table[]
-  private readonly readings: ReadonlyMap<string, Reading>
-  private readonly options: GroupOptions
-  private readonly follower: Follower | undefined
+  private readonly readings: ReadonlyMap<string, SourceState>
+  private readonly options: PollGroupOptions
+  private readonly follower: IncrementalTable | undefined
   private readonly ending = new AbortController()
   private timer: NodeJS.Timeout | undefined
   private running: Promise<void> | undefined
@@ -57,71 +57,71 @@ export class Group {
   private waiting: News[] = []
   private held: Promise<void> | undefined
 
-  constructor(tables: readonly Table[], options: GroupOptions) {
+  constructor(tables: readonly Table[], options: PollGroupOptions) {
     const sources = tables.flatMap((table) => table.sources)
     const [table] = tables
     this.tables = tables
     this.options = options
-    this.readings = new Map(sources.map((source) => [programKey(source.argv), new Reading(source)]))
-    this.follower = table?.followed && new Follower(table, options.parts, options.most)
+    this.readings = new Map(sources.map((source) => [toSourceKey(source.argv), new SourceState(source)]))
+    this.follower = table?.followed && new IncrementalTable(table, options.sink, options.maxRows)
   }
 
   /** Reads every program soon, absent ones too. */
-  readAll(): void {
+  pollAll(): void {
     this.wanted = 'all'
     this.schedule()
   }
 
   /** Reads the programs whose turn it is. */
-  readInTurn(): void {
+  pollPeriodic(): void {
     this.wanted ??= 'turn'
     this.schedule()
   }
 
   /** Reads the sources that something concerns, when the burst is over. */
-  makeDue(isConcerned: (source: Source) => boolean): void {
-    for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.becomeDue()
+  markDue(isConcerned: (source: Source) => boolean): void {
+    for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.markDue()
     this.schedule()
   }
 
   /** The same for those that one of these triggers concerns. */
   trigger(triggers: ReadonlySet<string>): void {
-    this.makeDue((source) => source.triggers.some((name) => triggers.has(name)))
+    this.markDue((source) => source.triggers.some((name) => triggers.has(name)))
   }
 
   /** Whether something has happened to a table that it was not told for yet. */
-  hasNewsOf(table: Table): boolean {
+  hasPendingChanges(table: Table): boolean {
     return (
       this.tables.includes(table) &&
-      table.sources.some((source) => this.readings.get(programKey(source.argv))!.hasNews)
+      table.sources.some((source) => this.readings.get(toSourceKey(source.argv))!.hasPendingChanges)
     )
   }
 
   /** Reads what hangs on this table, whose changes have been told, once the programs have acted on them. */
-  changed(table: string): void {
+  pollDependents(table: string): void {
     for (const reading of this.readings.values()) {
       const { hangsOn } = reading.source
-      if (hangsOn?.table === table) reading.becomeDue(hangsOn.ms)
+      if (hangsOn?.table === table) reading.markDue(hangsOn.ms)
     }
     this.schedule()
   }
 
   /** The same, where the news of these kinds are not known: their objects are listed again, too. */
-  missed(triggers: ReadonlySet<string>): void {
-    this.makeDue(
+  resync(triggers: ReadonlySet<string>): void {
+    this.markDue(
       ({ triggers: names, lists }) =>
         names.some((name) => triggers.has(name)) ||
-        (lists !== undefined && triggers.has(triggerOf[lists.kind])),
+        (lists !== undefined && triggers.has(TRIGGER_BY_KIND[lists.kind])),
     )
   }
 
   /** What the kernel said of single objects, in its order. */
-  follow(news: readonly News[]): void {
+  enqueueEvents(news: readonly News[]): void {
     if (!this.follower) return
     const kinds = this.tables[0]!.sources.map(({ lists }) => lists?.kind)
     for (const one of news) if (kinds.includes(one.kind)) this.waiting.push(one)
     if (this.waiting.length > MOST_NEWS) {
-      this.missed(new Set(this.waiting.map(({ kind }) => triggerOf[kind])))
+      this.resync(new Set(this.waiting.map(({ kind }) => TRIGGER_BY_KIND[kind])))
       this.waiting = []
     }
     this.followWaiting()
@@ -149,7 +149,7 @@ export class Group {
    * routes, begin together, after the longer rest: each by itself, their table was parsed twice as often,
    * which was half of a processor for 10,000 routes that change (measured).
    */
-  private startOf({ isDue, source }: Reading): number {
+  private startOf({ isDue, source }: SourceState): number {
     if (!isDue) return Number.POSITIVE_INFINITY
     const together = [...this.readings.values()].filter(
       (other) =>
@@ -157,14 +157,14 @@ export class Group {
         other.source.triggers.join() === source.triggers.join() &&
         !other.source.lists === !source.lists,
     )
-    return Math.max(...together.map(({ start }) => start))
+    return Math.max(...together.map(({ earliestStart }) => earliestStart))
   }
 
   private begin(): void {
     const now = performance.now()
     const { wanted } = this
-    const told = this.options.kernel.listening && (this.follower ? 'followed' : 'heard')
-    const isItsTurn = (reading: Reading) => this.turns % reading.oneIn(told) === 0
+    const told = this.options.netlink.isListening && (this.follower ? 'followed' : 'heard')
+    const isItsTurn = (reading: SourceState) => this.turns % reading.cyclesPerPoll(told) === 0
     const chosen = [...this.readings.values()].filter(
       (reading) =>
         wanted === 'all' ||
@@ -184,26 +184,26 @@ export class Group {
       if (before === this.waiting && many > 0 && this.isMadeAnew) this.apply(before.splice(0, many))
       this.running = undefined
       // What was read may be newer than what waits: without the rest, that would be news.
-      if (this.follower) this.options.kernel.fetch()
+      if (this.follower) this.options.netlink.drain()
       this.schedule()
       this.followWaiting()
     })
   }
 
-  private async read(chosen: readonly Reading[], isTriggered: boolean): Promise<void> {
+  private async read(chosen: readonly SourceState[], isTriggered: boolean): Promise<void> {
     const began = performance.now()
-    const took = new Map<Reading, number>()
-    const run = async (reading: Reading) => {
+    const took = new Map<SourceState, number>()
+    const run = async (reading: SourceState) => {
       const outcome = await this.run(reading)
       took.set(reading, performance.now() - began)
-      if (!this.ending.signal.aborted) reading.note(outcome, this.options.reporter)
+      if (!this.ending.signal.aborted) reading.recordResult(outcome, this.options.log)
     }
     const runs = new Map(chosen.map((reading) => [reading, run(reading)]))
     const tell = async (table: Table) => {
-      const readings = table.sources.map((source) => this.readings.get(programKey(source.argv))!)
+      const readings = table.sources.map((source) => this.readings.get(toSourceKey(source.argv))!)
       const ran = readings.filter((reading) => runs.has(reading))
       await Promise.all(ran.map((reading) => runs.get(reading)))
-      if (this.follower) await this.options.succession.turnOf(table)
+      if (this.follower) await this.options.ordering.waitForDependency(table)
       if (ran.length === 0 || this.ending.signal.aborted) return
       const parsing = performance.now()
       await this.parse(table, readings, began)
@@ -216,33 +216,33 @@ export class Group {
     this.forgetTexts()
   }
 
-  private run({ source }: Reading) {
+  private run({ source }: SourceState) {
     const { timeoutMs } = this.options
     const { signal } = this.ending
-    if (!this.follower || !source.lists) return read(source.argv, timeoutMs, signal)
-    return this.follower.list(source, (sink) => run(source.argv, timeoutMs, signal, sink))
+    if (!this.follower || !source.lists) return readSource(source.argv, timeoutMs, signal)
+    return this.follower.dump(source, (sink) => execCommand(source.argv, timeoutMs, signal, sink))
   }
 
   /** @param began when this reading did */
-  private async parse(table: Table, readings: readonly Reading[], began: number): Promise<void> {
-    const { emit, readability, most } = this.options
+  private async parse(table: Table, readings: readonly SourceState[], began: number): Promise<void> {
+    const { emit, health, maxRows } = this.options
     const problem = readings.find((reading) => reading.problem !== undefined)?.problem
     if (problem !== undefined) {
-      readability.failed(table, began, problem)
+      health.recordFailure(table, began, problem)
       return
     }
     if (readings.some((reading) => reading.state === 'unread')) return
     try {
       const texts = readings.map((reading) => reading.text)
       if (this.follower) {
-        await this.follower.tell(texts, this.ending.signal)
-        readability.read(table, began, this.follower.leftOut)
+        await this.follower.emitSnapshot(texts, this.ending.signal)
+        health.read(table, began, this.follower.droppedCount)
         return
       }
       const absent = readings.every((reading) => reading.state === 'absent')
       const rows = absent ? [] : table.parse(texts)
-      emit(table, rows.slice(0, most))
-      readability.read(table, began, Math.max(0, rows.length - most))
+      emit(table, rows.slice(0, maxRows))
+      health.read(table, began, Math.max(0, rows.length - maxRows))
     } catch (error) {
       this.failed(table, began, error)
     }
@@ -251,8 +251,8 @@ export class Group {
   private failed(table: Table, began: number, error: unknown): void {
     // What was given of a followed table is not known any more: it is read again at the next period.
     if (this.follower) for (const reading of this.readings.values()) reading.state = 'unread'
-    this.options.reporter.warn(`table ${table.name} keeps its last rows: ${sentenceOf(error)}`)
-    this.options.readability.failed(table, began, sentenceOf(error))
+    this.options.log.warn(`table ${table.name} keeps its last rows: ${errorMessage(error)}`)
+    this.options.health.recordFailure(table, began, errorMessage(error))
   }
 
   /** Whether a reading is due of what the rows of a followed table are made with. */
@@ -264,7 +264,7 @@ export class Group {
     if (this.waiting.length === 0 || this.isMadeAnew) return
     if (this.running || this.ending.signal.aborted) return
     if (!hasWaited)
-      this.held ??= this.options.succession.turnOf(this.tables[0]!).then(() => {
+      this.held ??= this.options.ordering.waitForDependency(this.tables[0]!).then(() => {
         this.held = undefined
         this.followWaiting(true)
       })
@@ -275,9 +275,9 @@ export class Group {
     const [table, follower] = [this.tables[0]!, this.follower!]
     if (this.ending.signal.aborted) return
     try {
-      const unclear = follower.follow(news)
-      this.options.readability.leaves(table, follower.leftOut)
-      if (unclear.size > 0) this.missed(new Set([...unclear].map((kind) => triggerOf[kind])))
+      const unclear = follower.applyEvents(news)
+      this.options.health.recordDropped(table, follower.droppedCount)
+      if (unclear.size > 0) this.resync(new Set([...unclear].map((kind) => TRIGGER_BY_KIND[kind])))
     } catch (error) {
       this.failed(table, performance.now(), error)
     }
@@ -291,7 +291,7 @@ export class Group {
     const shared = new Set(
       this.tables
         .filter((table) => table.sources.length > 1)
-        .flatMap((table) => table.sources.map((source) => programKey(source.argv))),
+        .flatMap((table) => table.sources.map((source) => toSourceKey(source.argv))),
     )
     for (const [name, reading] of this.readings) if (!shared.has(name)) reading.text = undefined
   }

@@ -1,7 +1,7 @@
 import type { Source } from '../../tables/core/table.ts'
-import type { Outcome } from '../sources/exec.ts'
-import { programOf } from '../sources/exec.ts'
-import type { Reporter } from './throttled-log.ts'
+import type { SourceResult } from '../sources/exec.ts'
+import { describeSource } from '../sources/exec.ts'
+import type { ThrottledLog } from './throttled-log.ts'
 
 /**
  * A burst of events is one reading: it begins this long after the burst's last event, but so late at most.
@@ -16,7 +16,7 @@ const SELDOM = 4
 const AGAIN = 2
 
 /** What is known of one program of one or more tables. Times are milliseconds of performance.now(). */
-export class Reading {
+export class SourceState {
   readonly source: Source
   /** The last output; kept only for tables that need several programs. Undefined: not installed. */
   text: string | undefined
@@ -41,12 +41,12 @@ export class Reading {
   }
 
   /** Whether something has happened that its output does not tell yet. */
-  get hasNews(): boolean {
+  get hasPendingChanges(): boolean {
     return this.isDue || this.serving
   }
 
   /** When a triggered reading may begin; never, if none is due. */
-  get start(): number {
+  get earliestStart(): number {
     const { due, notBefore } = this
     return due
       ? Math.max(Math.min(due.first + PATIENCE, due.last + QUIET), notBefore)
@@ -57,7 +57,7 @@ export class Reading {
    * At one in how many periodic readings the program runs.
    * @param told whether the kernel is heard, and whether the table then follows what it says
    */
-  oneIn(told: 'followed' | 'heard' | false): number {
+  cyclesPerPoll(told: 'followed' | 'heard' | false): number {
     const { oneIn = 1, isAnnounced } = this.source
     if (this.state === 'absent') return SELDOM
     if (this.state !== 'read') return Math.min(oneIn, AGAIN)
@@ -66,7 +66,7 @@ export class Reading {
   }
 
   /** @param inMs how much later what it is read for has happened */
-  becomeDue(inMs = 0): void {
+  markDue(inMs = 0): void {
     const at = performance.now() + inMs
     if (this.state !== 'absent') this.due = { first: this.due?.first ?? at, last: at }
   }
@@ -77,9 +77,9 @@ export class Reading {
   }
 
   /** Takes what became of a run, and reports it if it is a trouble. */
-  note(outcome: Outcome, reporter: Reporter): void {
+  recordResult(outcome: SourceResult, reporter: ThrottledLog): void {
     this.serving = false
-    const program = programOf(this.source.argv)
+    const program = describeSource(this.source.argv)
     if (outcome.kind === 'absent') {
       // What it would tell is not there only if it never was: a program may be missing while its package is
       // upgraded, or by an accident, and what it told may be so still.
@@ -98,12 +98,12 @@ export class Reading {
       this.problem = undefined
       return
     }
-    reporter.warn(`${outcome.sentence}; what it told before is kept`)
+    reporter.warn(`${outcome.message}; what it told before is kept`)
     // The text may have been forgotten, so it cannot serve the parsing of another program's news.
     this.state = 'unread'
-    this.problem = outcome.sentence
+    this.problem = outcome.message
   }
 }
 
 /** What is the same of sources that share one run. */
-export const programKey = (argv: readonly string[]) => JSON.stringify(argv)
+export const toSourceKey = (argv: readonly string[]) => JSON.stringify(argv)

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Row, Table } from '../../tables/core/table.ts'
-import type { Group } from './poll-group.ts'
+import type { PollGroup } from './poll-group.ts'
 
 /** So long what hangs on a table may wait for its news, in milliseconds: links that flap have some always. */
 const PATIENCE_MS = 5000
@@ -12,9 +12,9 @@ const FOLLOWED = { patienceMs: 1000, lookMs: 20 }
  * was read of a session while there is news of links to come is left out, and read again after that. So the
  * log has the cause before its effects, however the programs were read.
  */
-export class Succession {
+export class TableOrdering {
   private readonly tables: readonly Table[]
-  private readonly groups: () => readonly Pick<Group, 'hasNewsOf' | 'changed'>[]
+  private readonly groups: () => readonly Pick<PollGroup, 'hasNewsOf' | 'changed'>[]
   private readonly fetch: () => void
   /** The rows, as JSON, of the tables on which others hang. */
   private readonly last = new Map<string, string>()
@@ -27,7 +27,7 @@ export class Succession {
    */
   constructor(
     tables: readonly Table[],
-    groups: () => readonly Pick<Group, 'hasNewsOf' | 'changed'>[],
+    groups: () => readonly Pick<PollGroup, 'hasNewsOf' | 'changed'>[],
     fetch: () => void,
   ) {
     this.tables = tables
@@ -36,7 +36,7 @@ export class Succession {
   }
 
   /** Whether a reading of this table comes before the news that it hangs on. */
-  isEarly({ name, sources }: Table): boolean {
+  shouldDefer({ name, sources }: Table): boolean {
     const causes = new Set(sources.flatMap(({ hangsOn }) => hangsOn?.table ?? []))
     if (causes.size === 0) return false
     this.fetch()
@@ -44,7 +44,7 @@ export class Succession {
     const since = this.waiting.get(name) ?? performance.now()
     const isEarly =
       performance.now() - since < PATIENCE_MS &&
-      awaited.some((table) => this.groups().some((group) => group.hasNewsOf(table)))
+      awaited.some((table) => this.groups().some((group) => group.hasPendingChanges(table)))
     if (isEarly) this.waiting.set(name, since)
     else this.waiting.delete(name)
     return isEarly
@@ -54,18 +54,18 @@ export class Succession {
    * Resolves when the rows of a followed table may be told. Where a port loses its carrier, the kernel says
    * first that routes have gone, and then why; and the link has to be read, which took 130 ms (measured).
    */
-  async turnOf({ followed }: Table): Promise<void> {
+  async waitForDependency({ followed }: Table): Promise<void> {
     const cause = this.tables.find(({ name }) => name === followed?.hangsOn)
     if (!cause) return
     const end = performance.now() + FOLLOWED.patienceMs
     do {
       await delay(FOLLOWED.lookMs)
       this.fetch()
-    } while (performance.now() < end && this.groups().some((group) => group.hasNewsOf(cause)))
+    } while (performance.now() < end && this.groups().some((group) => group.hasPendingChanges(cause)))
   }
 
   /** Has what hangs on this table be read, if the table is not as it was, or that has waited for it. */
-  told({ name }: Table, rows: readonly Row[]): void {
+  recordEmitted({ name }: Table, rows: readonly Row[]): void {
     const isAwaited = this.tables.some(({ sources }) =>
       sources.some(({ hangsOn }) => hangsOn?.table === name),
     )
@@ -73,6 +73,6 @@ export class Succession {
     const [before, now] = [this.last.get(name), JSON.stringify(rows)]
     this.last.set(name, now)
     if (this.waiting.size > 0 || (before !== undefined && before !== now))
-      for (const group of this.groups()) group.changed(name)
+      for (const group of this.groups()) group.pollDependents(name)
   }
 }

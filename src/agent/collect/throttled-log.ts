@@ -3,7 +3,7 @@ import type { Log } from '../../platform/log.ts'
 const AGAIN_AFTER = 60 * 60_000
 
 /** Logs a sentence once, and again only if it is still (or again) said an hour later. */
-export class Reporter {
+export class ThrottledLog {
   private readonly log: Log
   private readonly said = new Map<string, number>()
 

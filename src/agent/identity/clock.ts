@@ -8,20 +8,20 @@ const VALID_MS = 120_000
  * Whether this node's clock is synchronised, from what the agent reads for `show ntp` anyway: both say the
  * same.
  */
-export class ClockState {
-  private known: { readonly synchronised: boolean; readonly at: number } | undefined
+export class NtpSyncState {
+  private known: { readonly isSynchronized: boolean; readonly at: number } | undefined
 
   /** A reading of any table. */
-  note({ name }: Table, rows: readonly Row[]): void {
+  update({ name }: Table, rows: readonly Row[]): void {
     if (name !== 'ntp') return
     const [row] = rows
-    this.known = row && { synchronised: row.ntpSync === 'yes', at: performance.now() }
+    this.known = row && { isSynchronized: row.ntpSync === 'yes', at: performance.now() }
   }
 
   /** Undefined where no time daemon is installed, and where it has not been read for two minutes. */
-  get synchronised(): boolean | undefined {
+  get isSynchronized(): boolean | undefined {
     const { known } = this
-    return known && performance.now() - known.at < VALID_MS ? known.synchronised : undefined
+    return known && performance.now() - known.at < VALID_MS ? known.isSynchronized : undefined
   }
 }
 
@@ -38,7 +38,7 @@ const PARTED_MS = 100
  * sleeps. It is a file, which is not read for every batch: as long as the time of day goes on like the
  * elapsed time, which stands while the machine sleeps, neither was it set nor did the machine sleep.
  */
-export function sinceBoot(): number {
+export function readUptimeMs(): number {
   const elapsed = performance.now()
   const zero = Date.now() - elapsed
   if (Math.abs(zero - lastRead.zero) > PARTED_MS) {
@@ -76,7 +76,7 @@ export class StartTime {
  * The times of batches that wait in the spool, by the clock of now: the clock may have been set since they
  * were made, and the store corrects what it takes by how wrong the clock is when it takes it.
  */
-export class BatchTimes {
+export class BatchClock {
   private readonly elapsedMs: () => number
   private readonly onSet: (by: number) => void
   /** The time of day when `elapsedMs` was 0, as of the last look. */
@@ -89,14 +89,14 @@ export class BatchTimes {
    * @param onSet told of it when the clock was set, and by how many milliseconds
    * @param elapsedMs a clock that is never set
    */
-  constructor(onSet: (by: number) => void, elapsedMs: () => number = sinceBoot) {
+  constructor(onSet: (by: number) => void, elapsedMs: () => number = readUptimeMs) {
     this.onSet = onSet
     this.elapsedMs = elapsedMs
     this.zero = Date.now() - elapsedMs()
   }
 
   /** Notices whether the clock was set since the last look. */
-  look(): void {
+  detectStep(): void {
     const zero = Date.now() - this.elapsedMs()
     const by = Math.round(zero - this.zero)
     if (Math.abs(by) <= SAME_MS) return
@@ -107,7 +107,7 @@ export class BatchTimes {
 
   /** A batch is made now, and gets this time. */
   next(): number {
-    this.look()
+    this.detectStep()
     this.made++
     return Date.now()
   }
@@ -118,7 +118,7 @@ export class BatchTimes {
    * @param first number of the oldest batch that may still be sent
    * @param last number of the newest batch; counted from it, as the spool may have numbered all again
    */
-  byClockOfNow<T extends { readonly seq: number; readonly time: number }>(
+  correctTimes<T extends { readonly seq: number; readonly time: number }>(
     batches: readonly T[],
     { first, last }: { readonly first: number; readonly last: number },
   ): readonly T[] {

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { namesIn, readIfThere } from '../../platform/files.ts'
+import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
 /**
  * What the hardware, or the hypervisor, says of this machine alone; each may be missing, or the same on a
@@ -19,8 +19,8 @@ const SERIALS = [
  * are nobody's business.
  * @param root the folder in which /sys is
  */
-export function machineOf(root = '/'): string {
-  const serials = SERIALS.map((file) => readIfThere(join(root, file))?.trim() ?? '')
+export function readMachineId(root = '/'): string {
+  const serials = SERIALS.map((file) => readFileIfExists(join(root, file))?.trim() ?? '')
   const all = [...serials, firstCard(join(root, 'sys/class/net'))]
   return all.every((one) => one === '') ? '' : digestOf(all.join(' '))
 }
@@ -30,15 +30,15 @@ export function machineOf(root = '/'): string {
  * known.
  * @param netqRoot the folder that this agent's paths begin with: several agents may run on one machine
  */
-export function identityOf(netqRoot: string, machine: string, root = '/'): string {
-  const image = readIfThere(join(root, 'etc/machine-id'))?.trim()
+export function deriveAgentId(netqRoot: string, machine: string, root = '/'): string {
+  const image = readFileIfExists(join(root, 'etc/machine-id'))?.trim()
   return image || machine ? digestOf(`${image} ${netqRoot} ${machine}`) : randomUUID()
 }
 
 /** The address of the card that the kernel found first, if it is burnt in (addr_assign_type 0). */
 function firstCard(folder: string): string {
-  const read = (name: string, file: string) => readIfThere(join(folder, name, file))?.trim()
-  const cards = namesIn(folder).flatMap((name) => {
+  const read = (name: string, file: string) => readFileIfExists(join(folder, name, file))?.trim()
+  const cards = listDirectory(folder).flatMap((name) => {
     const [index, kind, address] = ['ifindex', 'addr_assign_type', 'address'].map((file) => read(name, file))
     const isBurntIn = kind === '0' && address !== undefined && !/^(00:)*00$/.test(address)
     return isBurntIn ? [{ index: Number(index), address }] : []

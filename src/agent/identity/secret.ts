@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
-import { readIfThere, replaceFile } from '../../platform/files.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { AgentCredentials } from '../../store/ingest/session.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
@@ -24,7 +24,7 @@ export class AgentSecret {
   }
 
   /** The one that is here came with the files of another machine: it is never presented, and replaced. */
-  mustBeAnother(): void {
+  discard(): void {
     this.foreign = true
   }
 
@@ -36,9 +36,9 @@ export class AgentSecret {
     try {
       if (!this.foreign) this.secret ??= this.kept()
       this.secret ??= this.made()
-      return { secret: this.secret, token: readIfThere(this.paths.agentToken)?.trim() }
+      return { secret: this.secret, token: readFileIfExists(this.paths.agentToken)?.trim() }
     } catch (error) {
-      this.log.debug(`the secret of this agent cannot be kept: ${sentenceOf(error)}`)
+      this.log.debug(`the secret of this agent cannot be kept: ${errorMessage(error)}`)
       return {}
     }
   }
@@ -56,7 +56,7 @@ export class AgentSecret {
   }
 
   private kept(): string | undefined {
-    const text = readIfThere(this.paths.agentSecret)?.trim()
+    const text = readFileIfExists(this.paths.agentSecret)?.trim()
     if (text === undefined || FORM.test(text)) return text
     this.log.warning(`${this.paths.agentSecret} is damaged; this agent has another secret from now on`)
     return undefined

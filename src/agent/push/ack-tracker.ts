@@ -5,7 +5,7 @@ import type { Spool } from '../spool/spool.ts'
 const KEEP_MS = 10 * 60 * 1000
 
 /** How far the store has taken the spool, and when what it took leaves the spool. */
-export class Acknowledged {
+export class AckTracker {
   private readonly spool: Spool
   /** The last batch that the master applied, and that a replica has where there are any. */
   mark = 0
@@ -21,7 +21,7 @@ export class Acknowledged {
    * The store has batches up to this mark and no others: it may have forgotten some (a backup was restored),
    * and be sent again what was to leave the spool by age.
    */
-  beginAt(mark: number): void {
+  resetTo(mark: number): void {
     this.checkpoints = this.checkpoints.filter((one) => one.mark <= mark)
     this.mark = mark
   }

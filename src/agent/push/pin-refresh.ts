@@ -8,7 +8,7 @@ interface Parts {
   /** Where the servers' Redis listens. */
   readonly port: number
   /** Throws if a server that says this is not of the agent's cluster. */
-  requireOwn(standing: ClusterInfo): void
+  requireOwnCluster(standing: ClusterInfo): void
 }
 
 /**
@@ -18,9 +18,9 @@ interface Parts {
  * Never rejects.
  * @returns whether one that was refused is known now, so that it is worth to look for the master at once
  */
-export async function lookForVouchers(
+export async function refreshCertificatePins(
   servers: readonly string[],
-  { certificates, dial, port, requireOwn }: Parts,
+  { certificates, dial, port, requireOwnCluster }: Parts,
 ): Promise<boolean> {
   if (!certificates.hasRejectedAny(servers)) return false
   const answers = await Promise.all(
@@ -30,7 +30,7 @@ export async function lookForVouchers(
         const dialled = await dial({ host, port })
         try {
           const standing = await fetchClusterInfo(dialled)
-          requireOwn(standing)
+          requireOwnCluster(standing)
           return standing
         } finally {
           dialled.redis.disconnect()

@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { KnownServers } from '../../http/known-servers.ts'
 import { LOOK_WHEN_WELL_MS } from '../../model/protocol/heartbeat.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
 import { createAgentDialer, type Dialer, probeTlsSupport } from '../../store/ingest/dial.ts'
 import {
@@ -20,11 +20,11 @@ import {
   RestoreInProgressError,
   RetryLaterError,
 } from '../../store/ingest/session.ts'
-import type { BatchTimes } from '../identity/clock.ts'
+import type { BatchClock } from '../identity/clock.ts'
 import type { Spool } from '../spool/spool.ts'
-import { Acknowledged } from './ack-tracker.ts'
-import { lookForVouchers } from './pin-refresh.ts'
-import { type PushStatus, StatusTeller } from './status.ts'
+import { AckTracker } from './ack-tracker.ts'
+import { refreshCertificatePins } from './pin-refresh.ts'
+import { type PushStatus, PushStatusReporter } from './status.ts'
 
 /**
  * Batches and bytes sent in one write: enough to fill a round trip, and no more than a master that many
@@ -59,13 +59,13 @@ const LOOK_MS = 10_000
  */
 const elapsed = () => performance.now()
 
-export interface PusherParts {
+export interface PusherOptions {
   readonly host: string
   readonly id: string
   readonly port: number
   readonly heartbeatMs: number
   readonly spool: Spool
-  readonly times: BatchTimes
+  readonly times: BatchClock
   readonly log: Log
   readonly vrf?: string
   readonly certificates: KnownServers
@@ -79,7 +79,7 @@ export interface PusherParts {
   inCluster(): boolean
   info(): AgentInfo
   /** Throws if a server that says this is not of this agent's cluster. */
-  requireOwn(standing: ClusterInfo): void
+  requireOwnCluster(standing: ClusterInfo): void
   /**
    * What the store said of itself and its cluster; throws if it is not this agent's. Asked before anything is
    * sent.
@@ -110,13 +110,13 @@ export interface PusherParts {
  * spool when both replicas have it, or after ten minutes.
  */
 export class Pusher {
-  private readonly parts: PusherParts
+  private readonly parts: PusherOptions
   private readonly dial: Dialer
   private readonly stopping = new AbortController()
   private running: Promise<void> = Promise.resolve()
   private wake: () => void = () => {}
-  private readonly status: StatusTeller
-  private readonly acknowledged: Acknowledged
+  private readonly status: PushStatusReporter
+  private readonly acknowledged: AckTracker
   private beatDue = false
   private clockSet = false
   private everSent = 0
@@ -125,11 +125,11 @@ export class Pusher {
   /** How many batches were sent a second time because an answer to the first was not seen. */
   replayed = 0
 
-  constructor(parts: PusherParts) {
+  constructor(parts: PusherOptions) {
     this.parts = parts
     this.dial = createAgentDialer(parts.certificates, parts.port, parts.vrf)
-    this.acknowledged = new Acknowledged(parts.spool)
-    this.status = new StatusTeller({
+    this.acknowledged = new AckTracker(parts.spool)
+    this.status = new PushStatusReporter({
       log: parts.log,
       servers: () => parts.servers(),
       inCluster: () => parts.inCluster(),
@@ -154,13 +154,13 @@ export class Pusher {
   }
 
   /** There is something to say with a heartbeat now, once all that was spooled is with the store. */
-  beatSoon(): void {
+  requestHeartbeat(): void {
     this.beatDue = true
     this.wake()
   }
 
   /** The clock of this node was set: the store is told before it gets another batch. */
-  clockWasSet(): void {
+  onClockStep(): void {
     this.clockSet = true
     this.wake()
   }
@@ -180,16 +180,16 @@ export class Pusher {
         if (this.stopped) return
         if (error instanceof HostnameConflictError) {
           const asks = error instanceof ApprovalRequiredError
-          this.status.say('refused', sentenceOf(error), tried(found.ip, error), asks ? { asks } : {})
+          this.status.report('refused', errorMessage(error), tried(found.ip, error), asks ? { asks } : {})
           await this.pause(NAME_TAKEN_MS)
         } else if (error instanceof RetryLaterError) {
-          this.status.say('refused', sentenceOf(error), tried(found.ip, error))
+          this.status.report('refused', errorMessage(error), tried(found.ip, error))
           // Not all that were sent away are to come again at once.
           await this.pause(error.waitMs * (0.5 + Math.random()))
         } else {
-          this.status.say(
+          this.status.report(
             'searching',
-            `lost the master ${found.ip}: ${sentenceOf(error)}`,
+            `lost the master ${found.ip}: ${errorMessage(error)}`,
             tried(found.ip, error),
           )
           await this.pause(error instanceof RestoreInProgressError ? SEARCH_AT_MOST_MS : SEARCH_MS)
@@ -216,11 +216,11 @@ export class Pusher {
           return await finder!.find()
         } catch (error) {
           const learned = error instanceof MasterNotFoundError ? error.tried : {}
-          this.status.say('searching', `no writable server: ${sentenceOf(error)}`, learned)
+          this.status.report('searching', `no writable server: ${errorMessage(error)}`, learned)
         }
         const formed = await this.formedSince(servers)
         if (formed) return formed
-        if (await lookForVouchers(servers, { ...this.parts, dial: this.dial })) continue
+        if (await refreshCertificatePins(servers, { ...this.parts, dial: this.dial })) continue
         // Jitter, so that the agents of a fabric do not all ask in the same millisecond.
         await this.pause(wait * (0.5 + Math.random()))
         wait = Math.min(SEARCH_AT_MOST_MS, wait * 1.2)
@@ -271,7 +271,7 @@ export class Pusher {
       if (over) throw new Error('the connection was closed')
       const now = elapsed()
       // Before the batches: the store corrects them by what it was told last of the clock.
-      this.parts.times.look()
+      this.parts.times.detectStep()
       if (now >= nextBeat || this.clockSet) {
         this.clockSet = false
         nextBeat = now + this.parts.heartbeatMs
@@ -279,8 +279,8 @@ export class Pusher {
         this.beatDue = false
         // An agent that nothing happens to learns by this alone which servers there are now.
         this.parts.onStanding(await session.sendHeartbeat(Date.now(), this.parts.info()))
-        if (this.heldUntil !== undefined) this.status.heard()
-        else this.status.connected(found, this.status.last?.tried ?? found.tried)
+        if (this.heldUntil !== undefined) this.status.recordResponse()
+        else this.status.reportConnected(found, this.status.last?.tried ?? found.tried)
       }
       if (now >= nextLook || asked !== this.parts.servers().join()) {
         nextLook = now + LOOK_MS
@@ -293,7 +293,7 @@ export class Pusher {
       }
       if (now >= nextTrim) {
         nextTrim = now + TRIM_EVERY_MS
-        if (await this.acknowledged.trim(session)) this.status.tell(this.status.last!)
+        if (await this.acknowledged.trim(session)) this.status.publish(this.status.last!)
       }
       if (this.heldUntil !== undefined && now < this.heldUntil) {
         await this.sleepUntil(Math.min(this.heldUntil, nextBeat, nextTrim, nextLook))
@@ -314,18 +314,18 @@ export class Pusher {
       this.replayed += again
       this.everSent = Math.max(this.everSent, last)
       try {
-        const standing = await session.push(this.parts.times.byClockOfNow(batches, spool), resentUpTo)
+        const standing = await session.push(this.parts.times.correctTimes(batches, spool), resentUpTo)
         // The store may have left some of them for another time: those were not taken by anybody, unless
         // before.
         sent = standing.lastAppliedSeq
         this.everSent = Math.max(resentUpTo, sent)
-        this.status.heard()
+        this.status.recordResponse()
         this.acknowledged.mark = sent
         this.parts.onAcknowledged?.(sent, session.ip)
         this.parts.onStanding(standing)
         if (this.heldUntil !== undefined) {
           this.heldUntil = undefined
-          this.status.connected(found, found.tried)
+          this.status.reportConnected(found, found.tried)
         }
       } catch (error) {
         if (error instanceof RetryLaterError) {
@@ -333,9 +333,9 @@ export class Pusher {
           this.everSent = resentUpTo
           this.replayed -= again
           this.heldUntil = elapsed() + Math.min(error.waitMs, HELD_MS)
-          this.status.say(
+          this.status.report(
             'refused',
-            sentenceOf(error),
+            errorMessage(error),
             { ...found.tried, ...tried(found.ip, error) },
             { master: found.ip },
           )
@@ -344,7 +344,7 @@ export class Pusher {
         if (!(error instanceof BatchRejectedError)) throw error
         // It would be refused for ever, and hold up all behind it: its loss is written down, and the state
         // read again.
-        log.error(`${sentenceOf(error)}; it is recorded as a gap and everything is sent again`)
+        log.error(`${errorMessage(error)}; it is recorded as a gap and everything is sent again`)
         spool.replaceWithGap(error.seq, `refused: ${error.reason}`)
         this.parts.onFullReadingDue()
         throw new Error('a batch was refused')
@@ -355,11 +355,11 @@ export class Pusher {
   private begin(standing: ClusterInfo, session: IngestSession, found: MasterConnection): void {
     const { spool } = this.parts
     this.parts.onStanding(standing)
-    const { ready, fullReading, sentence } = spool.reconcile(standing.lastAppliedSeq)
-    if (!ready) throw new Error(sentence)
-    this.acknowledged.beginAt(standing.lastAppliedSeq)
-    if (fullReading) this.parts.onFullReadingDue()
-    this.status.connected(found, found.tried)
+    const { ready, needsFullSync, message } = spool.reconcile(standing.lastAppliedSeq)
+    if (!ready) throw new Error(message)
+    this.acknowledged.resetTo(standing.lastAppliedSeq)
+    if (needsFullSync) this.parts.onFullReadingDue()
+    this.status.reportConnected(found, found.tried)
     this.parts.onAcknowledged?.(standing.lastAppliedSeq, session.ip)
   }
 
@@ -372,7 +372,7 @@ export class Pusher {
     const { last } = this.status
     // A server that is not asked any more, of a list that was changed meanwhile, is not spoken of.
     if (last?.state === 'connected' && last.master === ip && !this.stopped)
-      this.status.tell({ ...last, servers: this.parts.servers(), tried })
+      this.status.publish({ ...last, servers: this.parts.servers(), tried })
     return agree
   }
 
@@ -398,5 +398,5 @@ export class Pusher {
 
 /** A server that failed just now, and why. */
 function tried(ip: string, error: unknown): DiscoveryAttempts {
-  return { [ip]: { why: sentenceOf(error), at: Date.now() } }
+  return { [ip]: { why: errorMessage(error), at: Date.now() } }
 }

@@ -34,7 +34,7 @@ interface Parts {
 }
 
 /** Says how the agent gets on with the servers: to the log when it is another thing, to operators always. */
-export class StatusTeller {
+export class PushStatusReporter {
   private readonly parts: Parts
   /** What was told last. */
   last: PushStatus | undefined
@@ -49,19 +49,19 @@ export class StatusTeller {
   }
 
   /** The master has just answered. */
-  heard(): void {
+  recordResponse(): void {
     this.heardAt = Date.now()
   }
 
   /** The master has just answered, and takes what it is sent. */
-  connected({ ip, secure }: MasterConnection, tried: DiscoveryAttempts): void {
-    this.heard()
+  reportConnected({ ip, secure }: MasterConnection, tried: DiscoveryAttempts): void {
+    this.recordResponse()
     const sentence = `connected to the master ${ip}${secure ? '' : ' in clear text'}`
-    this.say('connected', sentence, tried, { master: ip, secure })
+    this.report('connected', sentence, tried, { master: ip, secure })
   }
 
   /** @param tried the other servers, and what is known of each */
-  say(
+  report(
     state: PushStatus['state'],
     sentence: string,
     tried: DiscoveryAttempts,
@@ -75,11 +75,11 @@ export class StatusTeller {
     if (!same) this.began = new StartTime(() => performance.now() - now)
     if (!same || (state === 'refused' && sentence !== last.sentence))
       parts.log[state === 'connected' ? 'info' : 'warning'](sentence)
-    this.tell({ state, sentence, servers: parts.servers(), tried, ...more })
+    this.publish({ state, sentence, servers: parts.servers(), tried, ...more })
   }
 
   /** The same as before, but for what has changed of it. */
-  tell(status: Omit<PushStatus, 'since' | 'inCluster' | 'waitingBatches' | 'heard'>): void {
+  publish(status: Omit<PushStatus, 'since' | 'inCluster' | 'waitingBatches' | 'heard'>): void {
     this.last = {
       ...status,
       since: this.began!.time,

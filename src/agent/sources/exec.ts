@@ -1,20 +1,20 @@
-import { sentenceOf } from '../../platform/log.ts'
-import { type Program, startProgram } from '../../platform/native/spawn.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { type SpawnedProcess, spawnProcess } from '../../platform/native/spawn.ts'
 import { commandLine, isScript, socketIn } from '../../tables/core/script.ts'
 
 /** What became of one run of a program. */
-export type Outcome =
+export type SourceResult =
   | { readonly kind: 'output'; readonly text: string }
   /**
    * The program is not installed; of a script: what it is about is not (exit status 127, as a shell says it).
    */
   | { readonly kind: 'absent' }
-  | { readonly kind: 'failed'; readonly sentence: string }
+  | { readonly kind: 'failed'; readonly message: string }
 
 /**
  * Far above what the largest tables print; what prints more is broken, and must not take the node's memory.
  */
-export const MAX_OUTPUT = 128 << 20
+export const MAX_OUTPUT_BYTES = 128 << 20
 /** The same where the output is taken piece by piece: some eight million routes. */
 const MAX_TAKEN = 2 ** 31
 const MAX_COMPLAINT = 4096
@@ -25,8 +25,8 @@ const KILLED_MS = 2000
 const stuck = new Set<string>()
 
 /** Takes an output piece by piece instead of having it whole. What it throws ends the program. */
-export interface Sink {
-  piece(bytes: Buffer): void
+export interface OutputSink {
+  write(bytes: Buffer): void
   /** The program has ended well. */
   end(): void
 }
@@ -35,7 +35,7 @@ export interface Sink {
  * Programs are run as an administrator would, in a language that the parsers know. Their folders are appended
  * because a service may be started with a path that lacks sbin.
  */
-export function environment(): NodeJS.ProcessEnv {
+export function commandEnvironment(): NodeJS.ProcessEnv {
   return { ...process.env, LC_ALL: 'C', PATH: `${process.env.PATH ?? ''}:/usr/sbin:/usr/bin:/sbin:/bin` }
 }
 
@@ -44,29 +44,29 @@ export function environment(): NodeJS.ProcessEnv {
  * `signal` is aborted, the program and whatever it started are killed, and the run has failed.
  * @param sink gets the output instead; the time counts from its last piece then
  */
-export async function run(
+export async function execCommand(
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
-  sink?: Sink,
-): Promise<Outcome> {
+  sink?: OutputSink,
+): Promise<SourceResult> {
   if (stuck.has(argv.join(' ')))
-    return { kind: 'failed', sentence: `${commandLine(argv)} was killed, and hangs in the kernel` }
+    return { kind: 'failed', message: `${commandLine(argv)} was killed, and hangs in the kernel` }
   try {
-    const program = await startProgram(argv, environment())
+    const program = await spawnProcess(argv, commandEnvironment())
     return program ? await outcomeOf(program, argv, timeoutMs, signal, sink) : { kind: 'absent' }
   } catch (error) {
-    return { kind: 'failed', sentence: `${commandLine(argv)} cannot be run: ${sentenceOf(error)}` }
+    return { kind: 'failed', message: `${commandLine(argv)} cannot be run: ${errorMessage(error)}` }
   }
 }
 
 async function outcomeOf(
-  { pid, stdout, stderr, ended }: Program,
+  { pid, stdout, stderr, exited }: SpawnedProcess,
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
-  sink: Sink | undefined,
-): Promise<Outcome> {
+  sink: OutputSink | undefined,
+): Promise<SourceResult> {
   const output: Buffer[] = []
   let bytes = 0
   let complaint = ''
@@ -83,7 +83,7 @@ async function outcomeOf(
       for (const pipe of [stdout, stderr]) pipe.destroy()
       stuck.add(argv.join(' '))
       const free = () => stuck.delete(argv.join(' '))
-      ended.then(free, free)
+      exited.then(free, free)
       givenUp.resolve(undefined)
     }, KILLED_MS)
   }
@@ -95,30 +95,30 @@ async function outcomeOf(
     try {
       take()
     } catch (error) {
-      refusal = sentenceOf(error)
+      refusal = errorMessage(error)
       end('was killed')
     }
   }
-  const most = sink ? MAX_TAKEN : MAX_OUTPUT
+  const most = sink ? MAX_TAKEN : MAX_OUTPUT_BYTES
   stdout.on('data', (chunk: Buffer) => {
     bytes += chunk.length
     if (bytes > most) end(`printed more than ${most / 2 ** 20} MB and was killed`)
     else if (sink) {
       timer.refresh()
-      give(() => sink.piece(chunk))
+      give(() => sink.write(chunk))
     } else output.push(chunk)
   })
   stderr.setEncoding('utf8').on('data', (text: string) => {
     if (complaint.length < MAX_COMPLAINT) complaint += text
   })
   if (signal.aborted) abort()
-  const { status, killedBy } = (await Promise.race([ended, givenUp.promise])) ?? {}
+  const { status, killedBy } = (await Promise.race([exited, givenUp.promise])) ?? {}
   clearTimeout(patience)
   clearTimeout(timer)
   signal.removeEventListener('abort', abort)
   const isWell = why === undefined && killedBy === undefined && status === 0
   if (isWell && sink) give(() => sink.end())
-  if (refusal !== undefined) return { kind: 'failed', sentence: refusal }
+  if (refusal !== undefined) return { kind: 'failed', message: refusal }
   if (isWell) return { kind: 'output', text: Buffer.concat(output).toString() }
   if (why === undefined && status === NOT_FOUND && isScript(argv)) return { kind: 'absent' }
   // lldpcli tells the time too: the same complaint would be another one at each reading.
@@ -127,14 +127,14 @@ async function outcomeOf(
     .split('\n')[0]!
     .replace(/^\d{4}-\d\d-\d\dT\S+\s+/, '')
   const how = why ?? (killedBy ? `was ended by ${killedBy}` : `exited with ${status}`)
-  return { kind: 'failed', sentence: `${commandLine(argv)} ${how}${said ? `: ${said}` : ''}` }
+  return { kind: 'failed', message: `${commandLine(argv)} ${how}${said ? `: ${said}` : ''}` }
 }
 
 /**
  * What is missing where an outcome is `absent`: the program, or what a script is about, by the name that it
  * was given.
  */
-export const programOf = (argv: readonly string[]) =>
+export const describeSource = (argv: readonly string[]) =>
   isScript(argv) ? argv[3]! : (socketIn(argv)?.name ?? argv[0] ?? '')
 
 function killGroup(leader: number): void {

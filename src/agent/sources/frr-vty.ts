@@ -1,11 +1,11 @@
 import { open, readdir } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { sentenceOf } from '../../platform/log.ts'
-import { whereIs } from '../../platform/native/spawn.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { findExecutable } from '../../platform/native/spawn.ts'
 import { daemonOf, noDaemon, pathspaceLine, SAID_OF_NOBODY } from '../../tables/core/frr.ts'
-import { environment, MAX_OUTPUT, type Outcome, run } from './exec.ts'
-import { runOrAsk } from './unix-http.ts'
+import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
+import { readCommandOrSocket } from './unix-http.ts'
 
 /** Where the daemons of FRR have their sockets; those with a pathspace in a folder of its name. */
 const FOLDER = '/run/frr'
@@ -19,14 +19,14 @@ const HANGS = /TimeoutError|EAGAIN/
  * takes the connection and says nothing. Where this host has no such sockets, vtysh may still lead to
  * daemons: that of SONiC is a script that asks in a container.
  */
-export async function read(
+export async function readSource(
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
   folder = FOLDER,
-): Promise<Outcome> {
+): Promise<SourceResult> {
   const asked = daemonOf(argv)
-  if (!asked) return runOrAsk(argv, timeoutMs, signal)
+  if (!asked) return readCommandOrSocket(argv, timeoutMs, signal)
   try {
     const sockets = await socketsOf(asked.daemon, folder)
     if (!sockets) return await elsewhere(asked, argv, timeoutMs, signal)
@@ -40,8 +40,8 @@ export async function read(
     return { kind: 'output', text: answers.join('') || noDaemon(asked.daemon) }
   } catch (error) {
     const hangs = HANGS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
-    const why = hangs ? `it did not answer within ${timeoutMs / 1000} s` : sentenceOf(error)
-    return { kind: 'failed', sentence: `${asked.daemon} did not tell "${asked.command}": ${why}` }
+    const why = hangs ? `it did not answer within ${timeoutMs / 1000} s` : errorMessage(error)
+    return { kind: 'failed', message: `${asked.daemon} did not tell "${asked.command}": ${why}` }
   }
 }
 
@@ -50,22 +50,22 @@ export async function read(
  * processes each time: so an answer does for three readings.
  */
 const ELSEWHERE_MS = 40_000
-const answered = new Map<string, { readonly at: number; readonly outcome: Outcome }>()
+const answered = new Map<string, { readonly at: number; readonly outcome: SourceResult }>()
 
 async function elsewhere(
   { daemon, command }: { readonly daemon: string; readonly command: string },
   argv: readonly string[],
   timeoutMs: number,
   signal: AbortSignal,
-): Promise<Outcome> {
-  const nobody: Outcome = { kind: 'output', text: noDaemon(daemon) }
+): Promise<SourceResult> {
+  const nobody: SourceResult = { kind: 'output', text: noDaemon(daemon) }
   const vtysh = await scriptCalled('vtysh')
   if (vtysh === undefined) return nobody
   const key = [vtysh, daemon, command].join('\n')
   const last = answered.get(key)
   if (last && performance.now() - last.at < ELSEWHERE_MS) return last.outcome
-  const outcome = await run(argv, timeoutMs, signal)
-  const isNobody = outcome.kind === 'failed' && SAID_OF_NOBODY.test(outcome.sentence)
+  const outcome = await execCommand(argv, timeoutMs, signal)
+  const isNobody = outcome.kind === 'failed' && SAID_OF_NOBODY.test(outcome.message)
   const answer = isNobody ? nobody : outcome
   if (answer.kind === 'output') answered.set(key, { at: performance.now(), outcome: answer })
   else answered.delete(key)
@@ -76,7 +76,7 @@ async function elsewhere(
  * The program of this name, if it is a script. FRR's own vtysh is none, and finds no more daemons than this.
  */
 async function scriptCalled(name: string): Promise<string | undefined> {
-  const path = whereIs(name, environment())
+  const path = findExecutable(name, commandEnvironment())
   const file = path === undefined ? undefined : await open(path).catch(() => undefined)
   if (!file) return undefined
   const { buffer, bytesRead } = await file.read(Buffer.alloc(2), 0, 2).finally(() => file.close())
@@ -145,7 +145,7 @@ function said(socket: Socket, command: string): Promise<string> {
       chunks.push(chunk)
       bytes += chunk.length
       last = Buffer.concat([last, chunk.subarray(-4)]).subarray(-4)
-      if (bytes > MAX_OUTPUT) end(new Error(`printed more than ${MAX_OUTPUT >> 20} MB`))
+      if (bytes > MAX_OUTPUT_BYTES) end(new Error(`printed more than ${MAX_OUTPUT_BYTES >> 20} MB`))
       else if (last.length === 4 && last.readUIntBE(0, 3) === 0) end()
     }
     const close = () => end(new Error('broke off before it had answered'))

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { namesIn, readIfThere } from '../../platform/files.ts'
+import { listDirectory, readFileIfExists } from '../../platform/files.ts'
 
 /** Where iproute2 has names for numbers; what a later folder says counts. */
 const FOLDERS = ['usr/lib/iproute2', 'usr/share/iproute2', 'etc/iproute2']
@@ -27,7 +27,7 @@ const tables: readonly (readonly [number, string])[] = [
 ]
 
 /** Names of routing protocols and tables by their numbers, as `ip` prints them on this machine. */
-export function routeNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
+export function readIprouteNames(root = '/'): Record<'protocols' | 'tables', ReadonlyMap<number, string>> {
   return {
     protocols: new Map([...protocols, ...namesFrom(root, 'rt_protos')]),
     tables: new Map([...tables, ...namesFrom(root, 'rt_tables')]),
@@ -37,11 +37,11 @@ export function routeNames(root = '/'): Record<'protocols' | 'tables', ReadonlyM
 function namesFrom(root: string, name: string): [number, string][] {
   const files = FOLDERS.flatMap((folder) => {
     const more = join(root, folder, `${name}.d`)
-    const parts = namesIn(more).filter((file) => file.endsWith('.conf'))
+    const parts = listDirectory(more).filter((file) => file.endsWith('.conf'))
     return [join(root, folder, name), ...parts.sort().map((file) => join(more, file))]
   })
   return files.flatMap((file) =>
-    (readIfThere(file) ?? '').split('\n').flatMap((line): [number, string][] => {
+    (readFileIfExists(file) ?? '').split('\n').flatMap((line): [number, string][] => {
       const [number, text] = line.trim().split(/\s+/)
       return text === undefined || !/^(\d+|0x[\da-f]+)$/i.test(number!) ? [] : [[Number(number), text]]
     }),

@@ -4,10 +4,10 @@ import type { Item, News, ObjectKind } from '../../tables/core/table.ts'
  * What a message of rtnetlink says: that something of a kind changed, or of which object, and how it is now.
  * `unclear`: it has something in it that is not read here.
  */
-export type Said = { readonly changed: string } | News | { readonly unclear: ObjectKind }
+export type NetlinkMessage = { readonly changed: string } | News | { readonly unclear: ObjectKind }
 
 /** The names that the programs print for the kernel's numbers. */
-export interface Names {
+export interface NetlinkNameResolver {
   /** Undefined: there is no such interface any more. */
   interface(index: number): string | undefined
   protocol(number: number): string | undefined
@@ -24,7 +24,7 @@ const AF_INET6 = 10
 const NLM_F_REPLACE = 0x100
 
 /** What the messages say that stand one after the other in these bytes. */
-export function* saidIn(bytes: Buffer, names: Names): Generator<Said> {
+export function* decodeNetlinkMessages(bytes: Buffer, names: NetlinkNameResolver): Generator<NetlinkMessage> {
   for (let at = 0; at + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(at)
     if (length < 16) return
@@ -80,7 +80,7 @@ const readOfRoutes = new Set([
   ...[METRICS, CACHEINFO, PREF, EXPIRES, PAD],
 ])
 
-function routeIn(body: Buffer, op: News['op'], names: Names): Said | undefined {
+function routeIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): NetlinkMessage | undefined {
   const [family = 0, dstLength = 0, srcLength = 0, tos = 0] = body
   const [table = 0, protocol = 0, scope = 0, type = 0] = body.subarray(4)
   if (family !== AF_INET && family !== AF_INET6) return undefined
@@ -118,7 +118,7 @@ function prefixText(address: Buffer | undefined, length: number, family: number)
 }
 
 /** The next hops of a route that has several; undefined if one of them has what is not read. */
-function hopsIn(bytes: Buffer, names: Names): Item[] | undefined {
+function hopsIn(bytes: Buffer, names: NetlinkNameResolver): Item[] | undefined {
   const hops: Item[] = []
   for (let at = 0; at + 8 <= bytes.length; ) {
     const length = bytes.readUInt16LE(at)
@@ -144,7 +144,11 @@ const hopFlags: readonly (readonly [number, string])[] = [
 ]
 
 /** Where a next hop leads to; undefined if its interface has no name any more. */
-function wayOf(has: ReadonlyMap<number, Buffer>, flags: number, names: Names): Item | undefined {
+function wayOf(
+  has: ReadonlyMap<number, Buffer>,
+  flags: number,
+  names: NetlinkNameResolver,
+): Item | undefined {
   const gateway = has.get(GATEWAY)
   const via = has.get(VIA)
   const index = has.get(OIF)?.readInt32LE()
@@ -185,7 +189,7 @@ const entryFlags: readonly (readonly [number, string])[] = [
 const entryStates: Readonly<Record<number, string>> = { 4: 'stale', 64: 'static', 128: 'permanent' }
 const EXTERN_LEARN = 0x10
 
-function neighborIn(body: Buffer, op: News['op'], names: Names): Said | undefined {
+function neighborIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): NetlinkMessage | undefined {
   const family = body[0]
   if (family !== AF_BRIDGE && family !== AF_INET && family !== AF_INET6) return undefined
   const kind: ObjectKind = family === AF_BRIDGE ? 'fdb' : 'neighbor'

@@ -1,14 +1,14 @@
 import type { Log } from '../../platform/log.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import {
-  interfaceNames,
-  listenToKernel,
-  type NetlinkEvents,
+  createInterfaceNameCache,
+  type NetlinkListener,
   type NetlinkSocket,
+  openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
 import type { News, ObjectKind } from '../../tables/core/table.ts'
-import { routeNames } from './iproute-names.ts'
-import { saidIn } from './netlink-decode.ts'
+import { readIprouteNames } from './iproute-names.ts'
+import { decodeNetlinkMessages } from './netlink-decode.ts'
 
 /**
  * What the kernel tells of, by the names for `triggers`, and the groups of rtnetlink for it. Each list has a
@@ -22,37 +22,37 @@ const sockets: readonly Readonly<Record<string, readonly number[]>>[] = [
 ]
 
 /** Every name that a source may give as a trigger. */
-export const triggerNames: readonly string[] = sockets.flatMap((socket) => Object.keys(socket))
+export const TRIGGER_NAMES: readonly string[] = sockets.flatMap((socket) => Object.keys(socket))
 
 /** The trigger that stands for all objects of a kind. */
-export const triggerOf: Readonly<Record<ObjectKind, string>> = {
+export const TRIGGER_BY_KIND: Readonly<Record<ObjectKind, string>> = {
   'ipv4-route': 'route',
   'ipv6-route': 'route',
   neighbor: 'neigh',
   fdb: 'fdb',
 }
 
-export interface KernelEvents {
+export interface NetlinkMonitorListener {
   /** Something of these kinds has changed; of single objects there are the news, in their order. */
-  said(triggers: ReadonlySet<string>, news: readonly News[]): void
+  onEvents(triggers: ReadonlySet<string>, news: readonly News[]): void
   /** Events of these kinds were missed, or not understood: what they concern should be read. */
-  missed(triggers: ReadonlySet<string>): void
+  onMissed(triggers: ReadonlySet<string>): void
 }
 
 /**
  * Listens to what the kernel says of its network, from start() until stop(). What changes before start()
  * resolved is not told. Where this system does not let us listen, a warning says so, and nothing is told.
  */
-export class Kernel {
+export class NetlinkMonitor {
   private readonly wanted: ReadonlySet<string>
-  private readonly events: KernelEvents
+  private readonly events: NetlinkMonitorListener
   private readonly log: Log
   private readonly keptBytes: number | undefined
   private open: NetlinkSocket[] = []
   private stopped = false
 
   /** @param keptBytes see `CollectorOptions` */
-  constructor(wanted: ReadonlySet<string>, events: KernelEvents, log: Log, keptBytes?: number) {
+  constructor(wanted: ReadonlySet<string>, events: NetlinkMonitorListener, log: Log, keptBytes?: number) {
     this.wanted = wanted
     this.events = events
     this.log = log
@@ -60,13 +60,13 @@ export class Kernel {
   }
 
   /** Whether the kernel is heard. */
-  get listening(): boolean {
+  get isListening(): boolean {
     return this.open.length > 0
   }
 
   async start(): Promise<void> {
     try {
-      const interfaces = await interfaceNames()
+      const interfaces = await createInterfaceNameCache()
       for (const socket of sockets) {
         const names = Object.keys(socket).filter((name) => this.wanted.has(name))
         if (names.length === 0) continue
@@ -77,13 +77,13 @@ export class Kernel {
       }
     } catch (error) {
       this.stop()
-      this.log.warning(`${sentenceOf(error)}: changes are seen at the periodic reading only`)
+      this.log.warning(`${errorMessage(error)}: changes are seen at the periodic reading only`)
     }
   }
 
   /** Gives what the kernel has said until now. */
-  fetch(): void {
-    for (const socket of this.open) socket.fetch()
+  drain(): void {
+    for (const socket of this.open) socket.drain()
   }
 
   stop(): void {
@@ -95,11 +95,11 @@ export class Kernel {
   private listen(
     names: ReadonlySet<string>,
     groups: readonly number[],
-    interfaces: Awaited<ReturnType<typeof interfaceNames>>,
+    interfaces: Awaited<ReturnType<typeof createInterfaceNameCache>>,
   ): Promise<NetlinkSocket> {
-    const files = routeNames()
+    const files = readIprouteNames()
     const numbers = {
-      interface: (index: number) => interfaces.nameOf(index),
+      interface: (index: number) => interfaces.lookUp(index),
       // `ip` has two names for 0.
       protocol: (number: number) =>
         number === 0 ? undefined : (files.protocols.get(number) ?? String(number)),
@@ -108,32 +108,32 @@ export class Kernel {
     let changed = new Set<string>()
     let missed = new Set<string>()
     let news: News[] = []
-    const events: NetlinkEvents = {
-      message: (bytes) => {
-        for (const said of saidIn(bytes, numbers)) {
-          if ('unclear' in said) missed.add(triggerOf[said.unclear])
+    const events: NetlinkListener = {
+      onMessage: (bytes) => {
+        for (const said of decodeNetlinkMessages(bytes, numbers)) {
+          if ('unclear' in said) missed.add(TRIGGER_BY_KIND[said.unclear])
           else if ('changed' in said) {
-            if (said.changed === 'link') interfaces.forget()
+            if (said.changed === 'link') interfaces.clear()
             changed.add(said.changed)
           } else {
-            changed.add(triggerOf[said.kind])
+            changed.add(TRIGGER_BY_KIND[said.kind])
             news.push(said)
           }
         }
       },
-      lost: () => {
+      onOverflow: () => {
         this.log.debug(`the kernel had more to say of ${[...names].join(', ')} than it could keep`)
         for (const name of names) missed.add(name)
       },
-      pause: () => {
+      onDrained: () => {
         const [triggers, all, lost] = [changed, news, missed]
         changed = new Set()
         missed = new Set()
         news = []
-        if (triggers.size > 0) this.events.said(triggers, all)
-        if (lost.size > 0) this.events.missed(lost)
+        if (triggers.size > 0) this.events.onEvents(triggers, all)
+        if (lost.size > 0) this.events.onMissed(lost)
       },
     }
-    return listenToKernel(groups, events, this.keptBytes)
+    return openNetlinkSocket(groups, events, this.keptBytes)
   }
 }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { Watch } from '../../tables/core/table.ts'
-import { run } from './exec.ts'
+import { execCommand } from './exec.ts'
 
 /** The longest time that Node can wait, in milliseconds: one that was silent for 24 days is started again. */
 const SILENT_MS = 2 ** 31 - 1
@@ -9,7 +9,7 @@ const SILENT_MS = 2 ** 31 - 1
  * Hears a program that stays, and prints something whenever something has changed. What it prints is not
  * read: its sources tell how things are.
  */
-export class ProgramNews {
+export class ProcessWatch {
   private readonly watch: Watch
   private readonly said: () => void
   private readonly stopped = new AbortController()
@@ -22,11 +22,11 @@ export class ProgramNews {
   }
 
   /** Starts it, where it does not run yet and the daemon does; see DaemonNews. */
-  look(): void {
+  ensureStarted(): void {
     const { argv, socket } = this.watch
     if (this.running || !existsSync(socket)) return
     const heard = { piece: this.said, end: () => {} }
-    this.running = run(argv, SILENT_MS, this.stopped.signal, heard).then(() => {
+    this.running = execCommand(argv, SILENT_MS, this.stopped.signal, heard).then(() => {
       this.running = undefined
     })
   }

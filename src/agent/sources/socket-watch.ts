@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage } from 'node:http'
 import type { Socket } from '../../tables/core/script.ts'
-import { http } from './unix-http.ts'
+import { loadHttpModule } from './unix-http.ts'
 
 /**
  * Hears a daemon that says on its socket when something has changed, in an answer that never ends. What it
  * says is not read: its sources tell how things are.
  */
-export class DaemonNews {
+export class SocketWatch {
   private readonly daemon: Socket
   private readonly said: () => void
   private call: ClientRequest | undefined
@@ -22,10 +22,10 @@ export class DaemonNews {
    * Listens, where that is not so yet and the daemon runs. To be called every so often: a daemon comes, is
    * restarted, and goes. That it cannot be asked is said by the sources that it stands for.
    */
-  look(): void {
+  ensureStarted(): void {
     const { name, path, socket, pidFile } = this.daemon
     if (this.call || !existsSync(socket) || !existsSync(pidFile)) return
-    const call = http().request({ socketPath: socket, path, headers: { host: name }, agent: false })
+    const call = loadHttpModule().request({ socketPath: socket, path, headers: { host: name }, agent: false })
     this.call = call
     const over = () => {
       if (this.call === call) this.call = undefined

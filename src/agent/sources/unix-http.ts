@@ -1,20 +1,24 @@
 import { existsSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
-import { sentenceOf } from '../../platform/log.ts'
-import { textWithin } from '../../platform/net/body.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
 import { type Socket, socketIn } from '../../tables/core/script.ts'
-import { MAX_OUTPUT, type Outcome, run } from './exec.ts'
+import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 
 /**
  * Node's HTTP, once a daemon is there that speaks it. An agent without it is 8 MB smaller: Node loads a
  * browser's `fetch` and WebSocket with it.
  */
-export const http = () => process.getBuiltinModule('node:http')
+export const loadHttpModule = () => process.getBuiltinModule('node:http')
 
 /** Runs a program as `run` does, or asks the daemon that stands in its place. */
-export function runOrAsk(argv: readonly string[], timeoutMs: number, signal: AbortSignal): Promise<Outcome> {
+export function readCommandOrSocket(
+  argv: readonly string[],
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<SourceResult> {
   const asked = socketIn(argv)
-  if (!asked) return run(argv, timeoutMs, signal)
+  if (!asked) return execCommand(argv, timeoutMs, signal)
   return askSocket(asked, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 }
 
@@ -23,21 +27,24 @@ export function runOrAsk(argv: readonly string[], timeoutMs: number, signal: Abo
  * Never rejects. Nothing where the daemon is stopped, which may take its socket with it, or not installed.
  * @param signal ends it, as a failure
  */
-async function askSocket(asked: Socket, signal: AbortSignal): Promise<Outcome> {
+async function askSocket(asked: Socket, signal: AbortSignal): Promise<SourceResult> {
   const { name, path, socket, pidFile } = asked
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {
     const reply = await new Promise<IncomingMessage>((resolve, reject) => {
       const headers = { host: name }
-      const call = http().request({ socketPath: socket, path, headers, signal, agent: false }, resolve)
+      const call = loadHttpModule().request(
+        { socketPath: socket, path, headers, signal, agent: false },
+        resolve,
+      )
       call.on('error', reject)
       call.end()
     })
-    const text = await textWithin(reply, MAX_OUTPUT)
+    const text = await readBodyText(reply, MAX_OUTPUT_BYTES)
     if (text !== undefined) return { kind: 'output', text }
-    return { kind: 'failed', sentence: `${name} answered more than ${MAX_OUTPUT >> 20} MB` }
+    return { kind: 'failed', message: `${name} answered more than ${MAX_OUTPUT_BYTES >> 20} MB` }
   } catch (error) {
-    const why = signal.aborted ? 'it did not answer in time' : sentenceOf(error)
-    return { kind: 'failed', sentence: `${name} cannot be asked on ${socket}: ${why}` }
+    const why = signal.aborted ? 'it did not answer in time' : errorMessage(error)
+    return { kind: 'failed', message: `${name} cannot be asked on ${socket}: ${why}` }
   }
 }

@@ -1,5 +1,5 @@
 /** Numbers from..to (inclusive) that will never be sent as they were, and why. */
-export interface Lost {
+export interface LostRange {
   readonly from: number
   readonly to: number
   /** When they were lost, ms since the epoch. */
@@ -11,10 +11,10 @@ export interface Lost {
  * The ranges of lost numbers, in order and apart. Neighbours that were lost for the same reason are one
  * range.
  */
-export class Losses {
-  private ranges: Lost[] = []
+export class LostRanges {
+  private ranges: LostRange[] = []
 
-  get all(): readonly Lost[] {
+  get all(): readonly LostRange[] {
     return this.ranges
   }
 
@@ -22,11 +22,11 @@ export class Losses {
    * Adds a range; where it overlaps an earlier one, the new reason holds. Returns the range it became part
    * of.
    */
-  add(lost: Lost): Lost {
+  add(lost: LostRange): LostRange {
     // The reason becomes a field of a gap's line: it may have neither tab nor line end, and may not be empty.
     const reason = lost.reason.replace(/[\x00-\x1f]+/g, ' ').trim() || 'no reason was given'
-    let joined: Lost = { ...lost, reason }
-    const others: Lost[] = []
+    let joined: LostRange = { ...lost, reason }
+    const others: LostRange[] = []
     for (const range of this.ranges) {
       const touches = range.to + 1 >= joined.from && range.from <= joined.to + 1
       if (touches && range.reason === joined.reason) {
@@ -45,7 +45,7 @@ export class Losses {
     return joined
   }
 
-  at(seq: number): Lost | undefined {
+  at(seq: number): LostRange | undefined {
     return this.ranges.find((range) => range.from <= seq && seq <= range.to)
   }
 

@@ -60,28 +60,28 @@ export function decodeRecord(
 }
 
 /** What the first bytes of a segment file say; see the state machine in spool.ts. */
-export interface Header {
+export interface SegmentHeader {
   /** Segments of one chapter were written between two settlements of the numbering. Counts up. */
-  readonly chapter: number
+  readonly generation: number
   /** The last number before the chapter. */
   readonly base: number
   /** The number of the segment's first batch, as written. */
   readonly first: number
   /** To be added to every number that is written in the segment. */
   readonly shift: number
-  readonly settled: boolean
+  readonly finalized: boolean
 }
 
-export const HEADER_BYTES = 52
+export const SEGMENT_HEADER_BYTES = 52
 /** The last character is the format version. */
 const MAGIC = Buffer.from(`NETQSPL${FORMAT_VERSIONS.spool}`)
 
-export function encodeHeader(header: Header): Buffer {
-  const bytes = Buffer.alloc(HEADER_BYTES)
+export function encodeSegmentHeader(header: SegmentHeader): Buffer {
+  const bytes = Buffer.alloc(SEGMENT_HEADER_BYTES)
   MAGIC.copy(bytes)
-  const numbers = [header.chapter, header.base, header.first, header.shift, header.settled ? 1 : 0]
+  const numbers = [header.generation, header.base, header.first, header.shift, header.finalized ? 1 : 0]
   for (const [i, value] of numbers.entries()) bytes.writeDoubleLE(value, 8 + 8 * i)
-  bytes.writeUInt32LE(crc32(bytes.subarray(0, HEADER_BYTES - 4)), HEADER_BYTES - 4)
+  bytes.writeUInt32LE(crc32(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)), SEGMENT_HEADER_BYTES - 4)
   return bytes
 }
 
@@ -90,14 +90,15 @@ export function decodeFormatVersion(bytes: Buffer): number | undefined {
   const [, digit] = /^NETQSPL(\d)/.exec(bytes.toString('latin1', 0, MAGIC.length)) ?? []
   if (digit === undefined) return undefined
   // The checksum covers the digit. If it matches the current digit instead, the disk has changed that byte.
-  const asCurrent = Buffer.concat([MAGIC, bytes.subarray(MAGIC.length, HEADER_BYTES)])
-  return Number(digit) !== FORMAT_VERSIONS.spool && decodeHeader(asCurrent) ? undefined : Number(digit)
+  const asCurrent = Buffer.concat([MAGIC, bytes.subarray(MAGIC.length, SEGMENT_HEADER_BYTES)])
+  return Number(digit) !== FORMAT_VERSIONS.spool && decodeSegmentHeader(asCurrent) ? undefined : Number(digit)
 }
 
 /** The header of a segment file, or undefined if these bytes do not begin with one. */
-export function decodeHeader(bytes: Buffer): Header | undefined {
-  if (bytes.length < HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
-  if (crc32(bytes.subarray(0, HEADER_BYTES - 4)) !== bytes.readUInt32LE(HEADER_BYTES - 4)) return undefined
+export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | undefined {
+  if (bytes.length < SEGMENT_HEADER_BYTES || !bytes.subarray(0, 8).equals(MAGIC)) return undefined
+  if (crc32(bytes.subarray(0, SEGMENT_HEADER_BYTES - 4)) !== bytes.readUInt32LE(SEGMENT_HEADER_BYTES - 4))
+    return undefined
   const at = (i: number) => bytes.readDoubleLE(8 + 8 * i)
-  return { chapter: at(0), base: at(1), first: at(2), shift: at(3), settled: at(4) === 1 }
+  return { generation: at(0), base: at(1), first: at(2), shift: at(3), finalized: at(4) === 1 }
 }

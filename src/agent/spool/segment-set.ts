@@ -1,15 +1,15 @@
 import { readdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Log } from '../../platform/log.ts'
-import { Losses } from './lost-ranges.ts'
-import type { Header } from './record.ts'
-import { HEADER_BYTES } from './record.ts'
+import { LostRanges } from './lost-ranges.ts'
+import type { SegmentHeader } from './record.ts'
+import { SEGMENT_HEADER_BYTES } from './record.ts'
 import { Segment } from './segment.ts'
 
 const NAME = /^(\d{10})\.seg$/
 
 /** The segment files of a spool folder, oldest first; the last one may be open for writing (`active`). */
-export class Shelf {
+export class SegmentSet {
   private readonly folder: string
   private segments: Segment[]
   private nextFile: number
@@ -22,9 +22,9 @@ export class Shelf {
   }
 
   /** What the folder holds, with every bad tail cut. Throws NewerFormatError or a file system error. */
-  static load(folder: string, log: Log): { shelf: Shelf; losses: Losses } {
+  static load(folder: string, log: Log): { segments: SegmentSet; losses: LostRanges } {
     const segments: Segment[] = []
-    const losses = new Losses()
+    const losses = new LostRanges()
     const names = readdirSync(folder)
       .filter((name) => NAME.test(name))
       .sort()
@@ -35,7 +35,7 @@ export class Shelf {
       const loaded = Segment.load(path)
       if (!loaded) {
         // A file shorter than its header was being made when the agent was killed: nothing was in it.
-        if (statSync(path).size >= HEADER_BYTES)
+        if (statSync(path).size >= SEGMENT_HEADER_BYTES)
           log.warning(
             `${path} cannot be read and was removed; the batches in it are reported to the store as lost`,
           )
@@ -55,7 +55,7 @@ export class Shelf {
       }
     }
     const nextFile = 1 + Number(NAME.exec(names.at(-1) ?? '')?.[1] ?? 0)
-    return { shelf: new Shelf(folder, segments, nextFile), losses }
+    return { segments: new SegmentSet(folder, segments, nextFile), losses }
   }
 
   get all(): readonly Segment[] {
@@ -67,7 +67,7 @@ export class Shelf {
   }
 
   /** The segment that holds batch `seq`. */
-  holding(seq: number): Segment | undefined {
+  findSegment(seq: number): Segment | undefined {
     return this.segments.find((segment) => segment.first <= seq && seq <= segment.last)
   }
 
@@ -77,7 +77,7 @@ export class Shelf {
   }
 
   /** Begins a new file, to which is written from now on. Throws what the file system throws. */
-  roll(header: Header): Segment {
+  roll(header: SegmentHeader): Segment {
     const path = join(this.folder, `${String(this.nextFile).padStart(10, '0')}.seg`)
     const segment = Segment.create(path, header)
     this.nextFile++
@@ -99,8 +99,8 @@ export class Shelf {
     const [oldest, heir] = this.segments
     if (!oldest) return undefined
     // The oldest segment of a chapter says for the whole chapter how it was numbered.
-    const { chapter, settled, shift } = oldest.header
-    if (heir?.header.chapter === chapter && settled && !heir.settledOnDisk) heir.settle(shift)
+    const { generation, finalized, shift } = oldest.header
+    if (heir?.header.generation === generation && finalized && !heir.isFinalizedOnDisk) heir.finalize(shift)
     oldest.remove()
     if (this.active === oldest) this.active = undefined
     this.segments = this.segments.slice(1)
@@ -120,6 +120,6 @@ export class Shelf {
 
 /** A chapter was settled, but the agent was killed before all of its files said so: the older file holds. */
 function inherit(older: Segment | undefined, newer: Segment): void {
-  if (older?.header.chapter !== newer.header.chapter || !older.header.settled) return
-  newer.header = { ...newer.header, settled: true, shift: older.header.shift }
+  if (older?.header.generation !== newer.header.generation || !older.header.finalized) return
+  newer.header = { ...newer.header, finalized: true, shift: older.header.shift }
 }

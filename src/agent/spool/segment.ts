@@ -11,15 +11,15 @@ import {
 } from 'node:fs'
 import type { Batch } from '../../model/protocol/batch.ts'
 import { requireSupportedVersion } from '../../platform/storage-format.ts'
-import type { Lost } from './lost-ranges.ts'
-import type { Header, SpoolRecord } from './record.ts'
+import type { LostRange } from './lost-ranges.ts'
+import type { SegmentHeader, SpoolRecord } from './record.ts'
 import {
   decodeFormatVersion,
-  decodeHeader,
   decodeRecord,
-  encodeHeader,
+  decodeSegmentHeader,
   encodeRecord,
-  HEADER_BYTES,
+  encodeSegmentHeader,
+  SEGMENT_HEADER_BYTES,
 } from './record.ts'
 
 /**
@@ -29,40 +29,40 @@ import {
  */
 export class Segment {
   readonly path: string
-  header: Header
+  header: SegmentHeader
   /**
    * Whether the file's own header says that the chapter is settled; until then it inherits from an older one.
    */
-  settledOnDisk: boolean
+  isFinalizedOnDisk: boolean
   private readonly starts: number[]
   private end: number
   private file: number | undefined
 
-  private constructor(path: string, header: Header, starts: number[], end: number, file?: number) {
+  private constructor(path: string, header: SegmentHeader, starts: number[], end: number, file?: number) {
     this.path = path
     this.header = header
-    this.settledOnDisk = header.settled
+    this.isFinalizedOnDisk = header.finalized
     this.starts = starts
     this.end = end
     this.file = file
   }
 
   /** Makes a new file. Throws what the file system throws, and then leaves no file. */
-  static create(path: string, header: Header): Segment {
+  static create(path: string, header: SegmentHeader): Segment {
     const file = openSync(path, 'wx', 0o600)
     try {
-      writeWhole(file, encodeHeader(header), 0)
+      writeWhole(file, encodeSegmentHeader(header), 0)
     } catch (error) {
       closeSync(file)
       unlinkSync(path)
       throw error
     }
-    return new Segment(path, header, [], HEADER_BYTES, file)
+    return new Segment(path, header, [], SEGMENT_HEADER_BYTES, file)
   }
 
   /** Throws NewerFormatError if a later release wrote the file. */
   static requireSupportedFormat(path: string): void {
-    const header = Buffer.alloc(HEADER_BYTES)
+    const header = Buffer.alloc(SEGMENT_HEADER_BYTES)
     const file = openSync(path, 'r')
     try {
       readSync(file, header)
@@ -76,13 +76,13 @@ export class Segment {
    * Reads a file of an earlier life up to its first bad record, and cuts it there. `lost` are the ranges that
    * it tells of, as written; `cutBytes` is what was cut. Undefined if not even the header can be believed.
    */
-  static load(path: string): { segment: Segment; lost: Lost[]; cutBytes: number } | undefined {
+  static load(path: string): { segment: Segment; lost: LostRange[]; cutBytes: number } | undefined {
     const bytes = readFileSync(path)
-    const header = decodeHeader(bytes)
+    const header = decodeSegmentHeader(bytes)
     if (!header) return undefined
     const starts: number[] = []
-    const lost: Lost[] = []
-    let end = HEADER_BYTES
+    const lost: LostRange[] = []
+    let end = SEGMENT_HEADER_BYTES
     for (let next = decodeRecord(bytes, end); next; next = decodeRecord(bytes, end)) {
       const { record } = next
       if (record.kind === 'lost')
@@ -164,7 +164,7 @@ export class Segment {
       const number = this.first + i
       batches.push({ prev: number - 1, seq: number, time: record.time, payload: record.text })
     }
-    if (batches.length === 0) throw new UnreadableError(`batch ${seq} in ${this.path} is corrupt`)
+    if (batches.length === 0) throw new CorruptSegmentError(`batch ${seq} in ${this.path} is corrupt`)
     return batches
   }
 
@@ -173,17 +173,17 @@ export class Segment {
    * within one sector and is overwritten in place: it needs no room on a full disk and is not torn by a power
    * loss. Throws what the file system throws.
    */
-  settle(shift: number): void {
+  finalize(shift: number): void {
     const header = { ...this.header, shift, settled: true }
     const file = openSync(this.path, 'r+')
     try {
-      writeWhole(file, encodeHeader(header), 0)
+      writeWhole(file, encodeSegmentHeader(header), 0)
       fsyncSync(file)
     } finally {
       closeSync(file)
     }
     this.header = header
-    this.settledOnDisk = true
+    this.isFinalizedOnDisk = true
   }
 
   /** No more is appended to this segment. */
@@ -204,7 +204,7 @@ export class Segment {
 }
 
 /** The bytes on the disk are not the batch that was written there. */
-export class UnreadableError extends Error {}
+export class CorruptSegmentError extends Error {}
 
 function writeWhole(file: number, bytes: Buffer, position: number): void {
   for (let done = 0; done < bytes.length; ) {

@@ -1,15 +1,15 @@
 import { mkdirSync } from 'node:fs'
 import { type Batch, gapBatch } from '../../model/protocol/batch.ts'
-import { lockFolder } from '../../platform/lock.ts'
+import { lockDirectory } from '../../platform/lock.ts'
 import type { Log } from '../../platform/log.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import type { Losses, Lost } from './lost-ranges.ts'
-import { Losses as LossList } from './lost-ranges.ts'
-import { encodeRecord, HEADER_BYTES } from './record.ts'
-import { UnreadableError } from './segment.ts'
-import { Shelf } from './segment-set.ts'
-import { Recent } from './tail-cache.ts'
+import type { LostRange, LostRanges } from './lost-ranges.ts'
+import { LostRanges as LossList } from './lost-ranges.ts'
+import { encodeRecord, SEGMENT_HEADER_BYTES } from './record.ts'
+import { CorruptSegmentError } from './segment.ts'
+import { SegmentSet } from './segment-set.ts'
+import { TailCache } from './tail-cache.ts'
 
 export interface SpoolOptions {
   /** How much disk the spool may take, in bytes; beyond it, the oldest batches become a gap. */
@@ -21,17 +21,17 @@ export interface SpoolOptions {
    * it must not call them: it notes that a full reading is due. Do that reading when the gap was taken by the
    * store, not at once: while nothing can be sent, a full reading would only push more out of a full spool.
    */
-  readonly onLoss?: (lost: Lost) => void
+  readonly onLoss?: (lost: LostRange) => void
 }
 
 /** What a comparison with the store's mark came to. */
-export interface Reconciled {
+export interface ReconcileResult {
   /** Whether batches may be sent. False only if the disk refuses to record the numbering; try again later. */
   readonly ready: boolean
   /** Whether the store's state of this node cannot be believed until it had a full reading. */
-  readonly fullReading: boolean
+  readonly needsFullSync: boolean
   /** What was found and done, for the log. */
-  readonly sentence: string
+  readonly message: string
 }
 
 const SEGMENT_BYTES = 1 << 20
@@ -79,12 +79,12 @@ const MEMORY_BYTES = 4 << 20
  * become gaps the same way.
  */
 export class Spool {
-  private readonly shelf: Shelf
-  private readonly losses: Losses
+  private readonly shelf: SegmentSet
+  private readonly losses: LostRanges
   private readonly options: Required<SpoolOptions>
   private readonly log: Log
   private readonly unlock: () => void
-  private readonly memory = new Recent()
+  private readonly memory = new TailCache()
   /** Losses that are not on the disk yet, so that the reason survives a restart. */
   private readonly unsaved = new LossList()
   private settled = false
@@ -98,8 +98,8 @@ export class Spool {
   private failing = false
 
   private constructor(
-    shelf: Shelf,
-    losses: Losses,
+    shelf: SegmentSet,
+    losses: LostRanges,
     options: Required<SpoolOptions>,
     log: Log,
     unlock: () => void,
@@ -113,8 +113,8 @@ export class Spool {
     this.unlock = unlock
     this.lastNumber = last
     this.written = last
-    const goesOn = newest !== undefined && !newest.header.settled
-    this.chapter = goesOn ? newest.header.chapter : (newest?.header.chapter ?? 0) + 1
+    const goesOn = newest !== undefined && !newest.header.finalized
+    this.chapter = goesOn ? newest.header.generation : (newest?.header.generation ?? 0) + 1
     this.base = goesOn ? newest.header.base : last
   }
 
@@ -125,9 +125,9 @@ export class Spool {
   static open(folder: string, options: SpoolOptions, log: Log): Spool {
     const unlock = take(folder, log)
     try {
-      const { shelf, losses } = Shelf.load(folder, log)
+      const { segments, losses } = SegmentSet.load(folder, log)
       const segmentBytes = Math.min(options.segmentBytes ?? SEGMENT_BYTES, Math.floor(options.capBytes / 4))
-      return new Spool(shelf, losses, { onLoss: () => {}, ...options, segmentBytes }, log, unlock)
+      return new Spool(segments, losses, { onLoss: () => {}, ...options, segmentBytes }, log, unlock)
     } catch (error) {
       unlock()
       throw error
@@ -203,12 +203,12 @@ export class Spool {
    * Compares with the number of the last batch that the store applied; before anything is sent on a
    * connection.
    */
-  reconcile(mark: number): Reconciled {
+  reconcile(mark: number): ReconcileResult {
     if (!Number.isSafeInteger(mark) || mark < 0)
       return {
         ready: false,
-        fullReading: false,
-        sentence: `the store's mark ${mark} is not a number of a batch`,
+        needsFullSync: false,
+        message: `the store's mark ${mark} is not a number of a batch`,
       }
     if (!this.settled) return this.settle(mark)
     if (mark > this.lastNumber) {
@@ -226,14 +226,14 @@ export class Spool {
           `${pluralize(held, 'batch', 'batches')} that the store may not have ${held === 1 ? 'was' : 'were'} dropped: ${sentence}`,
         )
       }
-      return { ready: true, fullReading: true, sentence }
+      return { ready: true, needsFullSync: true, message: sentence }
     }
     if (mark < this.trimmed) {
       const sentence = `the store forgot batches ${mark + 1} to ${this.trimmed}, which it had acknowledged`
-      return { ready: true, fullReading: true, sentence }
+      return { ready: true, needsFullSync: true, message: sentence }
     }
     const lost = this.losses.all.some((range) => range.to > mark)
-    return { ready: true, fullReading: lost, sentence: `batches after ${mark} are to be sent` }
+    return { ready: true, needsFullSync: lost, message: `batches after ${mark} are to be sent` }
   }
 
   /**
@@ -258,7 +258,7 @@ export class Spool {
       this.shelf.trim(upTo)
     } catch (error) {
       // What could not be deleted is deleted by a later trim; it is never sent again, the mark is beyond it.
-      this.log.debug(`a file of the spool could not be deleted: ${sentenceOf(error)}`)
+      this.log.debug(`a file of the spool could not be deleted: ${errorMessage(error)}`)
     }
   }
 
@@ -295,18 +295,18 @@ export class Spool {
     this.unlock()
   }
 
-  private settle(mark: number): Reconciled {
+  private settle(mark: number): ReconcileResult {
     const by = Math.max(0, mark - this.base)
-    const files = this.shelf.all.filter((segment) => segment.header.chapter === this.chapter)
+    const files = this.shelf.all.filter((segment) => segment.header.generation === this.chapter)
     for (const [i, segment] of files.entries()) {
       try {
-        segment.settle(by)
+        segment.finalize(by)
       } catch (error) {
         if (i === 0) {
-          const sentence = `nothing is sent, because ${segment.path} cannot be written: ${sentenceOf(error)}`
-          return { ready: false, fullReading: false, sentence }
+          const sentence = `nothing is sent, because ${segment.path} cannot be written: ${errorMessage(error)}`
+          return { ready: false, needsFullSync: false, message: sentence }
         }
-        segment.header = { ...segment.header, settled: true, shift: by }
+        segment.header = { ...segment.header, finalized: true, shift: by }
       }
     }
     const base = this.base
@@ -321,11 +321,12 @@ export class Spool {
       this.lastNumber += by
     }
     this.base = this.lastNumber
-    if (by === 0) return { ready: true, fullReading: false, sentence: `batches after ${mark} are to be sent` }
+    if (by === 0)
+      return { ready: true, needsFullSync: false, message: `batches after ${mark} are to be sent` }
     this.trim(mark)
     const sentence = `the store has batches up to ${mark}, this spool had them up to ${base}: new ones follow ${mark}`
     this.log.info(sentence)
-    return { ready: true, fullReading: false, sentence }
+    return { ready: true, needsFullSync: false, message: sentence }
   }
 
   /** Writes what is in memory only, oldest first, until the disk refuses. */
@@ -345,11 +346,11 @@ export class Spool {
   private write(batch: Batch): void {
     const record = { kind: 'batch', seq: batch.seq, time: batch.time, text: batch.payload } as const
     const bytes = encodeRecord(record).length
-    if (bytes + HEADER_BYTES > this.options.capBytes) {
+    if (bytes + SEGMENT_HEADER_BYTES > this.options.capBytes) {
       this.lose(batch.seq, batch.seq, 'the batch is larger than the spool may be')
       return
     }
-    this.makeRoom(bytes + HEADER_BYTES)
+    this.makeRoom(bytes + SEGMENT_HEADER_BYTES)
     let segment = this.shelf.active
     const full = segment && segment.last >= segment.first && segment.bytes + bytes > this.options.segmentBytes
     if (!segment || full || segment.last + 1 !== batch.seq) segment = this.roll(batch.seq)
@@ -359,7 +360,7 @@ export class Spool {
 
   private roll(first: number) {
     const { chapter, base, settled } = this
-    return this.shelf.roll({ chapter, base, first, shift: 0, settled })
+    return this.shelf.roll({ generation: chapter, base, first, shift: 0, finalized: settled })
   }
 
   private makeRoom(bytes: number): void {
@@ -382,7 +383,7 @@ export class Spool {
     this.options.onLoss(joined)
   }
 
-  private remember(lost: Lost): Lost {
+  private remember(lost: LostRange): LostRange {
     this.unsaved.add(lost)
     return this.losses.add(lost)
   }
@@ -402,7 +403,7 @@ export class Spool {
   private fails(error: unknown): void {
     if (!this.failing)
       this.log.error(
-        `the spool cannot be written (${sentenceOf(error)}): changes are kept in memory only, up to 4 MB; make room on its disk`,
+        `the spool cannot be written (${errorMessage(error)}): changes are kept in memory only, up to 4 MB; make room on its disk`,
       )
     this.failing = true
   }
@@ -430,14 +431,14 @@ export class Spool {
     const untilLoss = Math.min(maxBatches, (this.losses.nextAfter(next) ?? Number.POSITIVE_INFINITY) - next)
     const inMemory = this.memory.after(next - 1)
     if (inMemory?.seq === next) return this.fromMemory(next, untilLoss, maxBytes)
-    const segment = this.shelf.holding(next)
+    const segment = this.shelf.findSegment(next)
     if (segment) {
       try {
         return segment.read(next, untilLoss, maxBytes)
       } catch (error) {
         const code = (error as NodeJS.ErrnoException).code
-        const gone = error instanceof UnreadableError || code === 'EIO' || code === 'ENOENT'
-        this.log.error(`the spool cannot be read: ${sentenceOf(error)}`)
+        const gone = error instanceof CorruptSegmentError || code === 'EIO' || code === 'ENOENT'
+        this.log.error(`the spool cannot be read: ${errorMessage(error)}`)
         if (!gone) return []
         this.lose(next, segment.last, 'the spool could not be read back from its disk')
         return this.runFrom(next, maxBatches, maxBytes)
@@ -468,11 +469,11 @@ function take(folder: string, log: Log): () => void {
     mkdirSync(folder, { recursive: true, mode: 0o700 })
   } catch (error) {
     throw new Error(
-      `the spool folder ${folder} cannot be made: ${sentenceOf(error)}; the agent needs it to start`,
+      `the spool folder ${folder} cannot be made: ${errorMessage(error)}; the agent needs it to start`,
     )
   }
-  return lockFolder(folder, log, {
-    what: 'the spool folder',
+  return lockDirectory(folder, log, {
+    label: 'the spool folder',
     advice: 'stop that agent first, or give this one its own folder',
   })
 }

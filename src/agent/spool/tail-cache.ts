@@ -7,7 +7,7 @@ const OVERHEAD = 100
  * The newest batches, in order of their numbers, so that what was just appended is not read back from the
  * disk.
  */
-export class Recent {
+export class TailCache {
   private items: Batch[] = []
   /** Index of the first item that still counts: taking from the front must not move the others each time. */
   private head = 0

@@ -1,12 +1,12 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { configFiles, type NetqConfig, readNetqConfig, vrfName } from '../../config/netq-yml.ts'
+import { listConfigFiles, type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
 import { type AgentServers, writeAgentServers } from '../../config/netq-yml-edit.ts'
 import { validateServers } from '../../config/servers.ts'
 import { EXIT, Refusal } from '../../model/messages/exit.ts'
-import { makeServices, type ServiceName } from '../../platform/daemon/supervisor.ts'
+import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
 import { publishFile, replaceFile } from '../../platform/files.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Arguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -30,7 +30,7 @@ export async function addServers(args: Arguments, context: Context): Promise<num
     )
   }
   const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
-  if (vrf !== undefined && !vrfName.test(vrf)) {
+  if (vrf !== undefined && !VRF_NAME_PATTERN.test(vrf)) {
     throw new Refusal(`${JSON.stringify(vrf)} cannot be the name of a VRF. Nothing was changed.`)
   }
   const token = typeof args.token === 'string' ? args.token : undefined
@@ -83,7 +83,7 @@ async function change(
     rmSync(paths.agentToken, { force: true })
     if (!changed) await io.out(`${paths.netqConfig} names no server: nothing was changed.\n`)
   }
-  const services = makeServices(paths)
+  const services = createSupervisor(paths)
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
   const answers = (await services.running('netqd')) !== undefined
   const status = answers ? await perform(io, 'Restarting netqd', () => services.restart('netqd')) : EXIT.done
@@ -124,7 +124,7 @@ async function tellWhatIsUsed(
       `This node has no VRF called ${agent.vrf}: netq-agent and netqd reach no server until it has.\n`,
     )
   if (asWanted) return EXIT.done
-  const others = configFiles(paths).slice(1).join(', ')
+  const others = listConfigFiles(paths).slice(1).join(', ')
   await io.err(`That is not what ${paths.netqConfig} says: ${others} overrides it. Change it there.\n`)
   return EXIT.no
 }
@@ -139,7 +139,7 @@ export async function showServers(args: Arguments, context: Context): Promise<nu
   } catch (error) {
     return unusable(error, args, io)
   }
-  const view = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
+  const view = readAgent(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
   const { port, vrf } = agent
   const servers = agent.servers.map((server) => ({ server, port, vrf, ...serverStatus(view, server) }))
   if (args.json) {
@@ -163,7 +163,7 @@ export async function showServers(args: Arguments, context: Context): Promise<nu
 export async function controlAgent(args: Arguments, context: Context): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
-  const services = makeServices(paths)
+  const services = createSupervisor(paths)
   const name: ServiceName = 'netq-agent'
   const verb = (['start', 'stop', 'restart'] as const).find((word) => args[word] === true)
   if (verb !== undefined) mustBeRoot(paths, `config ${verb} agent`)
@@ -209,7 +209,7 @@ async function launch(
   }
   return perform(io, `${doing} netq-agent`, async () => {
     await action()
-    const services = makeServices(paths)
+    const services = createSupervisor(paths)
     for (const end = Date.now() + settledMs; Date.now() < end; ) {
       const running = await services.running('netq-agent')
       if (!running)
@@ -233,7 +233,7 @@ async function perform(io: Context['io'], what: string, action: () => Promise<vo
     await action()
   } catch (error) {
     await io.out('Failed!\n')
-    await io.err(`netq: ${sentenceOf(error)}\n`)
+    await io.err(`netq: ${errorMessage(error)}\n`)
     return EXIT.no
   }
   await io.out('Success!\n')

@@ -1,8 +1,8 @@
 import { type NetqConfig, readNetqConfig } from '../../config/netq-yml.ts'
-import { ConfigMistakes } from '../../config/yml-file.ts'
+import { ConfigError } from '../../config/yml-file.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { sentenceOf } from '../../platform/log.ts'
-import { type Paths, pathsUnder } from '../../platform/paths.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import type { Arguments } from '../../tables/core/table.ts'
 import type { Context } from '../core/command.ts'
 import type { Io } from '../core/io.ts'
@@ -12,7 +12,7 @@ import { placeNamed } from '../core/targets.ts'
 
 /** The files of the node that a command is for. */
 export const pathsOf = ({ places, on }: Context) =>
-  pathsUnder((on === undefined ? places.node : placeNamed(places, on)).root)
+  resolvePaths((on === undefined ? places.node : placeNamed(places, on)).root)
 
 /**
  * Throws a sentence if this user may not change this node. Where the node is the machine (its root folder is
@@ -40,15 +40,15 @@ export async function configuredAgent(paths: Paths, command: string): Promise<Ne
 
 /** Why netq.yml was not written, in a sentence. */
 export function refusalOf(error: unknown, paths: Paths): string {
-  if (error instanceof ConfigMistakes) return `${error.message}\nNothing was changed. Correct the file first.`
+  if (error instanceof ConfigError) return `${error.message}\nNothing was changed. Correct the file first.`
   const { code } = error as NodeJS.ErrnoException
   const advice = code === 'EACCES' || code === 'EPERM' ? ' Try it with sudo.' : ''
-  return `netq: ${paths.netqConfig} cannot be written (${sentenceOf(error)}). Nothing was changed.${advice}`
+  return `netq: ${paths.netqConfig} cannot be written (${errorMessage(error)}). Nothing was changed.${advice}`
 }
 
 /** What is wrong with a configuration; one line a mistake. */
 export const sentencesOf = (error: unknown) =>
-  error instanceof ConfigMistakes ? error.message : sentenceOf(error)
+  error instanceof ConfigError ? error.message : errorMessage(error)
 
 /** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
 export async function unusable(error: unknown, args: Arguments, io: Io): Promise<number> {

@@ -1,7 +1,7 @@
 import { type NetqConfig, readNetqConfig } from '../../config/netq-yml.ts'
 import { writeAgentLogLevel, writeAgentStats } from '../../config/netq-yml-edit.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { makeServices } from '../../platform/daemon/supervisor.ts'
+import { createSupervisor } from '../../platform/daemon/supervisor.ts'
 import type { Arguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -89,7 +89,7 @@ async function written(
     return false
   }
   await io.err(
-    `That is not what netq-agent will do: a file in ${paths.netqConfigFolder} overrides ${paths.netqConfig}. Change it there.\n`,
+    `That is not what netq-agent will do: a file in ${paths.netqConfigDir} overrides ${paths.netqConfig}. Change it there.\n`,
   )
   return false
 }
@@ -104,7 +104,7 @@ export async function showStats(args: Arguments, context: Context): Promise<numb
   } catch (error) {
     return unusable(error, args, io)
   }
-  const { status } = readAgent(paths, (await makeServices(paths).running('netq-agent'))?.pid)
+  const { status } = readAgent(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
   const collecting = status?.stats === true
   if (args.json) {
     await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)

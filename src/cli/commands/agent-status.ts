@@ -1,6 +1,6 @@
 import { LOOK_WHEN_WELL_MS } from '../../model/protocol/heartbeat.ts'
 import type { AgentStatus } from '../../model/protocol/local-api.ts'
-import { readIfThere } from '../../platform/files.ts'
+import { readFileIfExists } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
 import { parseJsonObject, readVersionedFile } from '../../platform/versioned-files.ts'
@@ -26,7 +26,7 @@ export function readAgent(paths: Paths, pid: number | undefined): AgentView {
   if (pid === undefined) return {}
   try {
     // A damaged file says nothing; the agent rewrites it.
-    const status = parseJsonObject(readVersionedFile('agent-status', paths.agentStatus, readIfThere))
+    const status = parseJsonObject(readVersionedFile('agent-status', paths.agentStatus, readFileIfExists))
     return status?.pid === pid ? { pid, status: status as unknown as AgentStatus } : { pid }
   } catch (error) {
     if (error instanceof NewerFormatError) return { pid, newerFormat: error.found }

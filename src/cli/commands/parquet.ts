@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 import { EXIT, Refusal } from '../../model/messages/exit.ts'
 import type { ColumnType, QueryColumn } from '../../model/queries/sql-column.ts'
 import { replaceFile } from '../../platform/files.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Arguments } from '../../tables/core/table.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import type { Context } from '../core/command.ts'
@@ -43,7 +43,7 @@ export async function writeParquet(
     try {
       return write()
     } catch (error) {
-      throw refused(`${path} cannot be written (${sentenceOf(error)})`, 'Name another file.')
+      throw refused(`${path} cannot be written (${errorMessage(error)})`, 'Name another file.')
     }
   }
   if (!writing(() => isFree(path)))

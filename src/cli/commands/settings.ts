@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { Refusal } from '../../model/messages/exit.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
 import type { Administering } from '../core/command.ts'
 
@@ -171,6 +171,6 @@ function fileNamed(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new Refusal(`${path} cannot be read (${sentenceOf(error)}). Nothing was changed.`)
+    throw new Refusal(`${path} cannot be read (${errorMessage(error)}). Nothing was changed.`)
   }
 }

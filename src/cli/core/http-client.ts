@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net'
 import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
 import { EXIT_HEADER, NOTE_HEADER } from '../../model/protocol/local-api.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 
 /** An answer of a daemon as it comes in. */
 export interface Answer {
@@ -125,7 +125,7 @@ async function* whole(socket: Socket, parts: AsyncIterable<Buffer>): AsyncGenera
   try {
     yield* parts
   } catch (error) {
-    throw error instanceof BrokenOff ? error : new BrokenOff(`the answer broke off (${sentenceOf(error)})`)
+    throw error instanceof BrokenOff ? error : new BrokenOff(`the answer broke off (${errorMessage(error)})`)
   } finally {
     socket.destroy()
   }

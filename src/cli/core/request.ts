@@ -1,7 +1,7 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
-import { pathsUnder } from '../../platform/paths.ts'
+import { resolvePaths } from '../../platform/paths.ts'
 import type { Arguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
@@ -60,7 +60,7 @@ async function askOnce(command: RemoteCommand, args: Arguments, context: Context
   const { path, body } = command.request(args)
   const failures: Failure[] = []
   for (const place of servers) {
-    const paths = pathsUnder(place.root)
+    const paths = resolvePaths(place.root)
     const own = command.where === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
     // Who asks by the console has the rights of the session, and not those of this process.
     const sockets = command.changes && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
@@ -218,7 +218,7 @@ function summaryOf(command: RemoteCommand, failures: readonly Failure[], context
     lines.push(`Whether anything was changed is not known. To see it: netq ${shownBy(command, commands)}`)
   } else if (command.changes) lines.push('Nothing was changed.')
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
-  if (!idle && only) lines.push(`Its log may say why: ${pathsUnder(only.place.root).logs[daemon]}`)
+  if (!idle && only) lines.push(`Its log may say why: ${resolvePaths(only.place.root).logs[daemon]}`)
   if (idle && named) lines.push(startOf(only?.place))
   else if (idle && demo)
     lines.push(`Type it on a telemetry server, or start a demo here: ${formatDemoCommand(process.env)}`)

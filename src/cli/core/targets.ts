@@ -1,7 +1,7 @@
 import { dirname, join, resolve } from 'node:path'
-import { readIfThere } from '../../platform/files.ts'
-import { belongsToAnotherUser, findDemoDirectory, installation } from '../../platform/installation.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { readFileIfExists } from '../../platform/files.ts'
+import { belongsToAnotherUser, findDemoDirectory, INSTALLATION_KIND } from '../../platform/installation.ts'
+import { errorMessage } from '../../platform/log.ts'
 
 /** The root folder of a server or node; what it is called, where one machine hosts several. */
 export interface Place {
@@ -27,7 +27,7 @@ export interface Places {
  */
 export function readPlaces(env: NodeJS.ProcessEnv): Places {
   const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultPlacesFile(env)
-  const text = file === undefined ? undefined : readIfThere(file)
+  const text = file === undefined ? undefined : readFileIfExists(file)
   if (file === undefined || text === undefined) {
     const here = { root: resolve(env.NETQ_ROOT || '/') }
     return { servers: [here], node: here, named: false, demo: file !== undefined }
@@ -38,13 +38,13 @@ export function readPlaces(env: NodeJS.ProcessEnv): Places {
     const servers = json.servers.map((entry) => placeFrom(entry, file))
     return { servers, node: placeFrom(json.node, file), named: true }
   } catch (error) {
-    throw new Error(`${file} is damaged (${sentenceOf(error)}): start the demo again, or set NETQ_ROOT.`)
+    throw new Error(`${file} is damaged (${errorMessage(error)}): start the demo again, or set NETQ_ROOT.`)
   }
 }
 
 /** The file of this user's demo, for the npm package. In a checkout, `bin/netq` sets NETQ_DEMO. */
 function findDefaultPlacesFile(env: NodeJS.ProcessEnv): string | undefined {
-  if (installation !== 'npm') return undefined
+  if (INSTALLATION_KIND !== 'npm') return undefined
   const directory = findDemoDirectory(env)
   return belongsToAnotherUser(directory) ? undefined : join(directory, 'places.json')
 }

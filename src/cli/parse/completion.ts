@@ -1,6 +1,6 @@
 import type { Names, ShowRequest } from '../../model/protocol/local-api.ts'
 import { MOMENT, NAMES } from '../../model/queries/specs.ts'
-import { pathsUnder } from '../../platform/paths.ts'
+import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type Command, grammarOf, valueIn } from '../core/command.ts'
 import { namesOf, type Place, type Places, placeNamed } from '../core/targets.ts'
@@ -149,7 +149,7 @@ function netqd(args: ShowRequest['args'], hostname?: string): Question {
 /** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
 async function answerTo(question: Question, place: Place): Promise<readonly string[]> {
   const { post } = await import('../core/http-client.ts')
-  const paths = pathsUnder(place.root)
+  const paths = resolvePaths(place.root)
   try {
     const fromNetqd = question.daemon === 'netqd'
     const answer = fromNetqd

@@ -1,7 +1,7 @@
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { namesIn, publishFile, replaceFile, syncFolder } from '../../platform/files.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { listDirectory, publishFile, replaceFile, syncDirectory } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import {
   formatChainName,
@@ -118,7 +118,7 @@ function readUsableBackup(chain: HistoryBackupChain, log: Log): HistoryBackup | 
     return backup.manifest.historyVersion === FORMAT_VERSIONS.history ? backup : undefined
   } catch (error) {
     if (error instanceof NewerFormatError) throw error
-    log.warning(`replacing an incomplete history backup: ${sentenceOf(error)}`)
+    log.warning(`replacing an incomplete history backup: ${errorMessage(error)}`)
     return undefined
   }
 }
@@ -167,7 +167,7 @@ async function startChain(
   ownChains: readonly HistoryBackupChain[],
 ): Promise<HistoryBackup> {
   const reclaimableBytes = ownChains
-    .flatMap(({ directory }) => namesIn(directory).map((name) => statSync(join(directory, name)).size))
+    .flatMap(({ directory }) => listDirectory(directory).map((name) => statSync(join(directory, name)).size))
     .reduce((sum, size) => sum + size, 0)
   await requireSpace(options, bytes - reclaimableBytes)
   if ((await options.readSpareBytes()) < bytes) {
@@ -182,7 +182,7 @@ async function startChain(
   const chain = { ...identity, directory: join(options.root, formatChainName(identity)) }
   mkdirSync(chain.directory, { mode: 0o750 })
   try {
-    syncFolder(options.root)
+    syncDirectory(options.root)
     const run = formatRun(0)
     const coverage = writeBase(options.source, join(chain.directory, `${run}.base.new`))
     return await commitRun(chain, run, coverage, [], ['base'])

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { namesIn, publishFile } from '../../platform/files.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { listDirectory, publishFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { listStagedFiles } from '../../store/history-backup.ts'
 import { SCRUB_INTERVAL_MS, Scrub } from '../maintenance/scrub.ts'
 import { oldestKept } from '../maintenance/time-retention.ts'
@@ -59,11 +59,11 @@ export class HistoryImporter {
         this.remove(job)
         file.setFetching(undefined)
         this.log.error(
-          `the history was not restored: ${sentenceOf(cause)}. The backup is unchanged; fix the cause and restore again`,
+          `the history was not restored: ${errorMessage(cause)}. The backup is unchanged; fix the cause and restore again`,
         )
       }
       // A plain error: the caller takes a corruption error for a fault of the local database and replaces it.
-      throw new Error(`importing the history backup failed: ${sentenceOf(cause)}`, { cause })
+      throw new Error(`importing the history backup failed: ${errorMessage(cause)}`, { cause })
     }
   }
 
@@ -117,7 +117,7 @@ export class HistoryImporter {
 
   /** Jobs are accepted only while none is, so this returns the same job until that one is removed. */
   private findAcceptedJob(): string | undefined {
-    return namesIn(this.directory)
+    return listDirectory(this.directory)
       .sort()
       .flatMap((name) => ACCEPTED_NAME.exec(name)?.[1] ?? [])[0]
   }

@@ -1,5 +1,5 @@
 import { renameSync, rmSync } from 'node:fs'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { HistoryFile } from '../storage/history-db.ts'
 import { RottenFile } from './scrub.ts'
 
@@ -27,7 +27,7 @@ export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
   // Each server that comes to a cluster was alone before.
   const level = why instanceof OtherStore ? 'info' : 'error'
   log[level](
-    `${path} is of no use here (${sentenceOf(why)}): it is ${asideOf(path)} now, the past starts over`,
+    `${path} is of no use here (${errorMessage(why)}): it is ${asideOf(path)} now, the past starts over`,
   )
   putAside(path)
   return new HistoryFile(path)

@@ -2,8 +2,8 @@ import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { zstdDecompressSync } from 'node:zlib'
 import { storedIn } from '../../model/protocol/batch.ts'
-import type { Manager } from '../../platform/daemon/sd-notify.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import type { SystemdNotifier } from '../../platform/daemon/sd-notify.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import { isDamage, openAnother } from '../maintenance/recover.ts'
@@ -23,7 +23,7 @@ const MIGRATIONS: Readonly<Record<number, Migration>> = { 1: migrateFromVersion1
 export async function migrateHistory(
   path: string,
   log: Log,
-  manager: Pick<Manager, 'ready' | 'alive'>,
+  manager: Pick<SystemdNotifier, 'ready' | 'alive'>,
 ): Promise<void> {
   const from = probeFormatVersion(path)
   const to = FORMAT_VERSIONS.history
@@ -40,7 +40,7 @@ export async function migrateHistory(
   } catch (error) {
     if (!isDamage(error))
       throw new Error(
-        `${path} could not be migrated from format version ${from} to ${to}: ${sentenceOf(error)}. ` +
+        `${path} could not be migrated from format version ${from} to ${to}: ${errorMessage(error)}. ` +
           'Nothing was changed. The migration needs as much free disk space as the file takes, and runs ' +
           'again when netq-history starts',
       )

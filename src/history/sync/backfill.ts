@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Gap } from '../../model/queries/store-reader.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { KNOWN } from '../ingest/compactor.ts'
 import { forgetBefore } from '../maintenance/size-retention.ts'
@@ -108,7 +108,7 @@ export class Backfill {
         file.setFetching(undefined)
         this.failures = 0
       }
-      throw new Error(`${server} does not give what it has: ${sentenceOf(error)}`)
+      throw new Error(`${server} does not give what it has: ${errorMessage(error)}`)
     }
     return Math.max(REST_MS, performance.now() - begun)
   }
@@ -128,7 +128,7 @@ export class Backfill {
         }
       } catch (error) {
         // Who is away is said elsewhere, and can be asked later.
-        this.log.debug(`${server} cannot be asked for its past: ${sentenceOf(error)}`)
+        this.log.debug(`${server} cannot be asked for its past: ${errorMessage(error)}`)
       }
     }
     const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))

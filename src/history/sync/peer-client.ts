@@ -1,6 +1,6 @@
 import { answers, PAST_BYTES, type PastQuestion } from '../../model/protocol/peer.ts'
-import { otherServers } from '../../platform/net/peer-addresses.ts'
-import { ask } from '../../platform/net/rpc-client.ts'
+import { fetchPeerAddresses } from '../../platform/net/peer-addresses.ts'
+import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { Others } from './backfill.ts'
 
 /** How long a portion may take, in milliseconds: two servers hand it on. */
@@ -9,12 +9,12 @@ const ANSWER_MS = 15_000
 /** The other servers, asked by way of this server's cts-auth: it alone has the key by which they know it. */
 export function othersBy(ctsAuthSocket: string): Others {
   const asked = (server: string, question: PastQuestion) =>
-    ask(ctsAuthSocket, '/v1/past/ask', { server, ...question }, ANSWER_MS, {
-      bytes: PAST_BYTES,
-      as: answers.past,
+    callDaemon(ctsAuthSocket, '/v1/past/ask', { server, ...question }, ANSWER_MS, {
+      maxBytes: PAST_BYTES,
+      schema: answers.past,
     })
   return {
-    servers: () => otherServers(ctsAuthSocket),
+    servers: () => fetchPeerAddresses(ctsAuthSocket),
     async span(server) {
       const answer = await asked(server, { what: 'span' })
       if ('parts' in answer) throw new Error('it answered another question')

@@ -3,8 +3,8 @@ import { PROBLEM_TYPE, problemOf } from '../../model/messages/problem.ts'
 import { DAMAGED, damagedPiece, FIGURES, type PastFigures } from '../../model/protocol/history-stats.ts'
 import { type PastAnswer, questions } from '../../model/protocol/peer.ts'
 import { parsed } from '../../model/protocol/primitives.ts'
-import { sentenceOf } from '../../platform/log.ts'
-import { textWithin } from '../../platform/net/body.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
 import { roomFor, usedBytes } from '../maintenance/size-retention.ts'
 import { oldestKept } from '../maintenance/time-retention.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
@@ -28,14 +28,14 @@ export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: n
   }
   return createServer(async (call, response) => {
     try {
-      const text = (await textWithin(call, QUESTION_BYTES)) ?? ''
+      const text = (await readBodyText(call, QUESTION_BYTES)) ?? ''
       const answer = answerAt(call.url, text)
       response.setHeader('content-type', 'application/json')
       response.end(JSON.stringify(answer))
     } catch (error) {
       response.statusCode = 503
       response.setHeader('content-type', PROBLEM_TYPE)
-      response.end(JSON.stringify(problemOf(503, 'unavailable', sentenceOf(error))))
+      response.end(JSON.stringify(problemOf(503, 'unavailable', errorMessage(error))))
     }
   })
 }

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { section } from '../../config/yml-file.ts'
+import { sectionSchema } from '../../config/yml-file.ts'
 import { SEVERITIES, type Severity } from './types.ts'
 
 /** Names that an output has besides those of the integrations. */
@@ -17,7 +17,7 @@ export function integration<Type extends string, Shape extends z.core.$ZodLooseS
     severity: severityOf(zod),
     ...own,
   }
-  return section(zod, shape, 'an integration is a map of keys such as `name` and `type`')
+  return sectionSchema(zod, shape, 'an integration is a map of keys such as `name` and `type`')
 }
 
 function nameField({ string }: typeof z) {

@@ -1,13 +1,13 @@
 import { isNotifierSection, type NotifierSection } from '../../config/sections.ts'
 import {
-  ConfigMistakes,
-  type Mistake,
-  mistakeAt,
-  mistakesOf,
-  type ParsedFile,
-  parseFile,
+  ConfigError,
+  type ConfigIssue,
+  createConfigIssue,
+  type ParsedYamlFile,
+  parseYamlFile,
+  toConfigIssues,
 } from '../../config/yml-file.ts'
-import type { Level } from '../../platform/log.ts'
+import type { LogLevel } from '../../platform/log.ts'
 import { type Integration, withProxy } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog/target.ts'
 import type { NotifierFile, Rule } from './schema.ts'
@@ -18,7 +18,7 @@ export type { Rule } from './schema.ts'
  * The notifier's sections of netq.yml, validated and with their defaults. Plain data: it can be sent as JSON.
  */
 export interface NotifierSettings {
-  readonly logLevel: Level
+  readonly logLevel: LogLevel
   readonly syslogServer?: SyslogServer
   readonly integrations: readonly Integration[]
   /**
@@ -61,13 +61,13 @@ export async function readNotifierSections(
   path: string,
 ): Promise<{ sections: NotifierSections; settings: NotifierSettings }> {
   const [{ z }, { fileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
-  const file = await parseFile(path, text)
+  const file = await parseYamlFile(path, text)
   const result = fileSchema(z).safeParse(file.value)
   const mistakes = [
-    ...(result.error?.issues ?? []).flatMap((issue) => mistakesOf(issue, file)),
+    ...(result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file)),
     ...wrongNames(file),
   ]
-  if (!result.success || mistakes.length > 0) throw new ConfigMistakes(inOrder(mistakes))
+  if (!result.success || mistakes.length > 0) throw new ConfigError(inOrder(mistakes))
   const sections = Object.entries(file.value).filter(([name]) => isNotifierSection(name))
   return { sections: Object.fromEntries(sections), settings: settingsOf(result.data) }
 }
@@ -79,7 +79,7 @@ export async function readNotifierSections(
  */
 export async function withNotifierSections(text: string, sections: NotifierSections): Promise<string> {
   const [{ document, value }, { isDeepStrictEqual }] = await Promise.all([
-    parseFile('netq.yml', text),
+    parseYamlFile('netq.yml', text),
     import('node:util'),
   ])
   const names = [...Object.keys(value), ...Object.keys(sections)].filter(isNotifierSection)
@@ -134,8 +134,8 @@ function wordOf(output: unknown): 'ALL' | 'None' | undefined {
  * Names that two entries have, and outputs that are nothing's name. Looks at raw values: others may be wrong
  * as well.
  */
-function wrongNames(file: ParsedFile): Mistake[] {
-  const mistakes: Mistake[] = []
+function wrongNames(file: ParsedYamlFile): ConfigIssue[] {
+  const mistakes: ConfigIssue[] = []
   const integrations = new Set<unknown>()
   const kinds = {
     'notifier-integrations': 'integration',
@@ -148,7 +148,7 @@ function wrongNames(file: ParsedFile): Mistake[] {
       if (typeof name !== 'string') continue
       if (seen.has(name)) {
         mistakes.push(
-          mistakeAt(file, [section, index, 'name'], `there are two ${kind}s with the name ${name}`),
+          createConfigIssue(file, [section, index, 'name'], `there are two ${kind}s with the name ${name}`),
         )
       }
       seen.add(name)
@@ -158,7 +158,8 @@ function wrongNames(file: ParsedFile): Mistake[] {
     if (!Array.isArray(output)) continue
     for (const [place, name] of output.entries()) {
       const problem = outputProblem(name, output, integrations)
-      if (problem) mistakes.push(mistakeAt(file, ['notifier-filters', index, 'output', place], problem))
+      if (problem)
+        mistakes.push(createConfigIssue(file, ['notifier-filters', index, 'output', place], problem))
     }
   }
   return mistakes
@@ -173,12 +174,12 @@ function outputProblem(name: unknown, output: unknown[], integrations: Set<unkno
   return `\`output\` names the integration ${name}, which is not there (${known})`
 }
 
-function entriesOf({ value }: ParsedFile, section: string): [number, Record<string, unknown>][] {
+function entriesOf({ value }: ParsedYamlFile, section: string): [number, Record<string, unknown>][] {
   const list = value[section]
   if (!Array.isArray(list)) return []
   return [...list.entries()].filter(([, entry]) => entry !== null && typeof entry === 'object')
 }
 
-function inOrder(mistakes: readonly Mistake[]): Mistake[] {
+function inOrder(mistakes: readonly ConfigIssue[]): ConfigIssue[] {
   return mistakes.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0))
 }

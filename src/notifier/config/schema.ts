@@ -1,6 +1,6 @@
 import type { z } from 'zod'
-import { wholeFile } from '../../config/sections.ts'
-import { section } from '../../config/yml-file.ts'
+import { configFileSchema } from '../../config/sections.ts'
+import { sectionSchema } from '../../config/yml-file.ts'
 import { RULE_KEYS, type RuleKey } from '../../model/events/notifications.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
@@ -18,7 +18,7 @@ export type Rule = { readonly [Key in RuleKey]?: string }
 export function fileSchema(zod: typeof z) {
   const { array, boolean, string, literal } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const
-  const notifier = section(
+  const notifier = sectionSchema(
     zod,
     {
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
@@ -29,7 +29,7 @@ export function fileSchema(zod: typeof z) {
     '`netq-notifier` must be a section of keys',
   ).partial()
   const outputs = '`output` must be a list: of integrations, or [ALL], or [None]'
-  const filter = section(
+  const filter = sectionSchema(
     zod,
     {
       name: label(zod, 'a filter'),
@@ -39,14 +39,14 @@ export function fileSchema(zod: typeof z) {
     },
     'a filter is a map of keys such as `name`, `rule` and `output`',
   )
-  const silence = section(
+  const silence = sectionSchema(
     zod,
     { name: label(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
     'a silence is a map of the keys `name`, `rule` and `until`',
   )
   const list = <Entry extends z.ZodType>(name: string, entry: Entry) =>
     array(entry, `\`${name}\` must be a list`).nullish()
-  return wholeFile(zod, {
+  return configFileSchema(zod, {
     'netq-notifier': notifier.nullish(),
     'notifier-integrations': list('notifier-integrations', integrationSchema(zod)),
     'notifier-filters': list('notifier-filters', filter),
@@ -75,7 +75,7 @@ function ruleSchema(zod: typeof z) {
     RuleKey,
     ReturnType<typeof value>
   >
-  return section(
+  return sectionSchema(
     zod,
     shape,
     '`rule` must be keys with regular expressions, such as hostname: leaf.*',

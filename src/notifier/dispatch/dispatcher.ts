@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { Loop } from '../../platform/daemon/loop.ts'
+import { BackgroundLoop } from '../../platform/daemon/loop.ts'
 import type { Log } from '../../platform/log.ts'
 import { makeChannel, type Receiver, receiversOf } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'
@@ -74,7 +74,7 @@ export class Lanes {
       log,
       record: this.record,
     })
-    const loop = new Loop(receiver.name, log, async (signal) => {
+    const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
       await lane.sendUrgent(signal)
       const store = await this.local.store()
       if (!(await store.isMaster())) {

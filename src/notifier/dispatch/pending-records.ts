@@ -1,7 +1,7 @@
 import type { SentRecord } from '../../model/events/notifications.ts'
 import { RECORDS_AT_ONCE } from '../../model/protocol/peer.ts'
-import { readIfThere, replaceFile } from '../../platform/files.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 
 /** Records that are kept at most: a stop of writes makes one an integration, its end another. */
 const KEPT = 1000
@@ -43,7 +43,9 @@ export class Unrecorded {
         this.keep(this.records.filter((one) => !some.includes(one)))
       }
     } catch (error) {
-      this.log.info(`what was sent while nothing could be written is not recorded yet: ${sentenceOf(error)}`)
+      this.log.info(
+        `what was sent while nothing could be written is not recorded yet: ${errorMessage(error)}`,
+      )
     }
   }
 
@@ -53,14 +55,14 @@ export class Unrecorded {
     try {
       replaceFile(this.path, JSON.stringify(records))
     } catch (error) {
-      this.log.warning(`what was sent and is not recorded yet is kept in memory only: ${sentenceOf(error)}`)
+      this.log.warning(`what was sent and is not recorded yet is kept in memory only: ${errorMessage(error)}`)
     }
   }
 }
 
 function kept(path: string): SentRecord[] {
   try {
-    return JSON.parse(readIfThere(path) ?? '[]') as SentRecord[]
+    return JSON.parse(readFileIfExists(path) ?? '[]') as SentRecord[]
   } catch {
     return []
   }

@@ -1,4 +1,4 @@
-import { serviceSecrets } from '../../config/secrets.ts'
+import { requireServiceSecrets } from '../../config/secrets.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { createNotifierConnection, type LocalRedisConnection } from '../../store/client/local-connection.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
@@ -11,7 +11,7 @@ export class LocalStore {
   private readonly forReader: LocalRedisConnection
 
   constructor(paths: Paths) {
-    const secrets = () => serviceSecrets(paths)
+    const secrets = () => requireServiceSecrets(paths)
     this.forStore = createNotifierConnection({ paths, secrets, commandMs: 3000 })
     this.forReader = createNotifierConnection({ paths, secrets, commandMs: 5000 })
   }

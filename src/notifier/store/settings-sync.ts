@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs'
-import { ConfigMistakes } from '../../config/yml-file.ts'
-import { servicesAccount } from '../../platform/accounts.ts'
-import { readIfThere, replaceFile } from '../../platform/files.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { ConfigError } from '../../config/yml-file.ts'
+import { readServiceAccount } from '../../platform/accounts.ts'
+import { readFileIfExists, replaceFile } from '../../platform/files.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { receiversOf } from '../channels/index.ts'
 import {
@@ -108,13 +108,13 @@ export class SettingsKeeper {
       if (file !== '') this.guard()
       else if (step === 'nothing' || step === 'agree') this.settled = found
     } catch (error) {
-      throw error instanceof ConfigMistakes ? error : new NotWritten(sentenceOf(error))
+      throw error instanceof ConfigError ? error : new NotWritten(errorMessage(error))
     }
   }
 
   private seen(): Seen {
     try {
-      return { agreed: this.agreed(), file: readIfThere(this.paths.netqConfig) ?? '' }
+      return { agreed: this.agreed(), file: readFileIfExists(this.paths.netqConfig) ?? '' }
     } catch (problem) {
       return { problem }
     }
@@ -123,9 +123,9 @@ export class SettingsKeeper {
   private wordsFor(error: unknown): [mistakes: readonly string[], so: string] {
     const { netqConfig } = this.paths
     const asBefore = 'The settings of the notifier stay as they were until this is corrected.'
-    if (error instanceof ConfigMistakes) return [error.mistakes, asBefore]
+    if (error instanceof ConfigError) return [error.lines, asBefore]
     if (!(error instanceof NotWritten)) {
-      const why = `could not be compared with the settings of all servers: ${sentenceOf(error)}`
+      const why = `could not be compared with the settings of all servers: ${errorMessage(error)}`
       return [[`${netqConfig} ${why}`], asBefore]
     }
     const so = 'The settings of all servers are in force; the file is written when that is possible.'
@@ -151,7 +151,7 @@ export class SettingsKeeper {
 
   private async write(shared: string): Promise<void> {
     const path = this.paths.netqConfig
-    const text = readIfThere(path)
+    const text = readFileIfExists(path)
     const sections = (shared === '' ? {} : JSON.parse(shared)) as NotifierSections
     const fresh = await withNotifierSections(text ?? '', sections)
     const target = text === undefined ? path : realpathSync(path)
@@ -166,7 +166,7 @@ export class SettingsKeeper {
    * file.
    */
   private guard(): void {
-    const group = servicesAccount(this.paths)?.gid
+    const group = readServiceAccount(this.paths)?.gid
     const target = realpathSync(this.paths.netqConfig)
     const { mode, uid, gid } = statSync(target)
     if (group !== undefined && gid !== group) chownSync(target, uid, group)
@@ -176,14 +176,14 @@ export class SettingsKeeper {
   private keepBeside(): void {
     const { netqConfig } = this.paths
     const kept = `${netqConfig}.${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
-    replaceFile(kept, readIfThere(netqConfig) ?? '', 0o600)
+    replaceFile(kept, readFileIfExists(netqConfig) ?? '', 0o600)
     this.log.warning(
       `${netqConfig} was changed here while another server changed the notifier too: theirs is in force, and this file is kept as ${kept}`,
     )
   }
 
   private agreed(): string {
-    return readIfThere(this.paths.notifierAgreed) ?? ''
+    return readFileIfExists(this.paths.notifierAgreed) ?? ''
   }
 
   private agree(text: string): void {

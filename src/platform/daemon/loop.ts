@@ -1,4 +1,4 @@
-import { type Log, sentenceOf } from '../log.ts'
+import { errorMessage, type Log } from '../log.ts'
 
 /** After a step that failed, in milliseconds. */
 const AFTER_FAILURE_MS = 1000
@@ -9,7 +9,7 @@ const AFTER_FAILURE_MS = 1000
  * failed: most fail because something else does not answer, which a watchdog cannot mend by ending this
  * process.
  */
-export class Loop {
+export class BackgroundLoop {
   private readonly ending = new AbortController()
   private readonly running: Promise<void>
 
@@ -43,7 +43,7 @@ export class Loop {
         if (trouble !== undefined) log.info(`${what}: goes on`)
         trouble = undefined
       } catch (error) {
-        const sentence = sentenceOf(error)
+        const sentence = errorMessage(error)
         if (sentence !== trouble && !signal.aborted) log.warning(`${what}: ${sentence}`)
         trouble = sentence
       }

@@ -1,9 +1,9 @@
-import { systemdNotify } from '../native/ffi.ts'
+import { loadSdNotify } from '../native/ffi.ts'
 
 /**
  * What a service tells the service manager of itself. Where no systemd started it, all of this does nothing.
  */
-export interface Manager {
+export interface SystemdNotifier {
   /** It really serves now. Resolves when that is told. Rejects only if it could not be told. */
   ready(): Promise<void>
   /**
@@ -16,17 +16,17 @@ export interface Manager {
   stopping(): void
 }
 
-const none: Manager = { ready: async () => {}, alive: () => {}, stopping: () => {} }
+const none: SystemdNotifier = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 /**
  * The service manager of this process, by the environment: NOTIFY_SOCKET, and WATCHDOG_USEC and WATCHDOG_PID
  * if there is a watchdog (`WatchdogSec=`).
  * @param load what gives the function that tells it (tests give their own)
  */
-export function serviceManager(
+export function createSystemdNotifier(
   env: NodeJS.ProcessEnv = process.env,
-  load: () => Promise<(state: string) => void> = systemdNotify,
-): Manager {
+  load: () => Promise<(state: string) => void> = loadSdNotify,
+): SystemdNotifier {
   if (!env.NOTIFY_SOCKET) return none
   const everyMs = watchdogMs(env) / 4
   let tell: (state: string) => void = () => {}
@@ -69,7 +69,9 @@ function watchdogMs({ WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): number 
  * (`FileDescriptorName=`); none if it passed none. To be asked once: the environment is cleared of them, so
  * that no child takes them for its own.
  */
-export function passedSockets(env: NodeJS.ProcessEnv = process.env): ReadonlyMap<string, { fd: number }> {
+export function takeActivationSockets(
+  env: NodeJS.ProcessEnv = process.env,
+): ReadonlyMap<string, { fd: number }> {
   const { LISTEN_PID, LISTEN_FDS, LISTEN_FDNAMES = '' } = env
   for (const name of ['LISTEN_PID', 'LISTEN_FDS', 'LISTEN_FDNAMES']) delete env[name]
   const names = LISTEN_FDNAMES.split(':')

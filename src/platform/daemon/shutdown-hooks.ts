@@ -1,11 +1,11 @@
 import type { Log } from '../log.ts'
-import { sentenceOf } from '../log.ts'
+import { errorMessage } from '../log.ts'
 
 /**
  * Whoever acquires something registers how to release it; `releaseAll` runs the releases last in, first out,
  * under one deadline. A release that fails or hangs is logged and does not keep the others from running.
  */
-export class Releasers {
+export class ShutdownHooks {
   private readonly stack: { what: string; release: () => unknown }[] = []
 
   add(what: string, release: () => unknown): void {
@@ -13,13 +13,13 @@ export class Releasers {
   }
 
   /** @param deadlineMs for all of them together, in milliseconds */
-  async releaseAll(log: Log, deadlineMs = 5000): Promise<void> {
+  async runAll(log: Log, deadlineMs = 5000): Promise<void> {
     const end = performance.now() + deadlineMs
     for (let item = this.stack.pop(); item; item = this.stack.pop()) {
       try {
         await within(Math.max(50, end - performance.now()), Promise.resolve(item.release()))
       } catch (error) {
-        log.warning(`could not release ${item.what}: ${sentenceOf(error)}`)
+        log.warning(`could not release ${item.what}: ${errorMessage(error)}`)
       }
     }
   }

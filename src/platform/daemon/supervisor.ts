@@ -2,15 +2,15 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { readIfThere } from '../files.ts'
-import { programs } from '../installation.ts'
+import { readFileIfExists } from '../files.ts'
+import { BUNDLE_DIR } from '../installation.ts'
 import type { Paths } from '../paths.ts'
-import { type Process, parseStat, processState } from '../process.ts'
-import { type ServiceName, type Services, service } from '../service-catalog.ts'
-import { hasSystemd, systemdServices } from './systemd.ts'
+import { type ProcessIdentity, parseProcStat, readLiveProcess } from '../process.ts'
+import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
+import { createSystemdSupervisor, hasSystemd } from './systemd.ts'
 
-export { programs } from '../installation.ts'
-export type { ServiceName, Services } from '../service-catalog.ts'
+export { BUNDLE_DIR } from '../installation.ts'
+export type { ServiceName, ServiceSupervisor } from '../service-catalog.ts'
 
 /**
  * Takes the umask $1, keeps its line of /proc in the file $0, and becomes the command that follows. It ends
@@ -39,7 +39,7 @@ const FORGET = `exec 9< "\${0%/*}" && flock 9 && read -r known < "$0" && [ "\${k
  * Node keeps there what it has compiled: a daemon starts with 0.18 s of a core instead of 0.32 s, most of it
  * of its packages.
  */
-const COMPILED = join(programs, '.compile-cache')
+const COMPILED = join(BUNDLE_DIR, '.compile-cache')
 
 /**
  * Services as detached child processes, known by a file each below `run/`: they outlive whoever started them,
@@ -47,13 +47,13 @@ const COMPILED = join(programs, '.compile-cache')
  * cts-auth's loop does.
  * @param inside what enters the place in which they run and becomes the command behind it, e.g. `nsenter ...`
  */
-export function childServices(
+export function createChildProcessSupervisor(
   paths: Paths,
   environment: NodeJS.ProcessEnv = process.env,
   inside: readonly string[] = [],
-): Services {
+): ServiceSupervisor {
   const argvOf = (name: ServiceName) => {
-    const { command = [process.execPath, join(programs, `${name}.js`)] } = service(name)
+    const { command = [process.execPath, join(BUNDLE_DIR, `${name}.js`)] } = getServiceDeclaration(name)
     return command.map((word) => (typeof word === 'string' ? word : paths[word.file]))
   }
   const file = (name: ServiceName) => join(paths.pids, name)
@@ -67,9 +67,9 @@ export function childServices(
           ? paths.influxSocket
           : undefined
 
-  async function running(name: ServiceName): Promise<Process | undefined> {
-    const known = parseStat(readIfThere(file(name)))
-    return known && processState(known.pid)?.started === known.started ? known : undefined
+  async function running(name: ServiceName): Promise<ProcessIdentity | undefined> {
+    const known = parseProcStat(readFileIfExists(file(name)))
+    return known && readLiveProcess(known.pid)?.started === known.started ? known : undefined
   }
 
   async function end(name: ServiceName, signal: 'SIGTERM' | 'SIGKILL', graceMs: number): Promise<void> {
@@ -79,7 +79,7 @@ export function childServices(
     for (let next = signal; ; ) {
       signalProcess(known, next)
       while (performance.now() < deadline || next === 'SIGKILL') {
-        if (processState(known.pid)?.started !== known.started) {
+        if (readLiveProcess(known.pid)?.started !== known.started) {
           await forget(file(name), known)
           return
         }
@@ -144,12 +144,12 @@ export function childServices(
  * The services of this root: units of systemd on an installed machine, child processes in a folder or a
  * container.
  */
-export function makeServices(paths: Paths): Services {
-  return paths.root === '/' && hasSystemd() ? systemdServices() : childServices(paths)
+export function createSupervisor(paths: Paths): ServiceSupervisor {
+  return paths.root === '/' && hasSystemd() ? createSystemdSupervisor() : createChildProcessSupervisor(paths)
 }
 
 /** The names of the services that were started below this root and not stopped since, dead or alive. */
-export function startedServices(paths: Paths): ServiceName[] {
+export function listStartedServices(paths: Paths): ServiceName[] {
   try {
     return readdirSync(paths.pids) as ServiceName[]
   } catch {
@@ -157,12 +157,12 @@ export function startedServices(paths: Paths): ServiceName[] {
   }
 }
 
-async function forget(file: string, { pid }: Process): Promise<void> {
+async function forget(file: string, { pid }: ProcessIdentity): Promise<void> {
   await once(spawn('sh', ['-c', FORGET, file, String(pid)], { stdio: 'ignore' }), 'exit')
 }
 
-function signalProcess(known: Process, signal: NodeJS.Signals): void {
-  if (processState(known.pid)?.started !== known.started) return
+function signalProcess(known: ProcessIdentity, signal: NodeJS.Signals): void {
+  if (readLiveProcess(known.pid)?.started !== known.started) return
   try {
     process.kill(known.pid, signal)
   } catch {

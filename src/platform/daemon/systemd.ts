@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { type Process, processState } from '../process.ts'
-import { type ServiceName, type Services, service } from '../service-catalog.ts'
+import { type ProcessIdentity, readLiveProcess } from '../process.ts'
+import { getServiceDeclaration, type ServiceName, type ServiceSupervisor } from '../service-catalog.ts'
 
 /** The unit of a service. Those of Redis and Sentinel are netq's own; Debian's are not used. */
-const unitOf = (name: ServiceName) => `${service(name).unit}.service`
+const unitOf = (name: ServiceName) => `${getServiceDeclaration(name).unit}.service`
 
 /** Whether this machine was booted with systemd, as sd_booted(3) tells it. */
 export function hasSystemd(): boolean {
@@ -20,18 +20,18 @@ const START_MS = 10_000
  * Services as units of systemd. What they need of users, folders and limits is in the units; a stop kills
  * after the unit's own TimeoutStopSec, whatever grace is asked for.
  */
-export function systemdServices(): Services {
-  const known = new Map<ServiceName, Process>()
+export function createSystemdSupervisor(): ServiceSupervisor {
+  const known = new Map<ServiceName, ProcessIdentity>()
 
-  async function running(name: ServiceName): Promise<Process | undefined> {
+  async function running(name: ServiceName): Promise<ProcessIdentity | undefined> {
     // The control loop asks twice a second; systemctl (8 ms) is only run when the process is another one than
     // before.
     const before = known.get(name)
-    if (before && processState(before.pid)?.started === before.started) return before
+    if (before && readLiveProcess(before.pid)?.started === before.started) return before
     known.delete(name)
     if (!mayRun(unitOf(name))) return undefined
     const { pid } = await look(unitOf(name))
-    const process = pid === 0 ? undefined : processState(pid)
+    const process = pid === 0 ? undefined : readLiveProcess(pid)
     if (process) known.set(name, process)
     return process
   }

@@ -11,22 +11,22 @@ type Library = ReturnType<Koffi['load']>
 let loaded: Promise<Koffi> | undefined
 const libraries = new Map<string, Library>()
 
-export function koffi(): Promise<Koffi> {
+export function loadKoffi(): Promise<Koffi> {
   loaded ??= import('koffi').then((module) => module.default)
   return loaded
 }
 
 /** A shared library, loaded once. Rejects where there is none of this name. */
-export async function library(name: string): Promise<Library> {
-  const found = libraries.get(name) ?? (await koffi()).load(name)
+export async function loadLibrary(name: string): Promise<Library> {
+  const found = libraries.get(name) ?? (await loadKoffi()).load(name)
   libraries.set(name, found)
   return found
 }
 
-const libc = () => library('libc.so.6')
+const libc = () => loadLibrary('libc.so.6')
 
 /** Who is at the other end of a unix socket, as the kernel saw it when the connection was made. */
-export interface Peer {
+export interface PeerCredentials {
   readonly pid: number
   readonly uid: number
 }
@@ -39,7 +39,7 @@ const SO_PEERCRED = 17
  * What tells who is at the other end of a connection that is open: it asks at once, as the number of a
  * connection that has been closed meanwhile may be another one's. Undefined where the kernel does not say.
  */
-export async function peerReader(): Promise<(socket: Socket) => Peer | undefined> {
+export async function loadPeerCredentialsReader(): Promise<(socket: Socket) => PeerCredentials | undefined> {
   const getsockopt = (await libc()).func(
     'int getsockopt(int fd, int level, int option, void *value, void *length)',
   )
@@ -57,7 +57,7 @@ export async function peerReader(): Promise<(socket: Socket) => Peer | undefined
 const MOST_GROUPS = 65_536
 
 /** A user as the system's user databases have it. */
-export interface Account {
+export interface UnixAccount {
   readonly uid: number
   /** The primary group and the others, by number. */
   readonly groups: readonly number[]
@@ -68,9 +68,9 @@ export interface Account {
  * processes only.
  * @returns undefined if there is no such user
  */
-export async function accountOf(user: string): Promise<Account | undefined> {
+export async function lookUpUnixAccount(user: string): Promise<UnixAccount | undefined> {
   const c = await libc()
-  const ffi = await koffi()
+  const ffi = await loadKoffi()
   const entry = c.func('void *getpwnam(const char *name)')(user)
   if (entry === null) return undefined
   // struct passwd begins with two pointers (name, password), then uid and gid; the same on all 64-bit Linux.
@@ -84,8 +84,8 @@ export async function accountOf(user: string): Promise<Account | undefined> {
 }
 
 /** The function that tells systemd how this service is: see sd-notify.ts. */
-export async function systemdNotify(): Promise<(state: string) => void> {
-  const notify = (await library('libsystemd.so.0')).func('int sd_notify(int unset, const char *state)')
+export async function loadSdNotify(): Promise<(state: string) => void> {
+  const notify = (await loadLibrary('libsystemd.so.0')).func('int sd_notify(int unset, const char *state)')
   return (state) => {
     notify(0, state)
   }

@@ -1,4 +1,4 @@
-import { koffi, library } from './ffi.ts'
+import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** From the headers of Linux that x86-64 and arm64 share. */
 const AF_NETLINK = 16
@@ -27,19 +27,19 @@ const GATHER_MS = 20
 /** Others have their turn after so many messages. */
 const AT_ONCE = 2_000
 
-export interface NetlinkEvents {
+export interface NetlinkListener {
   /** One message or several, each with its length in front. The bytes are used again after this returns. */
-  message(bytes: Buffer): void
+  onMessage(bytes: Buffer): void
   /** All messages that were there have been given. */
-  pause(): void
+  onDrained(): void
   /** The kernel had more to say than it could keep: what it said since the last message is lost. */
-  lost(): void
+  onOverflow(): void
 }
 
 /** A socket on which the kernel tells of its network: links, addresses, routes, neighbours. */
 export interface NetlinkSocket {
   /** Gives what has been said until now. */
-  fetch(): void
+  drain(): void
   close(): void
 }
 
@@ -48,12 +48,12 @@ export interface NetlinkSocket {
  * this process. What changes after it resolved is told, whenever it is fetched. Rejects with one sentence if
  * this system does not let us listen.
  */
-export async function listenToKernel(
+export async function openNetlinkSocket(
   groups: readonly number[],
-  events: NetlinkEvents,
+  events: NetlinkListener,
   keptBytes = KEPT_BYTES,
 ): Promise<NetlinkSocket> {
-  const [ffi, c] = await Promise.all([koffi(), library('libc.so.6')])
+  const [ffi, c] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
   const open = c.func('int socket(int domain, int type, int protocol)')
   const bind = c.func('int bind(int fd, const void *address, uint32_t length)')
   const receive = c.func('long recv(int fd, void *buffer, size_t length, int flags)')
@@ -85,11 +85,11 @@ export async function listenToKernel(
   const fetch = (most: number): boolean => {
     for (let n = 0; n < most && !closed; n++) {
       const length = Number(receive(fd, buffer, buffer.length, MSG_TRUNC))
-      if (length > buffer.length) events.lost()
-      else if (length > 0) events.message(buffer.subarray(0, length))
-      else if (length < 0 && ffi.errno() === ENOBUFS) events.lost()
+      if (length > buffer.length) events.onOverflow()
+      else if (length > 0) events.onMessage(buffer.subarray(0, length))
+      else if (length < 0 && ffi.errno() === ENOBUFS) events.onOverflow()
       else if (length === 0 || ffi.errno() !== EINTR) {
-        events.pause()
+        events.onDrained()
         return false
       }
     }
@@ -105,7 +105,7 @@ export async function listenToKernel(
   }
   const watch = ffi.node.poll(fd, { readable: true }, wake)
   return {
-    fetch: () => void fetch(Number.POSITIVE_INFINITY),
+    drain: () => void fetch(Number.POSITIVE_INFINITY),
     close: () => {
       if (closed) return
       closed = true
@@ -117,21 +117,21 @@ export async function listenToKernel(
 }
 
 /** The names of this network namespace's interfaces by their indexes. */
-export interface InterfaceNames {
+export interface InterfaceNameCache {
   /** Undefined: there is none with this index. */
-  nameOf(index: number): string | undefined
+  lookUp(index: number): string | undefined
   /** An interface changed: it may have another name. */
-  forget(): void
+  clear(): void
 }
 
 /** Asks the C library, and each interface once. Rejects where that cannot be loaded. */
-export async function interfaceNames(): Promise<InterfaceNames> {
-  const nameOf = (await library('libc.so.6')).func('void *if_indextoname(uint32_t index, void *name)')
+export async function createInterfaceNameCache(): Promise<InterfaceNameCache> {
+  const nameOf = (await loadLibrary('libc.so.6')).func('void *if_indextoname(uint32_t index, void *name)')
   const known = new Map<number, string>()
   const buffer = Buffer.alloc(16)
   return {
-    forget: () => known.clear(),
-    nameOf: (index) => {
+    clear: () => known.clear(),
+    lookUp: (index) => {
       const before = known.get(index)
       if (before !== undefined) return before
       if (nameOf(index, buffer) === null) return undefined

@@ -1,4 +1,4 @@
-import { koffi, library } from './ffi.ts'
+import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** The service that PAM is asked for: /etc/pam.d/netq. */
 const SERVICE = 'netq'
@@ -24,7 +24,7 @@ const PAM_PROMPT_ECHO_ON = 2
  * The same for a wrong name and a wrong password: nobody learns which names there are. PAM says it of an
  * account that is locked, too.
  */
-export const WRONG = 'the user or the password is wrong, or the account is locked'
+export const INVALID_CREDENTIALS_MESSAGE = 'the user or the password is wrong, or the account is locked'
 
 /**
  * Checks a user's password and whether the account may be used now, as PAM is configured for the service
@@ -32,14 +32,14 @@ export const WRONG = 'the user or the password is wrong, or the account is locke
  * @param folder where the services are configured, /etc/pam.d
  * @returns why not, as the rest of a sentence; undefined if the user may log in
  */
-export async function logInProblem(
+export async function checkPamLogin(
   user: string,
   password: string,
   folder: string,
 ): Promise<string | undefined> {
-  const ffi = await koffi()
-  const libc = await library('libc.so.6')
-  const pam = await library('libpam.so.0')
+  const ffi = await loadKoffi()
+  const libc = await loadLibrary('libc.so.6')
+  const pam = await loadLibrary('libpam.so.0')
   const calloc = libc.func('void *calloc(size_t count, size_t size)')
   const strdup = libc.func('void *strdup(const char *text)')
   const message = ffi.struct({ style: 'int', text: 'const char *' })
@@ -93,7 +93,7 @@ function problemOf(status: number): string | undefined {
     case PAM_PERM_DENIED:
     case PAM_AUTH_ERR:
     case PAM_USER_UNKNOWN:
-      return WRONG
+      return INVALID_CREDENTIALS_MESSAGE
     case PAM_MAXTRIES:
       return 'there were too many attempts: try again later'
     case PAM_NEW_AUTHTOK_REQD:

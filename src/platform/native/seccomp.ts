@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { koffi, library } from './ffi.ts'
+import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** From asm-generic/resource.h, which x86-64 and arm64 share. */
 const LIMITED = { processor: 0, memory: 2, core: 4 }
@@ -52,8 +52,8 @@ const [PR_SET_NO_NEW_PRIVS, SECCOMP_SET_MODE_FILTER, FOR_ALL_THREADS] = [38, 1, 
  * @param bytes of memory that it gets besides what it has
  * @returns what ends the process. Node's own end waits for events by io_uring, which opens files, too.
  */
-export async function confine(seconds: number, bytes: number): Promise<() => never> {
-  const [libc, ffi] = [await library('libc.so.6'), await koffi()]
+export async function applySeccompSandbox(seconds: number, bytes: number): Promise<() => never> {
+  const [libc, ffi] = [await loadLibrary('libc.so.6'), await loadKoffi()]
   const setrlimit = libc.func('int setrlimit(int what, void *limit)')
   // Node has 570 MB when it has started, of which it uses 40.
   const had = 1024 * Number(/^VmData:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1])

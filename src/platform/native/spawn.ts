@@ -4,7 +4,7 @@ import { Socket } from 'node:net'
 import { constants as system } from 'node:os'
 import { join } from 'node:path'
 import { getSystemErrorMessage } from 'node:util'
-import { koffi, library } from './ffi.ts'
+import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** From the headers of the C library that x86-64 and arm64 share. */
 const POSIX_SPAWN_SETSIGDEF = 0x04
@@ -23,12 +23,12 @@ interface Ending {
 }
 
 /** A program that was started, in a session of its own. */
-export interface Program {
+export interface SpawnedProcess {
   readonly pid: number
   readonly stdout: Socket
   readonly stderr: Socket
   /** Resolves once it has ended, and all that it started has closed its outputs. */
-  readonly ended: Promise<Ending>
+  readonly exited: Promise<Ending>
 }
 
 /**
@@ -37,18 +37,18 @@ export interface Program {
  * to the new process instead, until that has its own. Rejects if it cannot be run.
  * @returns undefined if there is no such program
  */
-export async function startProgram(
+export async function spawnProcess(
   argv: readonly string[],
   env: NodeJS.ProcessEnv,
-): Promise<Program | undefined> {
+): Promise<SpawnedProcess | undefined> {
   starting ??= starter()
   const start = await starting
-  const path = whereIs(argv[0] ?? '', env)
+  const path = findExecutable(argv[0] ?? '', env)
   return path === undefined ? undefined : start(path, argv, env)
 }
 
 /** Where a program is by the folders of this environment; undefined: in none. */
-export function whereIs(program: string, env: NodeJS.ProcessEnv): string | undefined {
+export function findExecutable(program: string, env: NodeJS.ProcessEnv): string | undefined {
   if (program.includes('/')) return program
   const folders = (env.PATH ?? '').split(':').filter(Boolean)
   return folders.map((folder) => join(folder, program)).find(isExecutable)
@@ -63,11 +63,11 @@ function isExecutable(path: string): boolean {
   }
 }
 
-type Start = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => Program | undefined
+type Start = (path: string, argv: readonly string[], env: NodeJS.ProcessEnv) => SpawnedProcess | undefined
 let starting: Promise<Start> | undefined
 
 async function starter(): Promise<Start> {
-  const [ffi, c] = await Promise.all([koffi(), library('libc.so.6')])
+  const [ffi, c] = await Promise.all([loadKoffi(), loadLibrary('libc.so.6')])
   const pipe = c.func('int pipe2(void *ends, int flags)')
   const close = c.func('int close(int fd)')
   const spawn = c.func(
@@ -133,7 +133,7 @@ async function starter(): Promise<Start> {
     }
     const gone = new Promise<Ending>((resolve) => waiting.set(pid[0]!, resolve))
     const closed = [stdout, stderr].map((stream) => once(stream, 'close'))
-    return { pid: pid[0]!, stdout, stderr, ended: Promise.all(closed).then(() => gone) }
+    return { pid: pid[0]!, stdout, stderr, exited: Promise.all(closed).then(() => gone) }
   }
 }
 

@@ -1,5 +1,5 @@
 import { Socket, type TcpSocketConnectOpts } from 'node:net'
-import { koffi, library } from './ffi.ts'
+import { loadKoffi, loadLibrary } from './ffi.ts'
 
 /** The VRF in which everything is that was put into none: no socket has to be bound for it. */
 const DEFAULT = 'default'
@@ -18,19 +18,19 @@ const ENODEV = 19
  * with `ip vrf exec`. A VRF is a device to the kernel, and a socket is bound to one before it connects, which
  * Node cannot say. Needs no right since Linux 5.7. Rejects with one sentence if this node has no such VRF.
  */
-export async function connectIn(vrf: string, to: TcpSocketConnectOpts): Promise<Socket> {
-  const c = await library('libc.so.6')
+export async function connectInVrf(vrf: string, to: TcpSocketConnectOpts): Promise<Socket> {
+  const c = await loadLibrary('libc.so.6')
   const open = c.func('int socket(int domain, int type, int protocol)')
   const setOption = c.func(
     'int setsockopt(int fd, int level, int option, const void *value, uint32_t length)',
   )
   const fd = open(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0) as number
-  if (fd < 0) throw new Error(`no socket can be had (errno ${(await koffi()).errno()})`)
+  if (fd < 0) throw new Error(`no socket can be had (errno ${(await loadKoffi()).errno()})`)
   // Not to be read from before it is connected: `manualStart`, which the types do not have.
   const socket = new Socket({ fd, manualStart: true } as { fd: number })
   const device = Buffer.from(`${vrf}\0`)
   if (setOption(fd, SOL_SOCKET, SO_BINDTODEVICE, device, device.length) !== 0) {
-    const errno = (await koffi()).errno()
+    const errno = (await loadKoffi()).errno()
     socket.destroy()
     throw new Error(
       errno === ENODEV
@@ -42,6 +42,6 @@ export async function connectIn(vrf: string, to: TcpSocketConnectOpts): Promise<
 }
 
 /** The VRF to bind to; undefined for that which needs no binding. */
-export function boundVrf(vrf: string): string | undefined {
+export function toVrfDevice(vrf: string): string | undefined {
   return vrf === DEFAULT ? undefined : vrf
 }

@@ -2,7 +2,10 @@
  * All of a message's body, as text; undefined if it has more than so many bytes: the message is ended then,
  * and no more of it is read.
  */
-export async function textWithin(message: AsyncIterable<Buffer>, bytes: number): Promise<string | undefined> {
+export async function readBodyText(
+  message: AsyncIterable<Buffer>,
+  bytes: number,
+): Promise<string | undefined> {
   const parts: Buffer[] = []
   let size = 0
   for await (const part of message) {

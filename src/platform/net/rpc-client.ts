@@ -1,7 +1,7 @@
 import { type IncomingMessage, request } from 'node:http'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
-import { textWithin } from './body.ts'
+import { readBodyText } from './body.ts'
 
 /** How long a daemon of this server may take, in milliseconds: cts-auth asks the other servers first. */
 const ANSWER_MS = 5000
@@ -11,11 +11,11 @@ const ANSWER_BYTES = 16_000_000
 /** What is taken for an answer. */
 interface Expected<T> {
   /** The most that it may have, in bytes. */
-  readonly bytes?: number
+  readonly maxBytes?: number
   /**
    * What it must be; without it the caller takes whatever is JSON. Another version of the daemon may answer.
    */
-  readonly as?: { parse(value: unknown): T }
+  readonly schema?: { parse(value: unknown): T }
 }
 
 /**
@@ -23,12 +23,12 @@ interface Expected<T> {
  * answer well.
  * @param ms how long it may take
  */
-export function ask<T>(
+export function callDaemon<T>(
   socketPath: string,
   path: string,
   body: object = {},
   ms = ANSWER_MS,
-  { bytes = ANSWER_BYTES, as }: Expected<T> = {},
+  { maxBytes = ANSWER_BYTES, schema }: Expected<T> = {},
 ): Promise<T> {
   return new Promise((resolve, reject) => {
     const headers = { 'content-type': 'application/json' }
@@ -36,7 +36,7 @@ export function ask<T>(
     // whether the daemon still takes new ones.
     const options = { socketPath, path, method: 'POST', timeout: ms, headers, agent: false }
     const call = request(options, (reply) => {
-      answerIn(reply, socketPath, path, { bytes, as }).then(resolve, reject)
+      answerIn(reply, socketPath, path, { bytes: maxBytes, as: schema }).then(resolve, reject)
     })
     call.on('timeout', () => call.destroy(new Error(`${socketPath} did not answer within ${ms / 1000} s`)))
     call.on('error', (error) => reject(inWords(error, socketPath)))
@@ -55,9 +55,9 @@ async function answerIn<T>(
   reply: IncomingMessage,
   socketPath: string,
   path: string,
-  { bytes, as }: { bytes: number; as: Expected<T>['as'] },
+  { bytes, as }: { bytes: number; as: Expected<T>['schema'] },
 ): Promise<T> {
-  const text = await textWithin(reply, bytes)
+  const text = await readBodyText(reply, bytes)
   if (text === undefined) throw new Error(`${socketPath} answered more than ${formatSiUnits(bytes, 'B')}`)
   if (reply.statusCode !== 200) throw new Error(parseProblem(text).sentence || `status ${reply.statusCode}`)
   let value: unknown

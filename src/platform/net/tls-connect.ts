@@ -1,10 +1,10 @@
 import { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
-import { connectIn } from '../native/vrf.ts'
+import { connectInVrf } from '../native/vrf.ts'
 
 /** How a TLS connection is made. */
-export interface SecureWay {
+export interface TlsConnectOptions {
   /** What the server is shown of who asks; nothing if left out. */
   readonly identity?: { readonly key: string; readonly certificate: string }
   /** From where; the system chooses if left out. */
@@ -21,10 +21,13 @@ export interface SecureWay {
  * A TLS connection whose handshake is over. Certificates are self-made: whoever asks has to judge the one
  * that was shown before anything is sent. Rejects with a sentence, or with what the system says.
  */
-export async function secured(to: { host: string; port: number }, way: SecureWay): Promise<TLSSocket> {
+export async function connectTls(
+  to: { host: string; port: number },
+  way: TlsConnectOptions,
+): Promise<TLSSocket> {
   const { identity, localAddress, vrf, connectMs, handshakeMs } = way
   const end = performance.now() + connectMs
-  const below = vrf && (await inTime(await connectIn(vrf, to), 'connect', end, connectMs))
+  const below = vrf && (await inTime(await connectInVrf(vrf, to), 'connect', end, connectMs))
   const from = localAddress === undefined ? {} : { localAddress }
   const socket = connect({
     ...(below ? { socket: below } : { ...to, ...from }),
@@ -40,7 +43,7 @@ const contexts = new WeakMap<object, SecureContext>()
 const NOBODY = {}
 
 /** Made once: it is most of what a connection costs that is refused, and those come 15 times a second. */
-function contextOf(identity: SecureWay['identity']): SecureContext {
+function contextOf(identity: TlsConnectOptions['identity']): SecureContext {
   const shown = identity && { key: identity.key, cert: identity.certificate }
   const context = contexts.get(identity ?? NOBODY) ?? createSecureContext(shown)
   contexts.set(identity ?? NOBODY, context)
@@ -53,7 +56,7 @@ const fingerprints = new WeakMap<Socket, string | undefined>()
  * The SHA-256 of the certificate that was shown on a TLS connection; undefined: none was. It is read once:
  * to read it for each question was 3 % of all that cts-auth does (measured).
  */
-export function fingerprintOn(socket: Socket): string | undefined {
+export function getPeerFingerprint(socket: Socket): string | undefined {
   const shown = fingerprints.get(socket) ?? (socket as TLSSocket).getPeerCertificate().fingerprint256
   fingerprints.set(socket, shown)
   return shown
@@ -63,7 +66,7 @@ export function fingerprintOn(socket: Socket): string | undefined {
  * The SHA-256 of the certificate that has signed the one shown on a TLS connection, and came with it;
  * undefined: there is no such, or what was shown has another subject.
  */
-export function signerOn(socket: Socket, subject: string): string | undefined {
+export function getPeerIssuerFingerprint(socket: Socket, subject: string): string | undefined {
   const shown = (socket as TLSSocket).getPeerCertificate(true)
   try {
     const own = new X509Certificate(shown.raw)

@@ -10,7 +10,7 @@ type Passed = { readonly fd: number } | undefined
  * Listens on the unix socket of this path, to which every user may connect: on systemd's, if it passed one,
  * else on one that is made here in place of what was there. Rejects with what the system says if it cannot.
  */
-export function listenForEveryone(server: Server, path: string, passed?: Passed): Promise<void> {
+export function listenOnPublicSocket(server: Server, path: string, passed?: Passed): Promise<void> {
   return listen(server, path, passed, () => chmodSync(path, 0o666))
 }
 
@@ -18,7 +18,7 @@ export function listenForEveryone(server: Server, path: string, passed?: Passed)
  * The same for root, for the user that this process runs as and for the members of a group.
  * @param group its number; undefined: no group
  */
-export function listenForGroup(
+export function listenOnGroupSocket(
   server: Server,
   path: string,
   group: number | undefined,

@@ -6,9 +6,9 @@ import { DOOR_SUBJECT } from '../../model/cluster/connections.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { inBothForms } from '../../model/protocol/legacy-queries.ts'
 import { EXIT_HEADER, NOTE_HEADER, SHOW_PORT, type ShowRequest } from '../../model/protocol/local-api.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
-import { textWithin } from '../../platform/net/body.ts'
-import { signerOn } from '../../platform/net/tls-connect.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
+import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { stripPeriod } from '../../text/format/punctuate.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 
@@ -73,7 +73,7 @@ export class Relay {
           warningText: [...failures, `This is the answer of ${server}.`, ...said].join('\n'),
         }
       } catch (error) {
-        const why = sentenceOf(error)
+        const why = errorMessage(error)
         this.log.warning(`${server} does not answer: ${why}`)
         failures.push(`${server} does not answer: ${why}.`)
       }
@@ -92,7 +92,7 @@ export class Relay {
     }
     if (status < 400)
       return { ...more, status, type: headers['content-type'] ?? 'text/plain', body: response }
-    const { code, facts, sentence } = parseProblem((await textWithin(response, REASON_BYTES)) ?? '')
+    const { code, facts, sentence } = parseProblem((await readBodyText(response, REASON_BYTES)) ?? '')
     const why = sentence || `status ${status}`
     if (status >= 500) throw new Error(stripPeriod(why))
     return toProblemReply(problemOf(status, code, why, facts), more)
@@ -110,7 +110,7 @@ export class Relay {
       path: '/v1/show',
       body,
       verifyCertificate: (own, socket) =>
-        this.known.verify(server, signerOn(socket, DOOR_SUBJECT) ?? own, own),
+        this.known.verify(server, getPeerIssuerFingerprint(socket, DOOR_SUBJECT) ?? own, own),
       onConnected: () => within(Math.max(0, until - performance.now()), 'it did not begin to answer in time'),
       onProcessing: () => within(AT_WORK_MS, 'it did not answer in time'),
     })

@@ -10,7 +10,7 @@ import { problemOf } from '../../model/messages/problem.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { openApi, STREAM } from './openapi.ts'
 import { API, askedBy, restCommands } from './routes.ts'
@@ -47,7 +47,7 @@ export function restListener(parts: RestParts): RequestListener {
   return (call, response) => {
     door.respond(call, response).catch((error: unknown) => {
       // Whoever asked has hung up.
-      parts.log.debug(sentenceOf(error))
+      parts.log.debug(errorMessage(error))
       response.destroy()
     })
   }

@@ -4,7 +4,7 @@ import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { OverloadedError } from '../../http/request-queue.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { problemOf } from '../../model/messages/problem.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { changeOf } from './watch-diff.ts'
 
@@ -100,7 +100,7 @@ async function askedAgain(one: Following): Promise<HttpReply | undefined> {
   try {
     return (await one.isAllowed()) ? await one.ask() : undefined
   } catch (error) {
-    return toProblemReply(problemOf(503, 'unavailable', sentenceOf(error)))
+    return toProblemReply(problemOf(503, 'unavailable', errorMessage(error)))
   }
 }
 

@@ -1,12 +1,12 @@
 import { hostname } from 'node:os'
-import { serviceSecrets } from '../../config/secrets.ts'
+import { requireServiceSecrets } from '../../config/secrets.ts'
 import { DamagedPiece } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/view.ts'
 import { DAMAGED } from '../../model/protocol/history-stats.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
-import { ask } from '../../platform/net/rpc-client.ts'
+import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { influxOf } from '../../stats/influx/credentials.ts'
 import { Database } from '../../stats/influx/store.ts'
@@ -52,11 +52,12 @@ export class OwnSources {
   private readonly historySocket: string
 
   constructor({ paths, address }: Place) {
-    this.own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 5000 })
+    this.own = createReaderConnection({ paths, secrets: () => requireServiceSecrets(paths), commandMs: 5000 })
     this.past = new Past(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
     this.statistics = new Database(influxOf(paths))
-    this.servers = () => ask(paths.ctsAuthSocket, '/v1/view', {}, undefined, { as: clusterViewSchema })
+    this.servers = () =>
+      callDaemon(paths.ctsAuthSocket, '/v1/view', {}, undefined, { schema: clusterViewSchema })
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
@@ -71,7 +72,7 @@ export class OwnSources {
         // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
         if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
         told.add(error.id)
-        await ask(this.historySocket, DAMAGED, { id: error.id }).catch(() => Promise.reject(error))
+        await callDaemon(this.historySocket, DAMAGED, { id: error.id }).catch(() => Promise.reject(error))
       }
     }
   }

@@ -6,8 +6,8 @@ import type { ResponseBudget } from '../../http/response-budget.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { questionOfFormer } from '../../model/protocol/legacy-queries.ts'
 import { LONGEST_WORD, type ShowRequest } from '../../model/protocol/local-api.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
-import { textWithin } from '../../platform/net/body.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
+import { readBodyText } from '../../platform/net/body.ts'
 
 /**
  * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
@@ -27,7 +27,7 @@ export function showListener(parts: ShowParts): RequestListener {
   return (call, response) => {
     respond(call, response, gates, parts).catch((error: unknown) => {
       // The one who asked has hung up, or half of the answer cannot be had: nobody is left to be told.
-      parts.log.debug(sentenceOf(error))
+      parts.log.debug(errorMessage(error))
       response.destroy()
     })
   }
@@ -70,7 +70,7 @@ async function questionIn(call: IncomingMessage): Promise<ShowRequest | HttpRepl
   if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
   if (call.url !== '/v1/show')
     return toProblemReply(problemOf(404, 'no-question', 'There is nothing here but /v1/show.'))
-  const text = await textWithin(call, QUESTION_BYTES)
+  const text = await readBodyText(call, QUESTION_BYTES)
   if (text === undefined) return toProblemReply(problemOf(413, 'too-large', 'The question is too long.'))
   return requestIn(text) ?? toProblemReply(problemOf(400, 'malformed', 'The question is not well formed.'))
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { Declined, refusals } from '../../model/messages/errors.ts'
-import { programs } from '../../platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Answer } from '../core/handler.ts'
 import type { DatedQuestion, Place } from './executor.ts'
 import type { ApartReply } from './worker.ts'
@@ -37,7 +37,7 @@ export class Apart {
   private closed = false
 
   /** @param program what the thread runs */
-  constructor(place: Place, limits = LIMITS, program = join(programs, 'netqd-worker.js')) {
+  constructor(place: Place, limits = LIMITS, program = join(BUNDLE_DIR, 'netqd-worker.js')) {
     this.place = place
     this.limits = limits
     this.program = program

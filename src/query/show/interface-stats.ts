@@ -3,7 +3,7 @@ import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
 import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { COUNTERS, type Counter } from '../../stats/influx/constants.ts'
 import type { Database } from '../../stats/influx/store.ts'
 import { type Usage, usageIn } from '../../stats/rates.ts'
@@ -148,7 +148,7 @@ async function read(database: Database, range: { from: number; to: number }, ask
   } catch (error) {
     if (error instanceof Declined) throw error
     throw new Error(
-      `this server has no interface statistics to show: ${sentenceOf(error)} (services netq-influxdb, netq-stats-pushd)`,
+      `this server has no interface statistics to show: ${errorMessage(error)} (services netq-influxdb, netq-stats-pushd)`,
     )
   }
 }

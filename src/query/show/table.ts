@@ -1,7 +1,7 @@
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import type { Note } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { keyOf, type Show, type StoredRow, type Table, viewOf } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
@@ -59,7 +59,7 @@ function filterOf(show: Show, { args }: Asked): Filter {
   try {
     return show.filter?.(args) ?? (() => true)
   } catch (error) {
-    throw new Declined(refusals.of('bad-argument', { problem: toPrintable(sentenceOf(error)) }))
+    throw new Declined(refusals.of('bad-argument', { problem: toPrintable(errorMessage(error)) }))
   }
 }
 

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Declined, refusals } from '../../model/messages/errors.ts'
-import { programs } from '../../platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Loaded, Query, Said } from './engine.ts'
 import type { Value } from './types.ts'
 
@@ -37,7 +37,7 @@ export async function queried(
   limits = LIMITS,
 ): Promise<Found> {
   const { seconds, memory } = limits
-  const program = join(programs, 'netq-query.js')
+  const program = join(BUNDLE_DIR, 'netq-query.js')
   // The limit of its processor is for one that nobody is left to end.
   const child = spawn(process.execPath, [program, String(2 * seconds), String(memory)], {
     env: {},

@@ -25,7 +25,7 @@ import {
   type TrustRequest,
 } from '../../model/protocol/local-api.ts'
 import { questions } from '../../model/protocol/peer.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
@@ -210,7 +210,7 @@ function streamed(
         say(steps.of('declined', { why: error.reason }))
         return EXIT.no
       }
-      const problem = sentenceOf(error)
+      const problem = errorMessage(error)
       const why = whyNoWrite(problem)
       say(
         steps.of('failed', {

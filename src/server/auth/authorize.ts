@@ -2,7 +2,7 @@ import type { Server, Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import type { Log } from '../../platform/log.ts'
-import type { Peer } from '../../platform/native/ffi.ts'
+import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { Callers } from './callers.ts'
 
 /**
@@ -126,4 +126,5 @@ export function onlyAdministratorsChange(
   })
 }
 
-const userOf = (peer: Peer | undefined) => (peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'somebody')
+const userOf = (peer: PeerCredentials | undefined) =>
+  peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'somebody'

@@ -1,9 +1,9 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { Declined, refusals } from '../../model/messages/errors.ts'
-import { userNamed } from '../../platform/accounts.ts'
+import { readUserName } from '../../platform/accounts.ts'
 import type { Log } from '../../platform/log.ts'
-import type { Peer } from '../../platform/native/ffi.ts'
+import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { administersHere } from './login.ts'
 import type { Sessions } from './sessions.ts'
@@ -13,7 +13,7 @@ export interface CallersParts {
   readonly sessions: Sessions
   readonly log: Log
   /** See peerReader. */
-  peerOf(socket: Socket): Peer | undefined
+  peerOf(socket: Socket): PeerCredentials | undefined
 }
 
 /** Who asks cts-auth: users of this machine, and those who are logged in to its console. */
@@ -26,14 +26,14 @@ export class Callers {
   }
 
   /** Who is at the other end of a connection. */
-  peerOf(socket: Socket): Peer | undefined {
+  peerOf(socket: Socket): PeerCredentials | undefined {
     return this.parts.peerOf(socket)
   }
 
   /** The name of the account that asks. */
   userOf(call: IncomingMessage): string {
     const peer = this.peerOf(call.socket)
-    return this.inConsole.get(call) ?? (peer ? userNamed(peer.uid, this.parts.paths) : 'somebody')
+    return this.inConsole.get(call) ?? (peer ? readUserName(peer.uid, this.parts.paths) : 'somebody')
   }
 
   /**

@@ -10,7 +10,7 @@ import type {
   SessionRequest,
   WhoseAnswer,
 } from '../../model/protocol/login.ts'
-import { programs } from '../../platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Sessions } from './sessions.ts'
 
@@ -64,7 +64,7 @@ export async function administersHere(account: string, paths: Paths): Promise<bo
  */
 function askHelper<Answer>(question: object, paths: Paths): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [join(programs, 'netq-pam.js')], {
+    const child = spawn(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
       env: { ...process.env, NETQ_ROOT: paths.root },
       stdio: ['pipe', 'pipe', 'inherit'],
     })

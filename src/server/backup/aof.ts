@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
-import { openTheirs, publishFile } from '../../platform/files.ts'
+import { openUntrustedFile, publishFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY, parseAofManifest, readAofManifest } from '../../store/aof/format.ts'
 import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -131,7 +131,7 @@ async function* chunksOf({ handle, bytes }: OpenFile): AsyncGenerator<Buffer> {
 
 /** Who writes there is the services' user, and who reads for a restore is root. */
 async function openIn(folder: string, name: string): Promise<FileHandle> {
-  const file = openTheirs(join(folder, name), true)
+  const file = openUntrustedFile(join(folder, name), true)
   try {
     return await open(`/proc/self/fd/${file}`)
   } finally {

@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { BackupSettings } from '../../config/netq-yml.ts'
 import type { ServiceSecrets } from '../../config/secrets.ts'
-import { publishFile, syncFolder } from '../../platform/files.ts'
-import { lockFolder } from '../../platform/lock.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { publishFile, syncDirectory } from '../../platform/files.ts'
+import { lockDirectory } from '../../platform/lock.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/plural.ts'
@@ -40,10 +40,9 @@ export async function takeBackup(parts: BackupParts): Promise<BackupFile | strin
   const earlier = backupsOf(paths)
   const age = Date.now() - (earlier[0]?.time ?? 0)
   if (parts.ifDue && age >= 0 && age < settings.intervalMs - SLACK_MS) return 'the next backup is not due yet'
-  for (const folder of [paths.backup, paths.earlierBackups])
-    mkdirSync(folder, { recursive: true, mode: 0o750 })
-  const unlock = lockFolder(paths.backup, log, {
-    what: 'the folder of the backups',
+  for (const folder of [paths.backup, paths.olderBackups]) mkdirSync(folder, { recursive: true, mode: 0o750 })
+  const unlock = lockDirectory(paths.backup, log, {
+    label: 'the folder of the backups',
     advice: 'another cts-backup is running; look into its log',
   })
   const store = await connectStore(parts).catch((error: unknown) => {
@@ -103,9 +102,9 @@ function publish(paths: Paths, fresh: string, name: string, log: Log): void {
   publishFile(fresh, join(paths.backup, name))
   for (const file of before) {
     try {
-      move(file.path, join(paths.earlierBackups, file.name))
+      move(file.path, join(paths.olderBackups, file.name))
     } catch (error) {
-      log.warning(`${file.path} stays there: ${sentenceOf(error)}`)
+      log.warning(`${file.path} stays there: ${errorMessage(error)}`)
     }
   }
 }
@@ -114,7 +113,7 @@ function move(from: string, to: string): void {
   if (from === to) return
   try {
     renameSync(from, to)
-    syncFolder(dirname(to))
+    syncDirectory(dirname(to))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
     const fresh = `${to}.new`

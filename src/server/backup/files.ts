@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
-import { namesIn } from '../../platform/files.ts'
+import { listDirectory } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 
 export type Role = 'master' | 'replica'
@@ -26,12 +26,12 @@ export function backupName(role: Role, time: number): string {
 
 /** Those that cts-backup made: the newest is in one folder, the earlier ones in another. The newest first. */
 export function backupsOf(paths: Paths): BackupFile[] {
-  return newestFirst([...backupsIn(paths.backup), ...backupsIn(paths.earlierBackups)])
+  return newestFirst([...backupsIn(paths.backup), ...backupsIn(paths.olderBackups)])
 }
 
 /** What restores have put aside, which is a backup too. */
 export function storesPutAside(paths: Paths): BackupFile[] {
-  return newestFirst(namesIn(paths.archive).flatMap((name) => backupsIn(join(paths.archive, name))))
+  return newestFirst(listDirectory(paths.archive).flatMap((name) => backupsIn(join(paths.archive, name))))
 }
 
 /**
@@ -50,7 +50,7 @@ export const isListed = (paths: Paths, file: string) =>
 const listed = (paths: Paths) => [...backupsOf(paths), ...storesPutAside(paths)]
 
 function backupsIn(folder: string): BackupFile[] {
-  return namesIn(folder).flatMap((name) => {
+  return listDirectory(folder).flatMap((name) => {
     const [, role, day, hour, minute, second] = NAME.exec(name) ?? []
     if (role === undefined) return []
     const path = join(folder, name)

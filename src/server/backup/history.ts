@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto'
 import { createReadStream, mkdirSync, rmSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { servicesAccount } from '../../platform/accounts.ts'
-import { openTheirs, syncFolder } from '../../platform/files.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { readServiceAccount } from '../../platform/accounts.ts'
+import { openUntrustedFile, syncDirectory } from '../../platform/files.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { NewerFormatError } from '../../platform/storage-format.ts'
 import { buildStoreKeys, computeStoreDigest } from '../../store/client/keys.ts'
@@ -72,7 +72,7 @@ function readNewestComplete(chain: HistoryBackupChain, problems: string[]): Hist
       return readCompleteBackup(chain, name)
     } catch (error) {
       if (error instanceof NewerFormatError) throw error
-      problem = sentenceOf(error)
+      problem = errorMessage(error)
     }
   }
   problems.push(problem)
@@ -108,7 +108,7 @@ export async function stageHistory(
         join(directory, formatStagedFileName(`${restoreId}_${index}`, part)),
       )
   }
-  syncFolder(directory)
+  syncDirectory(directory)
 }
 
 /** Deletes what was staged for a restore that did not take place. */
@@ -127,12 +127,15 @@ async function copyVerified(
   // Exclusive creation follows no link that the service user, who owns the directory, put there.
   await using target = await open(targetPath, 'wx', 0o640)
   const hash = createHash('sha256')
-  for await (const chunk of createReadStream(path, { fd: openTheirs(path, true), highWaterMark: 2 ** 20 })) {
+  for await (const chunk of createReadStream(path, {
+    fd: openUntrustedFile(path, true),
+    highWaterMark: 2 ** 20,
+  })) {
     hash.update(chunk)
     await target.appendFile(chunk)
   }
   if (hash.digest('hex') !== sha256) throw toUnusableError(`${path} does not match its checksum`)
-  const account = servicesAccount(paths)
+  const account = readServiceAccount(paths)
   if (account) await target.chown(account.uid, account.gid)
   await target.sync()
 }

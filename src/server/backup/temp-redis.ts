@@ -13,11 +13,11 @@ import { Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import type { Redis } from 'ioredis'
-import { asServices, removeTheirs, servicesAccount } from '../../platform/accounts.ts'
+import { readServiceAccount, removeAsServiceUser, serviceUserCommandPrefix } from '../../platform/accounts.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
-import { type FileOwner, openTheirs } from '../../platform/files.ts'
+import { type FileOwner, openUntrustedFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { processState } from '../../platform/process.ts'
+import { readLiveProcess } from '../../platform/process.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -50,16 +50,16 @@ export class Scratch {
   private constructor(folder: string, paths: Paths) {
     this.folder = folder
     this.paths = paths
-    this.account = servicesAccount(paths)
-    this.as = asServices(paths)
+    this.account = readServiceAccount(paths)
+    this.as = serviceUserCommandPrefix(paths)
   }
 
   static make(paths: Paths): Scratch {
-    const me = processState(process.pid)!
+    const me = readLiveProcess(process.pid)!
     // What root makes is below a folder of root's, where nobody else can put a link in its way.
-    const place = servicesAccount(paths) ? paths.restoring : paths.scratch
+    const place = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
     mkdirSync(place, { recursive: true, mode: 0o750 })
-    for (const name of readdirSync(place)) if (isLeft(name)) removeTheirs(paths, join(place, name))
+    for (const name of readdirSync(place)) if (isLeft(name)) removeAsServiceUser(paths, join(place, name))
     const folder = join(place, `${me.pid}-${me.started}-${Date.now().toString(36)}`)
     mkdirSync(folder, { mode: 0o700 })
     return new Scratch(folder, paths)
@@ -92,7 +92,7 @@ export class Scratch {
     })
     try {
       await pipeline(
-        createReadStream(path, { fd: openTheirs(path) }),
+        createReadStream(path, { fd: openUntrustedFile(path) }),
         createGunzip(),
         counted,
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
@@ -174,7 +174,7 @@ export class Scratch {
       this.child.kill('SIGKILL')
       await gone
     }
-    removeTheirs(this.paths, this.folder)
+    removeAsServiceUser(this.paths, this.folder)
   }
 
   /**
@@ -198,7 +198,7 @@ export class Scratch {
   /** The folder is the services' user's by then; what it says may stand on root's screen. */
   private logged(): string {
     try {
-      const file = openTheirs(this.log)
+      const file = openUntrustedFile(this.log)
       try {
         return readFileSync(file, 'utf8')
       } finally {
@@ -242,5 +242,5 @@ function unpackProblem(path: string, error: NodeJS.ErrnoException, isSandboxed: 
 /** Whether a folder is of a process that is no more: `<pid>-<started>-<time>`. */
 function isLeft(name: string): boolean {
   const [pid, started] = name.split('-')
-  return processState(Number(pid))?.started !== started
+  return readLiveProcess(Number(pid))?.started !== started
 }

@@ -1,13 +1,13 @@
 import { spawn } from 'node:child_process'
 import { existsSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { programs } from '../../platform/daemon/supervisor.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 
 /** Where it is written that the next run of cts-backup makes a backup, due or not. */
-const wishIn = (paths: Paths) => join(paths.scratch, 'asked-for')
+const wishIn = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
 
 /** Whether a backup was asked for since the last run. */
 export function wasAskedFor(paths: Paths): boolean {
@@ -32,7 +32,7 @@ function runBackup(paths: Paths): Promise<boolean> {
   const [command = '', ...rest] =
     paths.root === '/' && hasSystemd()
       ? ['systemctl', 'start', 'cts-backup.service']
-      : [process.execPath, join(programs, 'cts-backup.js'), '--due']
+      : [process.execPath, join(BUNDLE_DIR, 'cts-backup.js'), '--due']
   return new Promise((resolve, reject) => {
     const env = { ...process.env, NETQ_ROOT: paths.root }
     const child = spawn(command, rest, { env, stdio: 'ignore' })

@@ -1,10 +1,10 @@
-import type { Secrets } from '../../config/secrets.ts'
+import type { ClusterSecrets } from '../../config/secrets.ts'
 import type { Seen, ServerReport } from '../../model/cluster/report.ts'
 import { type Reason, reasons } from '../../model/messages/controller-reasons.ts'
 import { CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
-import type { Services } from '../../platform/daemon/supervisor.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
 import type { LocalConnections } from '../redis/admin-connections.ts'
@@ -48,7 +48,7 @@ export class Controller {
   private readonly self: string
   private readonly version: string
   private readonly shown: Shown
-  private readonly services: Services
+  private readonly services: ServiceSupervisor
   private readonly local: LocalConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
@@ -81,7 +81,7 @@ export class Controller {
     self: string
     version: string
     shown: Shown
-    services: Services
+    services: ServiceSupervisor
     local: LocalConnections
     state: ClusterState
     peers: PeerClient | undefined
@@ -120,7 +120,7 @@ export class Controller {
     if (this.timer) this.schedule(0)
   }
 
-  get secrets(): Secrets {
+  get secrets(): ClusterSecrets {
     return this.actor.secrets
   }
 
@@ -229,7 +229,7 @@ export class Controller {
       if (this.problem) this.log.info('that works again')
       this.problem = undefined
     } catch (error) {
-      const problem = sentenceOf(error)
+      const problem = errorMessage(error)
       if (!this.problem || problem !== reasons.words(this.problem))
         this.log.warning(`${this.decision.action.do}: ${problem}`)
       this.problem = reasons.of('failed', { problem })

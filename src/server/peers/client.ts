@@ -17,7 +17,7 @@ import {
 import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
 import type { EnrolmentEdit, EnrolmentOutcome } from '../../model/settings/enrollment.ts'
 import type { LimitEdit } from '../../model/settings/limits.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Identity } from '../pki/identity.ts'
 import { TAKE_OVER_MS } from '../redis/switchover.ts'
 import type { ClusterState } from './cluster-state.ts'
@@ -254,7 +254,7 @@ export class PeerClient {
 
 const unseen = (error: unknown): Seen => ({
   unreachable:
-    error instanceof NoReport ? error.reason : unreachable.of('failed', { problem: sentenceOf(error) }),
+    error instanceof NoReport ? error.reason : unreachable.of('failed', { problem: errorMessage(error) }),
   ...(error instanceof TakenForStranger ? { stranger: true as const } : {}),
 })
 

@@ -1,7 +1,7 @@
 import { lstatSync } from 'node:fs'
 import type { ClusterList, Desired, Proposal } from '../../model/cluster/report.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
-import { keepCopy, putAside, replaceFile } from '../../platform/files.ts'
+import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import {
@@ -38,14 +38,14 @@ export class ClusterState {
     const [own, copied] = [parseStateFile(text), parseStateFile(copyText)]
     if (own && !(copied && hasCorruptKey(own, copied))) {
       this.file = own
-      if (text !== copyText) keepCopy(this.copy, formatStateFile(own))
+      if (text !== copyText) writeRecoveryCopy(this.copy, formatStateFile(own))
       return
     }
     if (!copied)
       throw new Error(
         `${this.path} is damaged. It was left as it is: restore it, or remove it and run netq config ts add server with the cluster's servers here`,
       )
-    const aside = putAside(this.path)
+    const aside = quarantineFile(this.path)
     this.write(copied)
     tell(
       `${this.path} was damaged, and is as before again, from ${this.copy}; what was there is kept as ${aside}`,
@@ -144,7 +144,7 @@ export class ClusterState {
   private write(file: StateFile): void {
     const text = formatStateFile(file)
     // First, so that it is never older: a vote that it does not know of could be given twice.
-    keepCopy(this.copy, text)
+    writeRecoveryCopy(this.copy, text)
     replaceFile(this.path, text, 0o600)
     this.file = file
   }

@@ -24,7 +24,7 @@ import { reportOnWire } from '../../model/protocol/peer-report.ts'
 import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
 import type { EnrolmentEdit, EnrolmentOutcome } from '../../model/settings/enrollment.ts'
 import type { LimitEdit } from '../../model/settings/limits.ts'
-import { fingerprintOn } from '../../platform/net/tls-connect.ts'
+import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { Identity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
 import { type Candidates, NotTrusted, trust } from './pinning.ts'
@@ -104,7 +104,7 @@ export function peerServer(
     if (!state.desired?.order.includes(ip)) throw new Declined(refusals.of('no-other-server', { server: ip }))
   }
   server.addHook('onRequest', async (call, reply) => {
-    const fingerprint256 = fingerprintOn(call.raw.socket)
+    const fingerprint256 = getPeerFingerprint(call.raw.socket)
     const lists = state.listsWithout(call.ip)
     if (lists.length > 0 && fingerprint256 === state.pin(call.ip)) reply.header(LISTS, JSON.stringify(lists))
     trust(state, call.ip, fingerprint256, handlers.candidates)

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
 import { DOOR_SUBJECT } from '../../model/cluster/connections.ts'
-import { servicesAccount } from '../../platform/accounts.ts'
-import { putFolderAside, readIfFile, replaceFile } from '../../platform/files.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { readServiceAccount } from '../../platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
+import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { type Identity, pemOf, SERVER_NAME } from './identity.ts'
 import { isSignedBy, signedBy } from './issue.ts'
@@ -24,24 +24,24 @@ export function ensureDoorCertificate(
   identity: Identity,
   tell: (sentence: string) => void = () => {},
 ): string | undefined {
-  let pem = readIfFile(paths.door) ?? ''
+  let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
     if (pem !== pemOf(identity) && !isSignedBy({ key: pem, chain: pem }, identity, DOOR_SUBJECT)) {
       pem = isOfFirstVersion(paths) ? pemOf(identity) : made(paths, identity)
-      putFolderAside(paths.door, tell)
-      const account = servicesAccount(paths)
-      replaceFile(paths.door, pem, 0o640, account && { uid: 0, gid: account.gid })
+      quarantineIfDirectory(paths.httpsCertificate, tell)
+      const account = readServiceAccount(paths)
+      replaceFile(paths.httpsCertificate, pem, 0o640, account && { uid: 0, gid: account.gid })
     }
     chmodSync(paths.identityKey, 0o600)
   } catch (error) {
     // The cluster needs its control more than its questions.
-    tell(`netqd and the console have no certificate until cts-auth is restarted: ${sentenceOf(error)}`)
+    tell(`netqd and the console have no certificate until cts-auth is restarted: ${errorMessage(error)}`)
     return undefined
   }
   if (pem === pemOf(identity))
     tell(
       'netqd and the console hold the key of this server, as nodes of build f0105f5 know no other. ' +
-        `Once all nodes are upgraded, remove ${paths.door} and restart cts-auth, netqd and netq-gui`,
+        `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
     )
   return new X509Certificate(pem).fingerprint256
 }
@@ -49,8 +49,12 @@ export function ensureDoorCertificate(
 /**
  * That version let the services read the key, and signed nothing with it. A careless mode alone is no sign.
  */
-function isOfFirstVersion({ identityKey, door, storeCertificate }: Paths): boolean {
-  return (statSync(identityKey).mode & 0o040) !== 0 && !existsSync(door) && !existsSync(storeCertificate)
+function isOfFirstVersion({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
+  return (
+    (statSync(identityKey).mode & 0o040) !== 0 &&
+    !existsSync(httpsCertificate) &&
+    !existsSync(storeCertificate)
+  )
 }
 
 function made(paths: Paths, identity: Identity): string {

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { lstatSync, rmSync } from 'node:fs'
-import { keepCopy, putAside, readIfFile, replaceFile } from '../../platform/files.ts'
+import { quarantineFile, readIfRegularFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { newPair } from './openssl.ts'
 
@@ -26,15 +26,15 @@ export interface Identity {
 export function loadIdentity(paths: Paths, tell: (sentence: string) => void = () => {}): Identity {
   const files = [paths.identityKey, paths.identityCertificate] as const
   const there = files.filter((path) => lstatSync(path, { throwIfNoEntry: false }))
-  const own = pairIn(files.map((path) => readIfFile(path) ?? '').join('\n'))
-  const copied = readIfFile(paths.identityCopy)
+  const own = pairIn(files.map((path) => readIfRegularFile(path) ?? '').join('\n'))
+  const copied = readIfRegularFile(paths.identityCopy)
   if (own) {
-    if (copied !== pemOf(own)) keepCopy(paths.identityCopy, pemOf(own))
+    if (copied !== pemOf(own)) writeRecoveryCopy(paths.identityCopy, pemOf(own))
     return own
   }
   const copy = there.length > 0 ? pairIn(copied ?? '') : undefined
   if (copy) {
-    const aside = there.map(putAside)
+    const aside = there.map(quarantineFile)
     write(paths, copy)
     tell(
       `the identity of this server was damaged, and is as before again, from ${paths.identityCopy}; what was there is kept as ${aside.join(' and ')}`,
@@ -72,7 +72,7 @@ function makeIdentity(paths: Paths): Identity {
   // First: whoever removes both files wants another identity, not that of before.
   rmSync(paths.identityCopy, { recursive: true, force: true })
   write(paths, made)
-  keepCopy(paths.identityCopy, pemOf(made))
+  writeRecoveryCopy(paths.identityCopy, pemOf(made))
   return made
 }
 

@@ -1,6 +1,6 @@
 import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
-import { servicesAccount } from '../../platform/accounts.ts'
-import { putFolderAside, readIfFile, replaceFile } from '../../platform/files.ts'
+import { readServiceAccount } from '../../platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Identity } from './identity.ts'
 import { isSignedBy, signedBy } from './issue.ts'
@@ -16,11 +16,14 @@ export function ensureStoreCertificate(
   identity: Identity,
   tell: (sentence: string) => void = () => {},
 ): boolean {
-  const there = { key: readIfFile(paths.storeKey) ?? '', chain: readIfFile(paths.storeCertificate) ?? '' }
+  const there = {
+    key: readIfRegularFile(paths.storeKey) ?? '',
+    chain: readIfRegularFile(paths.storeCertificate) ?? '',
+  }
   if (isSignedBy(there, identity, STORE_SUBJECT)) return false
   const { key, chain } = signedBy(paths, identity, STORE_SUBJECT)
-  const account = servicesAccount(paths)
-  for (const path of [paths.storeKey, paths.storeCertificate]) putFolderAside(path, tell)
+  const account = readServiceAccount(paths)
+  for (const path of [paths.storeKey, paths.storeCertificate]) quarantineIfDirectory(path, tell)
   replaceFile(paths.storeKey, key, 0o600, account)
   // The certificate is there last: an interrupted start makes a new pair rather than keeping half of one.
   replaceFile(paths.storeCertificate, chain, 0o644, account)

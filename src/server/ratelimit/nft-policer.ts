@@ -1,7 +1,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { MOST_HELD, type Policed, type Program } from '../../model/cluster/connections.ts'
-import { servicesAccount, userNamed } from '../../platform/accounts.ts'
-import { type Log, sentenceOf } from '../../platform/log.ts'
+import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
+import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import { LATE_S, MOST, portsOfAll, rules } from './nft-rules.ts'
@@ -79,7 +79,7 @@ export class StorePolicing {
       return LOOK_MS
     } catch (error) {
       this.stop()
-      const off = sentenceOf(error)
+      const off = errorMessage(error)
       if (off !== this.state.off)
         // Most containers may not: that is how they are, and nothing that went wrong.
         this.log.info(`what an address may send to Redis and the Sentinel here is not limited: ${off}`)
@@ -113,7 +113,7 @@ export class StorePolicing {
   private async heldBack(): Promise<readonly Held[]> {
     if (!this.nft?.running) {
       this.nft = new Nft(this.program)
-      const services = servicesAccount(this.paths)?.uid
+      const services = readServiceAccount(this.paths)?.uid
       this.nft.say(rules(this.table, this.address, services === undefined ? '0' : `0, ${services}`))
       this.exempted = ''
     }
@@ -126,7 +126,7 @@ export class StorePolicing {
       ...addresses.map((ip) => ({ ip: String(ip), name: String(ip), most: MOST.ofAddress })),
       ...users.map((uid) => ({
         ip: this.address ?? LOOPBACK,
-        name: `${userNamed(Number(uid), this.paths)}, a user of this server,`,
+        name: `${readUserName(Number(uid), this.paths)}, a user of this server,`,
         most: MOST.ofUser,
       })),
     ]
@@ -171,7 +171,7 @@ class Nft {
         reject(new Error(why))
       }
       this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
-      this.child.on('error', (error) => end(sentenceOf(error)))
+      this.child.on('error', (error) => end(errorMessage(error)))
       this.child.on('exit', () => end('nft has ended'))
     })
     this.ended.catch(() => {})

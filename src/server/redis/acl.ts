@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import type { Secrets } from '../../config/secrets.ts'
+import type { ClusterSecrets } from '../../config/secrets.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,
@@ -18,7 +18,7 @@ const may = (user: string, password: string, rights: string) =>
   `${user} reset on #${createHash('sha256').update(password).digest('hex')} ${rights}`
 
 /** Of Redis. */
-export function redisUsers(secrets: Secrets, admin: string): string[] {
+export function redisUsers(secrets: ClusterSecrets, admin: string): string[] {
   const { prefix } = secrets
   return [
     // What several writes of a function left in the append only file is loaded with the rights of this user,
@@ -50,7 +50,7 @@ export function redisUsers(secrets: Secrets, admin: string): string[] {
  * Everyone on the network, once Redis has loaded: through the functions only. They run with the caller's
  * rights (store/lua/prelude.lua says more).
  */
-export function networkRights({ prefix }: Secrets): string[] {
+export function networkRights({ prefix }: ClusterSecrets): string[] {
   const rights = `reset on nopass resetchannels -@all +ping +wait +role +fcall +time +hget +hmget +hset +hdel +hkeys +incr +sadd +srem +smembers +sismember +del +xadd %RW~${prefix}d:* %R~${prefix}c:*`
   return rights.split(' ')
 }
@@ -59,12 +59,12 @@ export function networkRights({ prefix }: Secrets): string[] {
  * Lets a master of build f0105f5 hand over to this server, which it does by logging in: for as long as there
  * is such a member.
  */
-export function formerRights(secrets: Secrets): string[] {
-  return may(LEGACY_ADMIN_USER, secrets.formerAdmin, 'resetchannels -@all +info +replicaof').split(' ')
+export function formerRights(secrets: ClusterSecrets): string[] {
+  return may(LEGACY_ADMIN_USER, secrets.legacyAdmin, 'resetchannels -@all +info +replicaof').split(' ')
 }
 
 /** Of the Sentinel. */
-export function sentinelUsers(secrets: Secrets, admin: string): string[] {
+export function sentinelUsers(secrets: ClusterSecrets, admin: string): string[] {
   return [
     // Anyone on the network may ask who the master is, and nothing else.
     'default reset on nopass resetchannels -@all +ping +sentinel|get-master-addr-by-name',

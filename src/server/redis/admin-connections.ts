@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { Secrets } from '../../config/secrets.ts'
+import type { ClusterSecrets } from '../../config/secrets.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
@@ -13,9 +13,9 @@ const PATIENT = { commandMs: 30_000 }
 export class LocalConnections {
   readonly address: string
   readonly paths: Paths
-  private readonly toRedis: LocalRedisConnection<Secrets>
-  private readonly toRedisPatiently: LocalRedisConnection<Secrets>
-  private readonly toSentinel: LocalRedisConnection<Secrets>
+  private readonly toRedis: LocalRedisConnection<ClusterSecrets>
+  private readonly toRedisPatiently: LocalRedisConnection<ClusterSecrets>
+  private readonly toSentinel: LocalRedisConnection<ClusterSecrets>
 
   /**
    * @param secrets those of now: with others, as of a cluster that this server joins, the connections are
@@ -25,7 +25,7 @@ export class LocalConnections {
   constructor(
     paths: Paths,
     address: string | undefined,
-    secrets: () => Secrets,
+    secrets: () => ClusterSecrets,
     onRedisLost: () => void = () => {},
   ) {
     this.address = address ?? '127.0.0.1'

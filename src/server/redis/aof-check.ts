@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process'
 import { chownSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { asServices, servicesAccount } from '../../platform/accounts.ts'
-import { programs } from '../../platform/daemon/supervisor.ts'
+import { readServiceAccount, serviceUserCommandPrefix } from '../../platform/accounts.ts'
+import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import {
@@ -24,7 +24,7 @@ import { pluralize } from '../../text/format/plural.ts'
 export async function isDamaged(paths: Paths): Promise<boolean> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
   for (const file of listFilesToCheck(directory))
-    if ((await checkAofFile(file, asServices(paths))) === 'corrupt') return true
+    if ((await checkAofFile(file, serviceUserCommandPrefix(paths))) === 'corrupt') return true
   return false
 }
 
@@ -47,14 +47,14 @@ function listFilesToCheck(directory: string): string[] {
  */
 export async function prepareData({ paths, log }: { paths: Paths; log: Log }): Promise<void> {
   const { redisData } = paths
-  const account = servicesAccount(paths)
+  const account = readServiceAccount(paths)
   const made = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
   if (made && account) chownSync(redisData, account.uid, account.gid)
   for await (const _ of findAofHoles(redisData)) {
     const [command = '', ...rest] = [
-      ...asServices(paths),
+      ...serviceUserCommandPrefix(paths),
       process.execPath,
-      join(programs, 'netq-aof-repair.js'),
+      join(BUNDLE_DIR, 'netq-aof-repair.js'),
       redisData,
     ]
     const { stdout } = await promisify(execFile)(command, rest)

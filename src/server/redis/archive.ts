@@ -9,8 +9,8 @@ import {
   renameSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { removeTheirs } from '../../platform/accounts.ts'
-import { syncFolder } from '../../platform/files.ts'
+import { removeAsServiceUser } from '../../platform/accounts.ts'
+import { syncDirectory } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { AOF_DIRECTORY } from '../../store/aof/format.ts'
 
@@ -28,7 +28,7 @@ export function moveToArchive(paths: Paths, as: Kept = 'redis'): string {
   const place = newPlace(paths, as)
   if (existsSync(paths.redisData)) {
     renameSync(paths.redisData, place)
-    for (const folder of [paths.archive, dirname(paths.redisData)]) syncFolder(folder)
+    for (const folder of [paths.archive, dirname(paths.redisData)]) syncDirectory(folder)
   }
   return place
 }
@@ -48,7 +48,7 @@ export function linkToArchive(paths: Paths): string {
   } finally {
     closeSync(folder)
   }
-  for (const folder of [place, paths.archive]) syncFolder(folder)
+  for (const folder of [place, paths.archive]) syncDirectory(folder)
   return place
 }
 
@@ -57,6 +57,6 @@ export function newPlace(paths: Paths, as: Kept = 'redis'): string {
   mkdirSync(paths.archive, { recursive: true, mode: 0o750 })
   const all = readdirSync(paths.archive).filter((name) => name.startsWith(`${as}_`))
   const old = all.sort().reverse()
-  for (const name of old.slice(KEEP[as] - 1)) removeTheirs(paths, join(paths.archive, name))
+  for (const name of old.slice(KEEP[as] - 1)) removeAsServiceUser(paths, join(paths.archive, name))
   return join(paths.archive, `${as}_${new Date().toISOString().replace(/[:.]/g, '')}`)
 }

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { lstatSync } from 'node:fs'
-import { readIfFile, readIfThere } from '../../platform/files.ts'
+import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
 
 /** Where the units of an installed machine are. */
 const UNITS = '/usr/lib/systemd/system'
@@ -16,7 +16,7 @@ const LINE = /^# settings [0-9a-f]+$/m
  * count
  */
 export function markOf(template: string, unit: string): string {
-  const commands = readIfThere(`${UNITS}/${unit}`)?.replace(/^#.*\n/gm, '') ?? ''
+  const commands = readFileIfExists(`${UNITS}/${unit}`)?.replace(/^#.*\n/gm, '') ?? ''
   const digest = createHash('sha256').update(`${template}\n${commands}`).digest('hex')
   return `# settings ${digest.slice(0, 16)}`
 }
@@ -27,6 +27,6 @@ export function markOf(template: string, unit: string): string {
  */
 export function isOfOthers(path: string, mark: string): boolean {
   if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return true
-  const text = readIfFile(path)
+  const text = readIfRegularFile(path)
   return text !== undefined && LINE.exec(text)?.[0] !== mark
 }

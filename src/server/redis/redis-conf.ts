@@ -1,6 +1,6 @@
-import { type Secrets, secretsFrom } from '../../config/secrets.ts'
-import { usableMemory } from '../../platform/memory.ts'
-import { type Paths, pathsUnder } from '../../platform/paths.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
+import { readUsableMemoryBytes } from '../../platform/memory.ts'
+import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import { REDIS_PORT, REPLICA_USER } from '../../store/client/constants.ts'
 import { MAX_REPLICA_LAG_S } from '../../store/client/replica-lag.ts'
 import { redisUsers } from './acl.ts'
@@ -53,16 +53,22 @@ export interface RedisRole {
  */
 export function redisConfig(
   paths: Paths,
-  secrets: Secrets,
+  secrets: ClusterSecrets,
   admin: string,
   role: RedisRole,
   limit = Number.POSITIVE_INFINITY,
 ): string {
-  const memory = Math.min(usableMemory(), limit)
+  const memory = Math.min(readUsableMemoryBytes(), limit)
   return `# Written by cts-auth at every start of Redis; a change made here does not last.\n${redisMark}\n${settings(paths, secrets, admin, role, memory)}`
 }
 
-function settings(paths: Paths, secrets: Secrets, admin: string, role: RedisRole, memory: number): string {
+function settings(
+  paths: Paths,
+  secrets: ClusterSecrets,
+  admin: string,
+  role: RedisRole,
+  memory: number,
+): string {
   const { address, follow } = role
   const lines = [
     ...portSettings(REDIS_PORT, role.onlyTls, paths),
@@ -113,8 +119,8 @@ function settings(paths: Paths, secrets: Secrets, admin: string, role: RedisRole
 /** The settings of this version, whatever the server and its role; see isOfOthers. */
 export const redisMark = markOf(
   settings(
-    pathsUnder('/'),
-    secretsFrom(''),
+    resolvePaths('/'),
+    deriveSecrets(''),
     '',
     { address: undefined, follow: 'nobody', member: false, onlyTls: false },
     0,

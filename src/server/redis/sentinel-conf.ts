@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { dirname } from 'node:path'
-import { type Secrets, secretsFrom } from '../../config/secrets.ts'
-import { type Paths, pathsUnder } from '../../platform/paths.ts'
+import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
+import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import {
   REDIS_PORT,
   SENTINEL_MASTER_NAME,
@@ -49,11 +49,11 @@ export interface Watch {
  * The whole of snt1.conf, rewritten before every start: the membership comes from the operator's list, not
  * from what the Sentinel once heard, so that none that is gone stays known and a damaged file does no harm.
  */
-export function sentinelConfig(paths: Paths, secrets: Secrets, admin: string, watch: Watch): string {
+export function sentinelConfig(paths: Paths, secrets: ClusterSecrets, admin: string, watch: Watch): string {
   return `# Written by cts-auth at every start of the Sentinel, and by the Sentinel while it runs.\n${sentinelMark}\n${settings(paths, secrets, admin, watch)}`
 }
 
-function settings(paths: Paths, secrets: Secrets, admin: string, watch: Watch): string {
+function settings(paths: Paths, secrets: ClusterSecrets, admin: string, watch: Watch): string {
   const { address, order, master, epoch } = watch
   const others = order.filter((ip) => ip !== address)
   const replicas = order.filter((ip) => ip !== master)
@@ -101,7 +101,7 @@ function settings(paths: Paths, secrets: Secrets, admin: string, watch: Watch): 
 
 /** The settings of this version, whatever the server and its cluster; see isOfOthers. */
 export const sentinelMark = markOf(
-  settings(pathsUnder('/'), secretsFrom(''), '', {
+  settings(resolvePaths('/'), deriveSecrets(''), '', {
     address: '0.0.0.0',
     order: [],
     clusterId: '',

@@ -1,7 +1,7 @@
-import type { Secrets } from '../../config/secrets.ts'
-import { ensureLog, servicesAccount } from '../../platform/accounts.ts'
-import type { Services } from '../../platform/daemon/supervisor.ts'
-import { putFolderAside, readIfFile, replaceFile } from '../../platform/files.ts'
+import type { ClusterSecrets } from '../../config/secrets.ts'
+import { ensureServiceLogFile, readServiceAccount } from '../../platform/accounts.ts'
+import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { LocalConnections } from './admin-connections.ts'
 import { epochIn, sentinelConfig, type Watch } from './sentinel-conf.ts'
@@ -20,24 +20,24 @@ const START_MS = 2000
  */
 export async function startSentinel(
   paths: Paths,
-  secrets: Secrets,
+  secrets: ClusterSecrets,
   admin: string,
-  services: Services,
+  services: ServiceSupervisor,
   local: LocalConnections,
   watch: Omit<Watch, 'votedEpoch'>,
   tell: (sentence: string) => void,
 ): Promise<void> {
   await services.stop('sentinel')
-  const before = readIfFile(paths.sentinelConfig)
+  const before = readIfRegularFile(paths.sentinelConfig)
   const known = {
     // The reports may not have the newest epoch: that of a failover which only this Sentinel saw to its end.
     epoch: Math.max(watch.epoch, epochIn(before, 'config-epoch')),
     votedEpoch: epochIn(before, 'leader-epoch'),
   }
   const config = sentinelConfig(paths, secrets, admin, { ...watch, ...known })
-  ensureLog(paths, paths.logs.sentinel)
-  putFolderAside(paths.sentinelConfig, tell)
-  replaceFile(paths.sentinelConfig, config, 0o600, servicesAccount(paths))
+  ensureServiceLogFile(paths, paths.logs.sentinel)
+  quarantineIfDirectory(paths.sentinelConfig, tell)
+  replaceFile(paths.sentinelConfig, config, 0o600, readServiceAccount(paths))
   await services.start('sentinel')
   const end = performance.now() + START_MS
   for (;;) {

@@ -9,13 +9,13 @@ import { toTlsPort } from '../../store/client/constants.ts'
  * TLS then, too, and has to show a certificate that a member vouches for
  */
 export function portSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
-  const { storeKey, storeCertificate, storeAuthorities } = paths
+  const { storeKey, storeCertificate, peerCaBundle } = paths
   return [
     `port ${onlyTls ? 0 : port}`,
     `tls-port ${onlyTls ? port : toTlsPort(port)}`,
     `tls-cert-file ${storeCertificate}`,
     `tls-key-file ${storeKey}`,
     'tls-auth-clients no',
-    ...(onlyTls ? [`tls-ca-cert-file ${storeAuthorities}`, 'tls-replication yes'] : []),
+    ...(onlyTls ? [`tls-ca-cert-file ${peerCaBundle}`, 'tls-replication yes'] : []),
   ]
 }

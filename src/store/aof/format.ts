@@ -2,7 +2,7 @@
 import { execFile } from 'node:child_process'
 import { closeSync, readSync } from 'node:fs'
 import { join } from 'node:path'
-import { openTheirs } from '../../platform/files.ts'
+import { openUntrustedFile } from '../../platform/files.ts'
 
 export const AOF_DIRECTORY = 'appendonlydir'
 export const AOF_MANIFEST = 'appendonly.aof.manifest'
@@ -47,7 +47,7 @@ export const readAofManifest = (directory: string): string =>
 
 /** Root reads these files in a directory of the service user, so it follows no link and reads little. */
 function readStart(path: string, maxBytes: number): string {
-  const file = openTheirs(path, true)
+  const file = openUntrustedFile(path, true)
   try {
     const buffer = Buffer.alloc(maxBytes)
     return buffer.toString('latin1', 0, readSync(file, buffer))

@@ -10,7 +10,7 @@ import {
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { openTheirs, publishFile } from '../../platform/files.ts'
+import { openUntrustedFile, publishFile } from '../../platform/files.ts'
 import { AOF_DIRECTORY } from './format.ts'
 
 /**
@@ -70,7 +70,7 @@ export async function* findAofHoles(dataFolder: string): AsyncGenerator<{ path: 
 /** What is no file there is for Redis to refuse: root, who looks, waits for no pipe and follows no link. */
 function increment(path: string): number | undefined {
   try {
-    return openTheirs(path, true)
+    return openUntrustedFile(path, true)
   } catch {
     return undefined
   }

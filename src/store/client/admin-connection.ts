@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
-import { readAdminPassword, type Secrets } from '../../config/secrets.ts'
-import { readIfFile } from '../../platform/files.ts'
+import { type ClusterSecrets, readAdminPassword } from '../../config/secrets.ts'
+import { readIfRegularFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { connectRedis, type RedisConnectOptions } from './connection.ts'
 import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './constants.ts'
@@ -9,7 +9,7 @@ import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './cons
 export interface AdminConnectionContext {
   readonly paths: Paths
   readonly address: string | undefined
-  readonly secrets: Pick<Secrets, 'formerAdmin'> | undefined
+  readonly secrets: Pick<ClusterSecrets, 'formerAdmin'> | undefined
 }
 
 /**
@@ -41,7 +41,7 @@ function placeOf(
   return {
     host: address ?? '127.0.0.1',
     port: redis ? REDIS_PORT : SENTINEL_PORT,
-    login: { username: LEGACY_ADMIN_USER, password: secrets?.formerAdmin ?? '' },
+    login: { username: LEGACY_ADMIN_USER, password: secrets?.legacyAdmin ?? '' },
     ...limits,
   }
 }
@@ -52,11 +52,11 @@ function placeOf(
  * its socket.
  */
 export function hasAdminSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
-  const startedWith = readIfFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
+  const startedWith = readIfRegularFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
   return /^unixsocket /m.test(startedWith) || !/^port \d+$/m.test(startedWith)
 }
 
 /** Whether the Redis of this server listens for TLS only: what it was started with, or has written since. */
 export function isRedisTlsOnly({ redisConfig }: Pick<Paths, 'redisConfig'>): boolean {
-  return /^port 0$/m.test(readIfFile(redisConfig) ?? '')
+  return /^port 0$/m.test(readIfRegularFile(redisConfig) ?? '')
 }

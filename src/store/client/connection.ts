@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
 import { AbstractConnector, Redis } from 'ioredis'
-import { connectIn } from '../../platform/native/vrf.ts'
-import { secured } from '../../platform/net/tls-connect.ts'
+import { connectInVrf } from '../../platform/native/vrf.ts'
+import { connectTls } from '../../platform/net/tls-connect.ts'
 
 interface Login {
   readonly username: string
@@ -107,8 +107,8 @@ function connectorOf(
   if ('path' in target) return {}
   const { vrf, verifyCertificate, host, port } = target
   const open = async (): Promise<Socket> => {
-    if (!verifyCertificate) return connectIn(vrf!, { host, port })
-    const socket = await secured({ host, port }, { vrf, connectMs, handshakeMs: HANDSHAKE_MS })
+    if (!verifyCertificate) return connectInVrf(vrf!, { host, port })
+    const socket = await connectTls({ host, port }, { vrf, connectMs, handshakeMs: HANDSHAKE_MS })
     try {
       verifyCertificate(socket)
     } catch (error) {

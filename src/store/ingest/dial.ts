@@ -1,8 +1,8 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
-import { sentenceOf } from '../../platform/log.ts'
-import { signerOn } from '../../platform/net/tls-connect.ts'
+import { errorMessage } from '../../platform/log.ts'
+import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
 import { toTlsPort } from '../client/constants.ts'
 
@@ -71,7 +71,7 @@ export function createAgentDialer(
       // A refusal is a word, too.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
-        throw new Error(`${host}:${port} ends connections in clear text (${sentenceOf(error)})`)
+        throw new Error(`${host}:${port} ends connections in clear text (${errorMessage(error)})`)
       }
     }
     return { redis, secure: false }
@@ -132,7 +132,7 @@ async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): P
  * 9001 shows. Throws a sentence if it is none of a telemetry server.
  */
 export function getSignerFingerprint(socket: TLSSocket): string {
-  const signer = signerOn(socket, STORE_SUBJECT)
+  const signer = getPeerIssuerFingerprint(socket, STORE_SUBJECT)
   if (signer !== undefined) return signer
   throw new Error('its certificate is none of a telemetry server')
 }

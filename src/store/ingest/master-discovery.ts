@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
 import { checked } from '../../model/protocol/primitives.ts'
 import { masterAnswer, roleAnswer } from '../../model/protocol/store.ts'
-import { sentenceOf } from '../../platform/log.ts'
+import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
 
@@ -168,7 +168,7 @@ export class MasterFinder {
       const why = `is a ${role === 'slave' ? 'replica' : role}, not the master`
       return { why, follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined }
     } catch (error) {
-      return { why: sentenceOf(error) }
+      return { why: errorMessage(error) }
     }
   }
 
@@ -223,7 +223,7 @@ export class MasterFinder {
       )
       return ip
     } catch (error) {
-      learned.note(server, `Sentinel at ${sentenceOf(error)}`)
+      learned.note(server, `Sentinel at ${errorMessage(error)}`)
       return undefined
     }
   }
@@ -243,7 +243,7 @@ export class MasterFinder {
     try {
       const { redis, secure } = await opening
       const reply = await redis.call(name, ...args).catch((error: unknown) => {
-        const why = sentenceOf(error)
+        const why = errorMessage(error)
         // Some say it themselves (store/client/connection.ts).
         throw new Error(why.startsWith(key) ? why : `${key}: ${why}`)
       })

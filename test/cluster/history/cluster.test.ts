@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { serviceSecrets } from '../../../src/config/secrets.ts'
+import { requireServiceSecrets } from '../../../src/config/secrets.ts'
 import { NEWCOMER } from '../../../src/history/ingest/agent-snapshots.ts'
 import { TABLES } from '../../../src/history/ingest/compactor.ts'
 import { packed } from '../../../src/history/storage/chunk.ts'
@@ -79,7 +79,11 @@ interface Moment {
 /** What the log says of each moment: nothing of it is shortened here. */
 async function truth(name: string): Promise<Map<number, Moment>> {
   const { paths } = cluster.named(name)
-  const own = createReaderConnection({ paths, secrets: () => serviceSecrets(paths), commandMs: 30_000 })
+  const own = createReaderConnection({
+    paths,
+    secrets: () => requireServiceSecrets(paths),
+    commandMs: 30_000,
+  })
   try {
     const { redis, keys } = await own.get()
     const rows = new Map<string, string>()

@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { readStatus } from '../../../src/notifier/status.ts'
-import { readIfThere } from '../../../src/platform/files.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -41,7 +41,7 @@ async function addWebhook(name: string): Promise<void> {
 async function everywhere(text: string): Promise<void> {
   for (const server of cluster.servers) {
     await until(`${server.name} has it in its netq.yml`, () =>
-      (readIfThere(server.paths.netqConfig) ?? '').includes(text),
+      (readFileIfExists(server.paths.netqConfig) ?? '').includes(text),
     )
   }
 }
@@ -117,7 +117,7 @@ describe('the notifier of a cluster', () => {
     process.stdout.write(`1000 events, master killed: 0 missing, ${receiver.repeats} repeated\n`)
     await came('the failover is told', /^CLUSTER: the master changed from/)
     await until('the log files of the servers have all', () => {
-      const log = cluster.servers.map(({ paths }) => readIfThere(paths.notifierLog) ?? '').join('')
+      const log = cluster.servers.map(({ paths }) => readFileIfExists(paths.notifierLog) ?? '').join('')
       return [...wanted].every((subject) => log.includes(` ${subject.replace('Link ', 'LINK: ')}: `))
     })
   })
@@ -175,7 +175,9 @@ describe('the notifier of a cluster', () => {
     const [first, second] = nodes.nodes as [Nodes['nodes'][0], Nodes['nodes'][0]]
     first.set(0, 'down')
     const log = cluster.named('ts01').paths.notifierLog
-    await until('the log file has it', () => /LINK: leaf01 swp1: state changed/.test(readIfThere(log) ?? ''))
+    await until('the log file has it', () =>
+      /LINK: leaf01 swp1: state changed/.test(readFileIfExists(log) ?? ''),
+    )
     expect(readFileSync(log, 'utf8')).toMatch(
       /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}\+00:00 \S+ netq-notifier\[\d+\]: ERROR: filter#default: LINK: leaf01 swp1: /m,
     )

@@ -45,9 +45,9 @@ const watch: Validation = {
 /** A node that has a clock, and nothing else. */
 function startNode(): void {
   node = agentOver({
-    ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, watch: {} },
+    ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
     servers: cluster.addresses.slice(0, 3),
-    readings: (onRows) => {
+    createSource: (onRows) => {
       let ntpSync = 'yes'
       const readAll = () => {
         const known: Row = { ntpSync, ntpApp: 'chrony' }

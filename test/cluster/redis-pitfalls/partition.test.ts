@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { AGENTS_ADDRESS } from '../../../lab/cluster/netns.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { ground, groundInNamespacesForAll, network } from '../../support/grounds.ts'
 import { until } from '../../support/until.ts'
@@ -13,7 +13,7 @@ groundInNamespacesForAll()
 test('trap 23: agents notice a master that only fell silent, go to the next one, and say what they lack', async () => {
   const [a, b, c] = await ground.places()
   const load = await ground.load({ kind: 'agent', count: 3 })
-  const { agentStatus } = pathsUnder(join(ground.cluster.folder, 'load', 'agent1'))
+  const { agentStatus } = resolvePaths(join(ground.cluster.folder, 'load', 'agent1'))
   const status = () => JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
 
   network.partition(AGENTS_ADDRESS, a)

@@ -2,7 +2,7 @@ import { rmSync, statSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readAdminPassword, readSecrets } from '../../../src/config/secrets.ts'
-import { readIfThere } from '../../../src/platform/files.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
 import { backupsOf } from '../../../src/server/backup/files.ts'
 import {
   ADMIN_USER,
@@ -69,7 +69,7 @@ test('the notifier is configured on a replica, and nobody logs in to the master 
     })
   for (const { name } of cluster.servers) {
     await until(`${name} has it in its netq.yml`, () =>
-      /log_level: debug/.test(readIfThere(cluster.named(name).paths.netqConfig) ?? ''),
+      /log_level: debug/.test(readFileIfExists(cluster.named(name).paths.netqConfig) ?? ''),
     )
   }
   expect(seen).toBe(0)
@@ -87,7 +87,7 @@ test('each server has an administrator of its own, with a password that no other
   expect(passwords).not.toContain(undefined)
   for (const server of cluster.servers) {
     const { paths } = server
-    expect(statSync(paths.admin).mode & 0o777).toBe(0o600)
+    expect(statSync(paths.adminPassword).mode & 0o777).toBe(0o600)
     for (const socket of [paths.redisSocket, paths.sentinelSocket])
       expect(statSync(socket).mode & 0o077).toBe(0)
     for (const service of ['redis', 'sentinel'] as const)
@@ -95,7 +95,7 @@ test('each server has an administrator of its own, with a password that no other
     const [other] = passwords.filter((one) => one !== readAdminPassword(paths))
     const login = { username: ADMIN_USER, password: other! }
     await expect(connect({ path: paths.redisSocket, login })).rejects.toThrow('refused the log-in')
-    const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.formerAdmin }
+    const former = { username: LEGACY_ADMIN_USER, password: readSecrets(paths)!.legacyAdmin }
     await expect(connect({ host: server.address, port: REDIS_PORT, login: former })).rejects.toThrow(
       'refused the log-in',
     )
@@ -107,7 +107,7 @@ test('a master that has lost its log-in for administration makes another, is its
   const { name, paths, services } = cluster.servers.find(({ address }) => address === master)!
   const before = readAdminPassword(paths)
   await services.stop('cts-auth')
-  rmSync(paths.admin)
+  rmSync(paths.adminPassword)
   await services.start('cts-auth')
   await until('its Redis and its Sentinel take the new log-in', async () => {
     const password = readAdminPassword(paths)
@@ -116,7 +116,7 @@ test('a master that has lost its log-in for administration makes another, is its
       (await connect({ path, login: { username: ADMIN_USER, password } })).disconnect()
     return true
   })
-  expect(statSync(paths.admin).mode & 0o777).toBe(0o600)
+  expect(statSync(paths.adminPassword).mode & 0o777).toBe(0o600)
   await cluster.agreed(three)
   expect(await cluster.verdict(three), name).toBe('')
 })

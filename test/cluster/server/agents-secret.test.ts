@@ -6,8 +6,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { readIfThere, replaceFile } from '../../../src/platform/files.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
@@ -37,11 +37,11 @@ function node(host: string, folder: string, ifname: string) {
     root,
     servers: cluster.addresses.slice(0, 3),
     heartbeatMs: 1000,
-    readings: (onRows) => {
+    createSource: (onRows) => {
       const readAll = () => onRows(link, [row])
       return { start: readAll, readAll, stop: async () => {} }
     },
-    watch: { acknowledged: (seq) => (seen = seq) },
+    observer: { acknowledged: (seq) => (seen = seq) },
   })
   let running = true
   const stop = async () => {
@@ -50,9 +50,9 @@ function node(host: string, folder: string, ifname: string) {
   }
   onTestFinished(stop)
   agent.start()
-  const paths = pathsUnder(root)
+  const paths = resolvePaths(root)
   const status = () => {
-    const text = readIfThere(paths.agentStatus)
+    const text = readFileIfExists(paths.agentStatus)
     return text === undefined ? undefined : (JSON.parse(text) as AgentStatus)
   }
   return {
@@ -169,7 +169,7 @@ test('upgrade: an agent that said hello as build f0105f5 does, under a name in c
   await new IngestSession('', old, 'Leaf03', id).hello(Date.now())
   expect(await adminOf(server, 'redis', 'HGET', keys.owners, 'leaf03')).toBeNull()
   const state = { id, configured: cluster.addresses.slice(0, 3), learned: [], cluster: '' }
-  replaceFile(pathsUnder(root).agentState, JSON.stringify(state))
+  replaceFile(resolvePaths(root).agentState, JSON.stringify(state))
   const upgraded = node('leaf03', 'old', 'swp3')
   await everywhere('leaf03', 'swp3')
   expect(upgraded.status()).toMatchObject({ state: 'connected' })
@@ -216,7 +216,7 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
   expect(made.err).toMatch(/^This is the enrolment token rack7\. It is shown this once\./)
   expect(await ts('ts02', 'add', 'enrolment-token', 'rack7')).toMatchObject({ status: 1 })
   const root = join(cluster.folder, 'nodes', 'vm2')
-  replaceFile(pathsUnder(root).agentToken, made.out, 0o600)
+  replaceFile(resolvePaths(root).agentToken, made.out, 0o600)
   const withToken = node('vm2', 'vm2', 'eth0')
   await withToken.is('connected')
   const without = node('vm3', 'vm3', 'eth0')
@@ -246,7 +246,7 @@ test('new hosts wait for an operator, or come with a token, as is chosen; those 
 })
 
 test('no secret and no token is in a log, a backup or a support archive', async () => {
-  const secret = readIfThere(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
+  const secret = readFileIfExists(join(cluster.folder, 'nodes', 'vm1', 'var/lib/netq/agent/secret'))!.trim()
   const folders = cluster.servers.map(({ paths }) => paths.root).filter((root) => existsSync(root))
   // 1: it is not there; 2: a file went while grep looked. A secret may begin with a dash.
   for (const folder of folders)

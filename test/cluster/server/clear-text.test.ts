@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -84,7 +84,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   agent.start()
   try {
     await until('it is connected over TLS', () => {
-      const status = JSON.parse(readFileSync(pathsUnder(root).agentStatus, 'utf8')) as AgentStatus
+      const status = JSON.parse(readFileSync(resolvePaths(root).agentStatus, 'utf8')) as AgentStatus
       return status.state === 'connected' && status.secure === true
     })
   } finally {

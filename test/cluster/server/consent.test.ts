@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PinnedHttpsClient, readResponseBody } from '../../../src/http/pinned-client.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { reportOnWire } from '../../../src/model/protocol/peer-report.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
 import { parseProblem } from '../../../src/text/parse/problem.ts'
@@ -20,7 +20,7 @@ let folder: string
 let rogue: Identity
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'consent-'))
-  rogue = loadIdentity(pathsUnder(folder))
+  rogue = loadIdentity(resolvePaths(folder))
   cluster = new TestCluster()
   await cluster.form()
 })

@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync 
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { namesIn } from '../../../src/platform/files.ts'
+import { listDirectory } from '../../../src/platform/files.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
@@ -26,7 +26,7 @@ function folderInPlaceOf(path: string): void {
 
 /** The names that what was in the place of this file has by now. */
 const asideOf = (path: string) =>
-  namesIn(dirname(path))
+  listDirectory(dirname(path))
     .map((name) => join(dirname(path), name))
     .filter((one) => one.startsWith(`${path}.damaged-`))
 
@@ -40,13 +40,13 @@ test('a member with folders in the place of all its files mends them, keeps its 
     paths.identityCertificate,
     paths.secrets,
     paths.serviceSecrets,
-    paths.admin,
+    paths.adminPassword,
     paths.redisConfig,
     paths.sentinelConfig,
-    paths.door,
+    paths.httpsCertificate,
     paths.storeKey,
     paths.storeCertificate,
-    paths.storeAuthorities,
+    paths.peerCaBundle,
   ]
   await server.kill()
   for (const file of files) folderInPlaceOf(file)
@@ -55,7 +55,7 @@ test('a member with folders in the place of all its files mends them, keeps its 
   expect(loadIdentity(paths).fingerprint).toBe(known)
   for (const file of files) {
     const aside = asideOf(file)
-    expect(aside.map(namesIn), file).toEqual([['inside']])
+    expect(aside.map(listDirectory), file).toEqual([['inside']])
     expect(logOf(server)).toContain(file)
     expect(logOf(server)).toContain(aside[0])
   }
@@ -71,7 +71,7 @@ test('copies that are damaged themselves are written again', async () => {
   await cluster.agreed(names)
   for (const file of files) {
     expect(statSync(file).mode & 0o777).toBe(0o600)
-    expect(asideOf(file).map(namesIn), file).toEqual([['inside']])
+    expect(asideOf(file).map(listDirectory), file).toEqual([['inside']])
   }
 })
 
@@ -94,7 +94,8 @@ test.each([
   const server = cluster.named('ts02')
   const { paths } = server
   await server.kill()
-  for (const file of [paths.clusterState, paths.identityCertificate, paths.secrets, paths.admin]) damage(file)
+  for (const file of [paths.clusterState, paths.identityCertificate, paths.secrets, paths.adminPassword])
+    damage(file)
   await server.start()
   await cluster.agreed(names)
 })
@@ -138,5 +139,5 @@ test('what cannot be mended is named in one sentence, and nothing is changed', a
   folderInPlaceOf(paths.clusterState)
   await server.services.start('cts-auth')
   await said(`cannot start: ${paths.clusterState} is damaged. It was left as it is: restore it, or remove it`)
-  expect(namesIn(paths.clusterState)).toEqual(['inside'])
+  expect(listDirectory(paths.clusterState)).toEqual(['inside'])
 })

@@ -6,7 +6,7 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { lineOf } from '../../../src/model/protocol/batch.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { adminOf } from '../../support/admin.ts'
@@ -120,7 +120,7 @@ test('rows that fill the memory are said on every screen, the agents wait, and d
     return most && /^The data take \d{3} % of their room on .*, the rows of now 1\d\.\d MiB, /m.test(out)
   })
   const since = Date.now()
-  const { agentStatus } = pathsUnder(join(cluster.folder, 'agents', 'load1'))
+  const { agentStatus } = resolvePaths(join(cluster.folder, 'agents', 'load1'))
   await until('the agent says why it waits', async () => {
     const { state, sentence } = JSON.parse(readFileSync(agentStatus, 'utf8')) as AgentStatus
     return state === 'refused' && sentence === 'the master takes no rows now: its memory is full'

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -19,7 +19,7 @@ afterAll(() => cluster.end())
 const typed = async (name: string, words: string) => cluster.netq(name, ...words.split(' '))
 const agentSays = () =>
   JSON.parse(
-    readFileSync(pathsUnder(join(cluster.folder, 'agents', 'load1')).agentStatus, 'utf8'),
+    readFileSync(resolvePaths(join(cluster.folder, 'agents', 'load1')).agentStatus, 'utf8'),
   ) as AgentStatus
 
 test('a limit that is set on one server holds on all, and is shown there with its default', async () => {

@@ -8,7 +8,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../../src/server/pki/redis-certificate.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
@@ -26,7 +26,7 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const names = ['ts01', 'ts02', 'ts03']
-const pathsOf = (host: string) => pathsUnder(join(cluster.folder, 'agents', host))
+const pathsOf = (host: string) => resolvePaths(join(cluster.folder, 'agents', host))
 const statusOf = (paths: Paths) => JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatus
 const fingerprintOf = (name: string) => loadIdentity(cluster.named(name).paths).fingerprint
 const known = () =>
@@ -128,9 +128,9 @@ test('a server that is not the known one is told nothing; screen and log say wha
     callers.push(socket)
     socket.on('error', () => {}).on('data', (data) => (told += data))
   }
-  const rogue = loadIdentity(pathsUnder(folder))
-  ensureStoreCertificate(pathsUnder(folder), rogue)
-  const { storeKey, storeCertificate } = pathsUnder(folder)
+  const rogue = loadIdentity(resolvePaths(folder))
+  ensureStoreCertificate(resolvePaths(folder), rogue)
+  const { storeKey, storeCertificate } = resolvePaths(folder)
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }
   const servers = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [
     { port, server: createServer(heard) },

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { interrupted } from '../../support/interrupted.ts'
@@ -117,7 +117,7 @@ describe('HA is turned off', () => {
     // Else it may come to one of the others first, when that is a server of its own already.
     await until('its changes are acknowledged', () => acknowledged.length > 0)
     expect((await turnOff('ts01')).status).toBe(0)
-    const state = pathsUnder(node.root).agentState
+    const state = resolvePaths(node.root).agentState
     await until('it knows one server', () => JSON.parse(readFileSync(state, 'utf8')).learned.join() === a)
     await before.stop()
     for (const name of ['ts02', 'ts03']) await cluster.single(name)

@@ -29,8 +29,8 @@ const readings: (() => void)[] = []
 /** An agent on a node of that network. */
 function agentOn(host: string, { folder, addresses }: TestCluster): Agent {
   return agentOver({
-    ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, watch: {} },
-    readings: (onRows) => {
+    ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, observer: {} },
+    createSource: (onRows) => {
       const readAll = () => {
         for (const table of tables) {
           const own = network.rows(table.name).filter(({ hostname }) => hostname === host)

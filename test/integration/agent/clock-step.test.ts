@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
-import { readIfThere } from '../../../src/platform/files.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
@@ -29,7 +29,7 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + wrong)
   onTestFinished(() => clock.mockRestore())
   const keys = buildStoreKeys(store.secrets.prefix)
-  const paths = pathsUnder(freshFolder())
+  const paths = resolvePaths(freshFolder())
   const log = recordingLog()
   let take: (table: Table, rows: readonly Row[]) => void = () => {}
   const agent = new Agent({
@@ -39,7 +39,7 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
     port: REDIS_PORT,
     heartbeatMs: 300_000,
     log,
-    readings: (onRows) => {
+    createSource: (onRows) => {
       take = onRows
       return { start: () => {}, readAll: () => {}, stop: async () => {} }
     },
@@ -60,7 +60,9 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   // A restore keeps what changes with the agent; meanwhile NTP sets the clock.
   await store.admin.hset(keys.cluster, 'fence', '1')
   take(link, interfaces('swp1', 'swp2'))
-  await expect.poll(() => JSON.parse(readIfThere(paths.agentStatus) ?? '{}').state, often).toBe('searching')
+  await expect
+    .poll(() => JSON.parse(readFileIfExists(paths.agentStatus) ?? '{}').state, often)
+    .toBe('searching')
   wrong = 0
   await store.admin.hdel(keys.cluster, 'fence')
   await expect.poll(seen, often).toEqual(['swp1', 'swp2'])
@@ -79,6 +81,6 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
       /^WARNING: the clock of this node was set \d+d:.* forward: what is spooled is dated by it$/,
     ),
   ])
-  const { since } = JSON.parse(readIfThere(paths.agentStatus)!)
+  const { since } = JSON.parse(readFileIfExists(paths.agentStatus)!)
   expect(since / 1000).toSatisfy(isOfThisTest)
 })

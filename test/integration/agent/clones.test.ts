@@ -2,8 +2,8 @@ import { cpSync, mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
-import { readIfThere } from '../../../src/platform/files.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshFolder, recordingLog, sampleTable } from '../../support/agent/helpers.ts'
@@ -18,18 +18,18 @@ beforeAll(async () => {
 afterAll(() => store.stop())
 
 /** A real agent on a machine of its own, which has one port of that name. */
-function agentOn(machine: string, host: string, port: string, paths: Paths = pathsUnder(freshFolder())) {
+function agentOn(machine: string, host: string, port: string, paths: Paths = resolvePaths(freshFolder())) {
   const log = recordingLog()
   const table = sampleTable('port', [])
   const agent = new Agent({
     paths,
     host,
-    machine,
+    machineId: machine,
     servers: [store.address!],
     port: REDIS_PORT,
     heartbeatMs: 1000,
     log,
-    readings: (onRows) => {
+    createSource: (onRows) => {
       const readAll = () => onRows(table, [{ name: port, size: 1 }])
       return { start: readAll, readAll, stop: async () => {} }
     },
@@ -39,15 +39,15 @@ function agentOn(machine: string, host: string, port: string, paths: Paths = pat
   const stop = () => (stopped ??= agent.stop())
   onTestFinished(stop)
   const status = () => {
-    const text = readIfThere(paths.agentStatus)
+    const text = readFileIfExists(paths.agentStatus)
     return text === undefined ? undefined : (JSON.parse(text) as { state: string; sentence: string })
   }
-  return { paths, log, status, stop, id: () => JSON.parse(readIfThere(paths.agentState)!).id as string }
+  return { paths, log, status, stop, id: () => JSON.parse(readFileIfExists(paths.agentState)!).id as string }
 }
 
 /** The files of a node that was made from an image in which this agent has run. */
 function cloneOf(paths: Paths): Paths {
-  const clone = pathsUnder(freshFolder())
+  const clone = resolvePaths(freshFolder())
   mkdirSync(dirname(clone.agentState), { recursive: true })
   for (const file of ['agentState', 'agentSecret'] as const) cpSync(paths[file], clone[file])
   return clone
@@ -66,7 +66,7 @@ test('76: of two machines of one image and one name the second is refused, and i
   expect(second.id()).not.toBe(first.id())
   await expect.poll(() => second.status()?.state, often).toBe('refused')
   expect(second.status()!.sentence).toMatch(/^leaf01 belongs to another agent\. /)
-  const [secret, other] = [first, second].map(({ paths }) => readIfThere(paths.agentSecret))
+  const [secret, other] = [first, second].map(({ paths }) => readFileIfExists(paths.agentSecret))
   expect(secret).toMatch(/^[\w-]{43}\n$/)
   expect(other).not.toBe(secret)
   expect(await portsOf('leaf01')).toEqual(['swp1'])

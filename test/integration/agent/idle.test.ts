@@ -3,8 +3,8 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -14,7 +14,7 @@ import { until } from '../../support/until.ts'
 
 /** An agent that reads nothing, until the end of the test. */
 function startIdle(servers: string[]): Paths {
-  const paths = pathsUnder(join(freshFolder(), 'root'))
+  const paths = resolvePaths(join(freshFolder(), 'root'))
   mkdirSync(paths.root)
   const agent = new Agent({
     paths,
@@ -22,8 +22,8 @@ function startIdle(servers: string[]): Paths {
     servers,
     port: REDIS_PORT,
     heartbeatMs: 200,
-    log: makeLog('leaf01', 'error'),
-    readings: () => ({ start() {}, readAll() {}, async stop() {} }),
+    log: createLog('leaf01', 'error'),
+    createSource: () => ({ start() {}, readAll() {}, async stop() {} }),
   })
   agent.start()
   onTestFinished(() => agent.stop())

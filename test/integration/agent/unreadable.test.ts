@@ -6,8 +6,8 @@ import { Collector } from '../../../src/agent/collect/collector.ts'
 import { notes } from '../../../src/model/messages/warnings.ts'
 import { eventsOf } from '../../../src/notifier/dispatch/events.ts'
 import { Observer } from '../../../src/notifier/observer.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { statusOf } from '../../../src/query/core/agent-liveness.ts'
 import { unreadableOf } from '../../../src/query/core/collection-warnings.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
@@ -58,19 +58,19 @@ function node() {
   const start = (timeoutMs = 700) => {
     mkdirSync(join(folder, 'root'), { recursive: true })
     const agent = new Agent({
-      paths: pathsUnder(join(folder, 'root')),
+      paths: resolvePaths(join(folder, 'root')),
       host,
       servers: [store.address!],
       port: REDIS_PORT,
       heartbeatMs: 30_000,
-      log: makeLog(host, 'error'),
-      readings: (onRows, onReadability, parts) =>
+      log: createLog(host, 'error'),
+      createSource: (onRows, onReadability, parts) =>
         new Collector({
           tables: [ofVtysh(bgp), ofVtysh(bgpPrefixes)],
           onRows,
-          onReadability,
+          onHealthChange: onReadability,
           parts,
-          log: { ...makeLog(host, 'error'), warning: () => {} },
+          log: { ...createLog(host, 'error'), warning: () => {} },
           periodMs: 100,
           timeoutMs,
         }),

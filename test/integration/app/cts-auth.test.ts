@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { CtsAuth } from '../../../src/app/cts-auth.ts'
-import { serviceManager } from '../../../src/platform/daemon/sd-notify.ts'
-import { Releasers } from '../../../src/platform/daemon/shutdown-hooks.ts'
-import { childServices } from '../../../src/platform/daemon/supervisor.ts'
+import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
+import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
+import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import type { Log } from '../../../src/platform/log.ts'
-import { ask } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
@@ -18,14 +18,14 @@ let said: string[]
 let ends: number
 let daemon: CtsAuth
 beforeEach(() => {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'cts-auth-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'cts-auth-')))
   said = []
   ends = 0
   daemon = made()
 })
 afterEach(async () => {
   await daemon.stop()
-  const services = childServices(paths)
+  const services = createChildProcessSupervisor(paths)
   for (const name of ['sentinel', 'redis'] as const) await services.stop(name)
   rmSync(paths.root, { recursive: true, force: true })
 })
@@ -37,12 +37,19 @@ function made(): CtsAuth {
   const end = () => {
     ends += 1
   }
-  const manager = serviceManager({})
-  return new CtsAuth({ paths, given: address, log, manager, releasers: new Releasers(), end })
+  const manager = createSystemdNotifier({})
+  return new CtsAuth({
+    paths,
+    given: address,
+    log,
+    systemd: manager,
+    shutdownHooks: new ShutdownHooks(),
+    end,
+  })
 }
 
 const shown = () =>
-  ask<{ servers: { server: string; status: string }[] }>(paths.ctsAuthSocket, '/v1/servers/show', {
+  callDaemon<{ servers: { server: string; status: string }[] }>(paths.ctsAuthSocket, '/v1/servers/show', {
     json: true,
   })
 const isOk = async () => (await shown()).servers[0]?.status === 'ok'
@@ -51,7 +58,7 @@ test('nothing is done before it is started; then it serves, and stops and starts
   expect(existsSync(paths.ctsAuthSocket)).toBe(false)
   await daemon.start()
   await until('it is a single server in order', isOk)
-  const redis = await childServices(paths).running('redis')
+  const redis = await createChildProcessSupervisor(paths).running('redis')
   expect(redis?.pid).toBeGreaterThan(0)
 
   await daemon.stop()
@@ -59,7 +66,7 @@ test('nothing is done before it is started; then it serves, and stops and starts
   daemon = made()
   await daemon.start()
   await until('it is in order again', isOk)
-  expect((await childServices(paths).running('redis'))?.pid).toBe(redis?.pid)
+  expect((await createChildProcessSupervisor(paths).running('redis'))?.pid).toBe(redis?.pid)
   expect(ends).toBe(0)
 })
 

@@ -7,11 +7,11 @@ import { HistoryDaemon } from '../../../src/app/netq-history.ts'
 import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
 import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
 import { Netqd } from '../../../src/app/netqd.ts'
-import type { DaemonParts } from '../../../src/platform/daemon/daemon.ts'
-import { Releasers } from '../../../src/platform/daemon/shutdown-hooks.ts'
+import type { DaemonDeps } from '../../../src/platform/daemon/daemon.ts'
+import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Log } from '../../../src/platform/log.ts'
-import { ask } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
@@ -22,7 +22,7 @@ let events: string[]
 let level: string
 let running: { stop(): Promise<void> }[]
 beforeEach(() => {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'app-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'app-')))
   ;[said, events, level, running] = [[], [], '', []]
 })
 afterEach(async () => {
@@ -31,7 +31,7 @@ afterEach(async () => {
 })
 
 /** One that runs in this process, on a machine of its own. */
-function made<D extends { stop(): Promise<void> }>(make: (parts: DaemonParts) => D): D {
+function made<D extends { stop(): Promise<void> }>(make: (parts: DaemonDeps) => D): D {
   const tell = (sentence: string) => said.push(sentence)
   const log: Log = { debug: () => {}, info: tell, warning: tell, error: tell }
   const manager = {
@@ -39,7 +39,7 @@ function made<D extends { stop(): Promise<void> }>(make: (parts: DaemonParts) =>
     alive: () => void events.push('alive'),
     stopping: () => {},
   }
-  const daemon = make({ paths, address, log, manager, releasers: new Releasers() })
+  const daemon = make({ paths, address, log, systemd: manager, shutdownHooks: new ShutdownHooks() })
   running.push(daemon)
   return daemon
 }
@@ -51,15 +51,17 @@ test('netqd does nothing before it is started; then it answers, stops, and start
   const first = made((parts) => new Netqd(parts))
   expect(existsSync(paths.netqdSocket)).toBe(false)
   await first.start()
-  expect(await ask(paths.netqdSocket, '/v1/alive')).toEqual({})
+  expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
   await until('it tells the service manager that it lives', () => events.includes('alive'))
   const agents = { question: 'agents', args: {} }
-  await expect(ask(paths.netqdSocket, '/v1/show', agents)).rejects.toThrow(/told of no telemetry server/)
+  await expect(callDaemon(paths.netqdSocket, '/v1/show', agents)).rejects.toThrow(
+    /told of no telemetry server/,
+  )
   await first.stop()
-  await expect(ask(paths.netqdSocket, '/v1/alive')).rejects.toThrow()
+  await expect(callDaemon(paths.netqdSocket, '/v1/alive')).rejects.toThrow()
   const second = made((parts) => new Netqd(parts))
   await second.start()
-  expect(await ask(paths.netqdSocket, '/v1/alive')).toEqual({})
+  expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
 })
 
 test('netq-notifier takes up what the process before has kept when it is started, and not before', async () => {
@@ -129,10 +131,10 @@ test('netq-agent reads this machine once it is started, and a setting that makes
 
 test('what hangs when a daemon stops is named, with a time that can be read, and the rest is released', async () => {
   const log: Log = { debug: () => {}, info: () => {}, warning: (line) => said.push(line), error: () => {} }
-  const releasers = new Releasers()
+  const releasers = new ShutdownHooks()
   releasers.add('the socket', () => events.push('released'))
   releasers.add('the store', () => new Promise(() => {}))
-  await releasers.releaseAll(log, 60.7)
+  await releasers.runAll(log, 60.7)
   expect(said).toEqual([expect.stringMatching(/^could not release the store: not done within \d\d ms$/)])
   expect(events).toEqual(['released'])
 })

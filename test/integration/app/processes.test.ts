@@ -6,12 +6,12 @@ import { backUp } from '../../../src/app/cts-backup.ts'
 import { support } from '../../../src/app/cts-support.ts'
 import { answerLogIn } from '../../../src/app/netq-pam.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: Paths
 let said: string
 beforeEach(() => {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'process-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'process-')))
   said = ''
   for (const stream of [process.stdout, process.stderr])
     vi.spyOn(stream, 'write').mockImplementation((text) => {

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { PROBLEM_TYPE, problemOf } from '../../../src/model/messages/problem.ts'
 import { EXIT_MARK, NEEDS_YES, NOTE_HEADER } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { type Asked, Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
@@ -52,8 +52,8 @@ const refuse = (status: number, body: string): Answer => {
 }
 
 describe('on a server', () => {
-  const netqd = () => pathsUnder(program.root).netqdSocket
-  const ctsAuth = () => pathsUnder(program.root).ctsAuthSocket
+  const netqd = () => resolvePaths(program.root).netqdSocket
+  const ctsAuth = () => resolvePaths(program.root).ctsAuthSocket
 
   it('asks netqd what was typed and shows its answer', async () => {
     const server = await daemon(netqd(), text('Matching agents records:\n'))
@@ -246,7 +246,7 @@ describe('on a server', () => {
     expect(err).toBe(
       'netq: cts-auth on this server does not answer (no answer within 5 s).\n' +
         'Whether anything was changed is not known. To see it: netq config ts show server\n' +
-        `Its log may say why: ${pathsUnder(program.root).logs['cts-auth']}\n`,
+        `Its log may say why: ${resolvePaths(program.root).logs['cts-auth']}\n`,
     )
   })
 
@@ -347,8 +347,8 @@ describe('on a server', () => {
 
 describe('where several servers run', () => {
   const names = ['ts01', 'ts02', 'ts03']
-  const socketOf = (name: string) => pathsUnder(`${program.folder}/${name}`).netqdSocket
-  const authOf = (name: string) => pathsUnder(`${program.folder}/${name}`).ctsAuthSocket
+  const socketOf = (name: string) => resolvePaths(`${program.folder}/${name}`).netqdSocket
+  const authOf = (name: string) => resolvePaths(`${program.folder}/${name}`).ctsAuthSocket
   let env: Record<string, string>
 
   beforeEach(() => {
@@ -441,9 +441,9 @@ describe('where several servers run', () => {
       [['--on', 'ts02'], 'ts02'],
     ] as const) {
       expect(await program.run([...on, ...words], env)).toMatchObject({ status: 0 })
-      expect(existsSync(pathsUnder(`${program.folder}/${name}`).netqConfig)).toBe(true)
+      expect(existsSync(resolvePaths(`${program.folder}/${name}`).netqConfig)).toBe(true)
     }
-    expect(existsSync(pathsUnder(`${program.folder}/ts01`).netqConfig)).toBe(false)
+    expect(existsSync(resolvePaths(`${program.folder}/ts01`).netqConfig)).toBe(false)
   })
 
   it('a damaged list is refused', async () => {

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
@@ -10,7 +10,7 @@ let program: Program
 let lines = 0
 beforeAll(async () => {
   program = Program.make()
-  await Daemon.listen(pathsUnder(program.root).netqdSocket, (_asked, response) => {
+  await Daemon.listen(resolvePaths(program.root).netqdSocket, (_asked, response) => {
     const rows = Array.from({ length: lines }, (_, line) => [`swp${line}`, line === 2 ? 'down' : 'up'])
     response.end(formatTable(['Interface', 'State'], rows))
   })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'
@@ -10,7 +10,7 @@ let netqd: Daemon
 let round = 0
 beforeAll(async () => {
   program = Program.make()
-  netqd = await Daemon.listen(pathsUnder(program.root).netqdSocket, (_asked, response) => {
+  netqd = await Daemon.listen(resolvePaths(program.root).netqdSocket, (_asked, response) => {
     round += 1
     response.end(`${Array.from({ length: 30 }, (_, line) => `round ${round} line ${line}`).join('\n')}\n`)
   })

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import type { Secrets } from '../../../src/config/secrets.ts'
+import type { ClusterSecrets } from '../../../src/config/secrets.ts'
 import { Follower } from '../../../src/history/ingest/log-consumer.ts'
 import { PastReader } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
@@ -13,7 +13,7 @@ import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 let file: HistoryFile
-let own: LocalRedisConnection<Secrets>
+let own: LocalRedisConnection<ClusterSecrets>
 const open: Redis[] = []
 const log = { info() {}, warning() {}, error() {}, debug() {} }
 

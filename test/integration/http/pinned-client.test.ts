@@ -15,7 +15,7 @@ import {
   type PinnedRequest,
   readResponseBody,
 } from '../../../src/http/pinned-client.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
@@ -26,8 +26,8 @@ let theirs: Identity
 let mine: Identity
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'pi-'))
-  theirs = loadIdentity(pathsUnder(join(folder, 'theirs')))
-  mine = loadIdentity(pathsUnder(join(folder, 'mine')))
+  theirs = loadIdentity(resolvePaths(join(folder, 'theirs')))
+  mine = loadIdentity(resolvePaths(join(folder, 'mine')))
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 

@@ -18,7 +18,7 @@ import { syncBuiltinESMExports } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { openTheirs, readIfThere, replaceFile } from '../../../src/platform/files.ts'
+import { openUntrustedFile, readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
 import { skip } from '../../setup/skip.ts'
 import { smallDisk } from '../../support/small-disk.ts'
 import { until } from '../../support/until.ts'
@@ -135,7 +135,7 @@ describe('replacing a file', () => {
   it('does not take the place of a folder, and says what to do', () => {
     const path = join(folder, 'file')
     mkdirSync(join(path, 'inside'), { recursive: true })
-    for (const call of [() => replaceFile(path, 'text'), () => readIfThere(path)])
+    for (const call of [() => replaceFile(path, 'text'), () => readFileIfExists(path)])
       expect(call).toThrow(`${path} is no file, and one belongs there. It was left as it is: move it away`)
     expect(readdirSync(folder)).toEqual(['file'])
     expect(readdirSync(path)).toEqual(['inside'])
@@ -151,12 +151,12 @@ describe('reading in a folder of another user', () => {
     symlinkSync(join(own, 'secret'), join(theirs, 'link'))
     symlinkSync(own, join(folder, 'linked'))
     execFileSync('mkfifo', [join(theirs, 'pipe')])
-    const file = openTheirs(join(theirs, 'file'))
+    const file = openUntrustedFile(join(theirs, 'file'))
     expect(readFileSync(file, 'utf8')).toBe('text')
     closeSync(file)
-    expect(() => openTheirs(join(theirs, 'link'))).toThrow(/ELOOP/)
-    expect(() => openTheirs(join(folder, 'linked', 'secret'), true)).toThrow(/ENOTDIR|ELOOP/)
-    for (const call of [openTheirs, readIfThere]) {
+    expect(() => openUntrustedFile(join(theirs, 'link'))).toThrow(/ELOOP/)
+    expect(() => openUntrustedFile(join(folder, 'linked', 'secret'), true)).toThrow(/ENOTDIR|ELOOP/)
+    for (const call of [openUntrustedFile, readFileIfExists]) {
       expect(() => call(join(theirs, 'pipe'))).toThrow(/pipe is no file/)
       expect(() => call(theirs)).toThrow(/theirs is no file/)
     }

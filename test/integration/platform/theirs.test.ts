@@ -15,9 +15,9 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { ensureLog, servicesAccount } from '../../../src/platform/accounts.ts'
+import { ensureServiceLogFile, readServiceAccount } from '../../../src/platform/accounts.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { AofCopy } from '../../../src/server/backup/aof.ts'
 import { Scratch } from '../../../src/server/backup/temp-redis.ts'
 import { linkToArchive, newPlace } from '../../../src/server/redis/archive.ts'
@@ -39,8 +39,8 @@ beforeEach(() => {
   if (process.getuid?.() !== 0) skip('needs root, to have something that another user has not')
   root = mkdtempSync(join(tmpdir(), 'th-'))
   for (const path of [tmpdir(), root]) chmodSync(path, 0o711)
-  paths = pathsUnder(root)
-  for (const path of [paths.users, paths.restoring]) mkdirSync(dirname(path), { recursive: true })
+  paths = resolvePaths(root)
+  for (const path of [paths.users, paths.restoreTempDir]) mkdirSync(dirname(path), { recursive: true })
   writeFileSync(paths.users, `netqd:x:${NETQD}:${NETQD}::/:/bin/false\n`)
   victim = join(root, 'victim')
   secret = join(victim, 'secret')
@@ -66,7 +66,7 @@ function theirs(folder: string): string {
 test('a configuration is not written where a link leads', () => {
   theirs(dirname(paths.redisConfig))
   symlinkSync(secret, paths.redisConfig)
-  replaceFile(paths.redisConfig, 'text', 0o600, servicesAccount(paths))
+  replaceFile(paths.redisConfig, 'text', 0o600, readServiceAccount(paths))
   expect(readFileSync(paths.redisConfig, 'utf8')).toBe('text')
   expect(statSync(paths.redisConfig)).toMatchObject({ uid: NETQD, gid: NETQD })
 })
@@ -108,7 +108,7 @@ test.each([
 test('a backup that is a link is not unpacked', async () => {
   const backup = join(theirs(paths.backup), 'appendonly.aof_master_2026-11-23_194221.gz')
   symlinkSync(secret, backup)
-  mkdirSync(paths.restoring)
+  mkdirSync(paths.restoreTempDir)
   const scratch = Scratch.make(paths)
   await expect(scratch.unpack(backup)).rejects.toThrow(`${backup} is a link, which is not followed`)
   await scratch.close()
@@ -126,9 +126,9 @@ test('an archive for support has nothing that links lead to', async () => {
 })
 
 test('a log that is gone is made for that user, and a link that is there is left', () => {
-  ensureLog(paths, paths.logs.redis)
+  ensureServiceLogFile(paths, paths.logs.redis)
   expect(statSync(paths.logs.redis)).toMatchObject({ uid: NETQD, gid: NETQD })
   expect(statSync(dirname(paths.logs.redis)).uid).toBe(0)
   symlinkSync(secret, paths.logs.sentinel)
-  ensureLog(paths, paths.logs.sentinel)
+  ensureServiceLogFile(paths, paths.logs.sentinel)
 })

@@ -18,7 +18,7 @@ import { stateAt } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { probeFormatVersion } from '../../../src/history/storage/sqlite.ts'
-import { Releasers } from '../../../src/platform/daemon/shutdown-hooks.ts'
+import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { Past } from '../../../src/query/core/time-range.ts'
 import {
@@ -33,7 +33,13 @@ import { smallDisk } from '../../support/small-disk.ts'
 const manager = { ready: async () => {}, alive: () => {}, stopping: () => {} }
 
 function createDaemon(paths: Paths, log = createLog()): HistoryDaemon {
-  const daemon = new HistoryDaemon({ paths, address: undefined, log, manager, releasers: new Releasers() })
+  const daemon = new HistoryDaemon({
+    paths,
+    address: undefined,
+    log,
+    systemd: manager,
+    shutdownHooks: new ShutdownHooks(),
+  })
   onTestFinished(() => daemon.stop())
   return daemon
 }

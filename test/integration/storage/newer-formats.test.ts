@@ -9,16 +9,16 @@ import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
 import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
 import { readAgent, serverStatus } from '../../../src/cli/commands/agent-status.ts'
 import {
-  mendSecrets,
   readAdminPassword,
   readSecrets,
   readServiceSecrets,
+  repairSecrets,
 } from '../../../src/config/secrets.ts'
 import { Follower } from '../../../src/history/ingest/log-consumer.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { KnownServers } from '../../../src/http/known-servers.ts'
 import { readStatus } from '../../../src/notifier/status.ts'
-import { Releasers } from '../../../src/platform/daemon/shutdown-hooks.ts'
+import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
 import { serversNow } from '../../../src/query/relay/upstreams.ts'
@@ -72,9 +72,9 @@ test.each(daemonFiles)('%s does not start with a newer %s, and writes nothing', 
     paths,
     address,
     given: address,
-    manager,
+    systemd: manager,
     log: createLog(),
-    releasers: new Releasers(),
+    shutdownHooks: new ShutdownHooks(),
     logLevel: ignore,
     end: ignore,
   })
@@ -87,7 +87,7 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   ['clusterState', (paths) => new ClusterState(paths).load()],
   ['clusterStateCopy', (paths) => new ClusterState(paths).load()],
   ['secrets', readSecrets],
-  ['secretsCopy', (paths) => mendSecrets(paths, () => {})],
+  ['secretsCopy', (paths) => repairSecrets(paths, () => {})],
   ['serviceSecrets', readServiceSecrets],
   ['admin', readAdminPassword],
   ['influxPassword', (paths) => ensurePassword(paths.influxPassword)],

@@ -5,13 +5,13 @@ import { expect, onTestFinished, test } from 'vitest'
 import { allEntriesOf } from '../../../lab/verify/read-log.ts'
 import { AgentSecret } from '../../../src/agent/identity/secret.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
-import { UserCommands } from '../../../src/agent/user-commands.ts'
+import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { readAgent } from '../../../src/cli/commands/agent-status.ts'
 import {
+  deriveSecrets,
   readAdminPassword,
   readSecrets,
   readServiceSecrets,
-  secretsFrom,
   writeSecrets,
 } from '../../../src/config/secrets.ts'
 import { applyIncrement } from '../../../src/history/backup/files.ts'
@@ -146,7 +146,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expect(readJson(paths.clusterState)).toEqual({ ...before, vote: { epoch: 8, to: '192.0.2.3' } })
   },
   identity(paths) {
-    const [own, door] = [paths.identityCertificate, paths.door].map(
+    const [own, door] = [paths.identityCertificate, paths.httpsCertificate].map(
       (path) => new X509Certificate(readText(path)).fingerprint256,
     )
     const identity = loadIdentity(paths)
@@ -161,7 +161,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
   },
   'service-secrets'(paths) {
     const before = readText(paths.serviceSecrets)
-    const { prefix, reader, notifier } = secretsFrom(KEY)
+    const { prefix, reader, notifier } = deriveSecrets(KEY)
     expect(readServiceSecrets(paths)).toEqual({ prefix, reader, notifier })
     writeSecrets(paths, KEY)
     expect(readText(paths.serviceSecrets)).toBe(before)
@@ -218,7 +218,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
   async 'agent-commands'(paths) {
     const before = readText(paths.agentCommands)
     const commands = [{ service: 'ntp', key: 'sync', always: true, periodSeconds: 60, command: 'true' }]
-    const runner = new UserCommands({
+    const runner = new UserCommandRunner({
       commands,
       file: paths.agentCommands,
       server: '192.0.2.1',

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type { Parts } from '../../../src/agent/collect/incremental-table.ts'
+import type { RowSink } from '../../../src/agent/collect/incremental-table.ts'
 import type { SpoolOptions } from '../../../src/agent/spool/spool.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../src/model/protocol/batch.ts'
@@ -66,11 +66,11 @@ export class StoreDouble {
 }
 
 /** For collectors of tables of which none follows the kernel. */
-export const noParts: Parts = {
-  reading: ({ name }) => {
+export const noParts: RowSink = {
+  beginSnapshot: ({ name }) => {
     throw new Error(`${name} was not to come in parts`)
   },
-  change: () => {},
+  update: () => {},
 }
 
 /** A table that reads one `name number` a line from a program's output. */

@@ -9,15 +9,15 @@ import { execFile, spawn } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { Collector } from '../../../src/agent/collect/collector.ts'
-import { Differ } from '../../../src/agent/collect/differ.ts'
-import { environment } from '../../../src/agent/sources/exec.ts'
+import { RowDiffer } from '../../../src/agent/collect/differ.ts'
+import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
 import { changesIn } from '../../../src/model/protocol/batch.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { chance, changesOf, ready } from './follower-changes.ts'
 
 const [bursts = 1, size = 1, keptBytes] = process.argv.slice(2).map(Number)
 const followed = tables.filter((table) => table.followed)
-const differ = new Differ()
+const differ = new RowDiffer()
 /** As a store has it that took every payload. */
 const told = new Map<string, string>()
 let read = 0
@@ -35,7 +35,7 @@ async function listed(): Promise<Set<string>> {
   const argvs = new Map(followed.flatMap(({ sources }) => sources.map(({ argv }) => [argv.join(' '), argv])))
   const outputs = new Map<string, string>()
   const all = [...argvs].map(async ([name, [program = '', ...args]]) => {
-    outputs.set(name, (await promisify(execFile)(program, args, { env: environment() })).stdout)
+    outputs.set(name, (await promisify(execFile)(program, args, { env: commandEnvironment() })).stdout)
   })
   await Promise.all(all)
   return new Set(
@@ -81,7 +81,7 @@ const collector = new Collector({
   tables: followed,
   onRows: () => {},
   parts: {
-    reading: (table) => {
+    beginSnapshot: (table) => {
       const reading = differ.reading(table)
       return {
         add: reading.add,
@@ -91,14 +91,14 @@ const collector = new Collector({
         },
       }
     },
-    change: (table, before, after) => take(differ.some(table, before, after)),
+    update: (table, before, after) => take(differ.diffRows(table, before, after)),
   },
   // So long that only what the kernel says can bring news within the test.
   periodMs: 3_600_000,
   // On a busy machine too.
   timeoutMs: 60_000,
   log: { debug: () => {}, info: () => {}, warning: console.error, error: console.error },
-  ...(keptBytes ? { keptBytes } : {}),
+  ...(keptBytes ? { netlinkBufferBytes: keptBytes } : {}),
 })
 collector.start()
 await settled()

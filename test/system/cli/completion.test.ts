@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { NAMES } from '../../../src/model/queries/specs.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { Terminal } from '../../support/cli/terminal.ts'
@@ -31,7 +31,7 @@ let program: Program
 const daemons: Daemon[] = []
 beforeAll(async () => {
   program = Program.make()
-  const { netqdSocket, ctsAuthSocket } = pathsUnder(program.root)
+  const { netqdSocket, ctsAuthSocket } = resolvePaths(program.root)
   daemons.push(
     await Daemon.listen(netqdSocket, async ({ body }, response) => {
       expect(body).toMatchObject({ question: NAMES })

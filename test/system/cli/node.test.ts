@@ -2,20 +2,20 @@ import { execFileSync, spawn } from 'node:child_process'
 import { chmodSync, existsSync, readFileSync, rmSync, statSync, symlinkSync, unlinkSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { makeServices } from '../../../src/platform/daemon/supervisor.ts'
+import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { Program } from '../../support/cli/program.ts'
 
 let program: Program
 let paths: Paths
 beforeAll(() => {
   program = Program.make()
-  paths = pathsUnder(program.root)
+  paths = resolvePaths(program.root)
 })
 beforeEach(() => program.clear())
 afterEach(async () => {
-  for (const name of ['netq-agent', 'netqd'] as const) await makeServices(paths).stop(name)
+  for (const name of ['netq-agent', 'netqd'] as const) await createSupervisor(paths).stop(name)
 })
 afterAll(() => program.remove())
 
@@ -98,7 +98,7 @@ describe('netq config add server', () => {
 
   it('restarts a netqd that runs here', async () => {
     service('netqd')
-    const services = makeServices(paths)
+    const services = createSupervisor(paths)
     const child = spawn(process.execPath, [`${program.folder}/dist/netqd.js`], { stdio: 'ignore' })
     const stat = readFileSync(`/proc/${child.pid}/stat`, 'utf8')
     replaceFile(`${paths.pids}/netqd`, stat)
@@ -381,7 +381,7 @@ describe('netq config (start|stop|status|restart) agent', () => {
       out: 'Restarting netq-agent... Success!\n',
       err: '',
     })
-    const pid = (await makeServices(paths).running('netq-agent'))?.pid
+    const pid = (await createSupervisor(paths).running('netq-agent'))?.pid
     expect((await netq('config', 'start', 'agent')).out).toBe(`netq-agent is running already (pid ${pid}).\n`)
     expect((await netq('config', 'status', 'agent')).out).toMatch(
       new RegExp(
@@ -405,7 +405,7 @@ describe('netq config (start|stop|status|restart) agent', () => {
   it('with a broken configuration a running agent goes on', async () => {
     agentThatSays({})
     await netq('config', 'start', 'agent')
-    const before = await makeServices(paths).running('netq-agent')
+    const before = await createSupervisor(paths).running('netq-agent')
     program.write('root/etc/netq/netq.yml', 'netq-agent:\n  port: 1\n')
     const { status, out, err } = await netq('config', 'restart', 'agent')
     expect({ status, out }).toEqual({ status: 1, out: '' })
@@ -413,7 +413,7 @@ describe('netq config (start|stop|status|restart) agent', () => {
       `${paths.netqConfig}, line 2: \`port\` must be a whole number from 1025 to 65535\n` +
         'Nothing was started or stopped. Correct the configuration first.\n',
     )
-    expect(await makeServices(paths).running('netq-agent')).toEqual(before)
+    expect(await createSupervisor(paths).running('netq-agent')).toEqual(before)
   })
 })
 

@@ -10,8 +10,8 @@ import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import type { ConsoleChanges, ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { momentAsked } from '../../../src/query/core/time-range.ts'
 import { restListener } from '../../../src/query/rest/handler.ts'
 import { byPath } from '../../../src/query/service/https-server.ts'
@@ -40,8 +40,8 @@ export class MadeUpConsole {
   private readonly servers: Server[] = []
 
   async start(): Promise<void> {
-    const paths = pathsUnder(this.folder)
-    const log = makeLog('console', 'error')
+    const paths = resolvePaths(this.folder)
+    const log = createLog('console', 'error')
     const parts = { log, unread: new ResponseBudget(), token: async () => ({ name: 'root' }) }
     const show = (request: ShowRequest) => this.show(request)
     const netqd = byPath(showListener({ ...parts, show }), restListener({ ...parts, show }))

@@ -10,7 +10,7 @@ import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { allEntriesOf } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { changesIn, isOfRow } from '../../../src/model/protocol/batch.ts'
-import { ask } from '../../../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
 import { checkout, WatchedFabric } from '../../support/fabric.ts'
@@ -159,7 +159,7 @@ function story() {
     expect(pairs.length).toBeGreaterThanOrEqual(100)
     process.stdout.write(`${pairs.length} pairs, without faults and with them\n`)
     const trace = ({ from: source, ip }: Pair) =>
-      ask<ThereAndBack>(server.paths.netqdSocket, '/v1/show', {
+      callDaemon<ThereAndBack>(server.paths.netqdSocket, '/v1/show', {
         ...{ question: 'trace', args: { ip, source, bidir: true, json: true } },
       })
     const asTraced = async () => {

@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { KnownServers } from '../../../src/http/known-servers.ts'
 import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
-import { makeLog, sentenceOf } from '../../../src/platform/log.ts'
-import { boundVrf } from '../../../src/platform/native/vrf.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog, errorMessage } from '../../../src/platform/log.ts'
+import { toVrfDevice } from '../../../src/platform/native/vrf.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Relay } from '../../../src/query/relay/relay.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
@@ -19,13 +19,13 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 const [what, first = '', second = '', third = ''] = process.argv.slice(2)
 
 function serve(name: string, folder: string): void {
-  const { key, certificate } = loadIdentity(pathsUnder(folder))
+  const { key, certificate } = loadIdentity(resolvePaths(folder))
   const server = createServer({ key, cert: certificate }, (_, response) => response.end(name))
   server.listen(SHOW_PORT, () => console.log('listening'))
 }
 
 async function ask(vrf: string, host: string, folder: string): Promise<void> {
-  const way = boundVrf(vrf)
+  const way = toVrfDevice(vrf)
   const redis = async () => {
     const target = { host, port: REDIS_PORT, ...(way === undefined ? {} : { vrf: way }) }
     const connection = await connectRedis(target)
@@ -33,13 +33,13 @@ async function ask(vrf: string, host: string, folder: string): Promise<void> {
     connection.disconnect()
     return said
   }
-  const log = makeLog('test', 'error')
+  const log = createLog('test', 'error')
   const relay = new Relay(() => [host], new KnownServers(join(folder, `known-${vrf}`), log), log, way)
   const netqd = async () => {
     const { body } = await relay.show({ question: 'interfaces', args: {} })
     return typeof body === 'string' ? body : text(body)
   }
-  console.log(JSON.stringify([await redis().catch(sentenceOf), await netqd().catch(sentenceOf)]))
+  console.log(JSON.stringify([await redis().catch(errorMessage), await netqd().catch(errorMessage)]))
 }
 
 if (what === 'serve') serve(first, second)

@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { makeServices } from '../../../src/platform/daemon/supervisor.ts'
-import { ask } from '../../../src/platform/net/rpc-client.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { createSupervisor } from '../../../src/platform/daemon/supervisor.ts'
+import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { RunningProgram } from '../../support/running-program.ts'
 import { until } from '../../support/until.ts'
@@ -35,18 +35,18 @@ beforeAll(async () => {
   for (const path of [tmpdir(), folder]) chmodSync(path, 0o711)
   program = join(folder, 'netq.cjs')
   copyFileSync(join(import.meta.dirname, '../../../dist/netq.cjs'), program)
-  paths = pathsUnder(join(folder, 'root'))
+  paths = resolvePaths(join(folder, 'root'))
   mkdirSync(dirname(paths.groups), { recursive: true })
   writeFileSync(paths.groups, `root:x:0:\nnetq-other:x:61234:\nnetq:x:${ADMINISTRATORS}:alice\n`)
   ctsAuth = new RunningProgram('cts-auth', { NETQ_ROOT: paths.root, NETQ_ADDRESS: address })
   await until('cts-auth answers', async () => {
-    await ask(paths.ctsAuthSocket, '/v1/servers/show', { json: true })
+    await callDaemon(paths.ctsAuthSocket, '/v1/servers/show', { json: true })
     return true
   })
 })
 afterAll(async () => {
   await ctsAuth.stop()
-  for (const name of ['redis', 'sentinel'] as const) await makeServices(paths).stop(name)
+  for (const name of ['redis', 'sentinel'] as const) await createSupervisor(paths).stop(name)
   rmSync(folder, { recursive: true, force: true })
 })
 
@@ -115,9 +115,11 @@ describe('on a telemetry server, a user who is not in the group netq', () => {
       headers: { 'content-type': 'application/json' } }, (r) => r.pipe(process.stdout)).end('{"do":"record","records":[]}')`
     const asked = await runAs(nobody, [process.execPath, '-e', code], {})
     expect(asked.out).toContain('needs root or the group netq')
-    expect(await ask(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [] })).toEqual({})
+    expect(
+      await callDaemon(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [] }),
+    ).toEqual({})
     await expect(
-      ask(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [{ time: 1 }] }),
+      callDaemon(paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records: [{ time: 1 }] }),
     ).rejects.toThrow('these are no records (records.0')
   })
 

@@ -4,8 +4,8 @@ import { connect, createServer } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { Program } from '../../../src/model/cluster/connections.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { StorePolicing } from '../../../src/server/ratelimit/nft-policer.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -18,13 +18,13 @@ let address: string
 let policing: StorePolicing
 let logged: string[]
 let late: Program[]
-const log = makeLog('policing', 'info', (line) => logged.push(line))
+const log = createLog('policing', 'info', (line) => logged.push(line))
 beforeEach(() => {
   logged = []
   late = []
   ;[address] = freshAddresses()
   policing = new StorePolicing(
-    pathsUnder('/'),
+    resolvePaths('/'),
     address,
     () => [address],
     () => late,
@@ -142,7 +142,7 @@ test('the rules are there as long as who has written them', async () => {
 
 test('where the kernel does not do it, that is said once, and asked again later', async () => {
   policing = new StorePolicing(
-    pathsUnder('/'),
+    resolvePaths('/'),
     address,
     () => [address],
     () => late,

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, test } from 'vitest'
 import { writeSecrets } from '../../../src/config/secrets.ts'
-import { Loop } from '../../../src/platform/daemon/loop.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { BackgroundLoop } from '../../../src/platform/daemon/loop.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { rangesToFetch } from '../../../src/stats/backfill.ts'
 import { KnownInterfaces, MOST } from '../../../src/stats/cardinality-limit.ts'
 import { pointsOf, pointsOfCsv } from '../../../src/stats/influx/line-protocol.ts'
@@ -96,7 +96,7 @@ describe('netq-stats-pushd', () => {
     store = await startStore()
     influx = new TestInflux()
     root = mkdtempSync(join(tmpdir(), 'ps-'))
-    const paths = store.ownedBy(pathsUnder(root))
+    const paths = store.ownedBy(resolvePaths(root))
     mkdirSync(join(root, 'etc/cts'), { recursive: true })
     writeSecrets(paths, store.secrets.key)
     stream = new StatsStream(paths)
@@ -194,7 +194,7 @@ describe('netq-stats-pushd', () => {
     const now = Date.now() - 1000
     await add(`${now}-0`, now)
     const one = pushd()
-    const loop = new Loop('statistics', log, () => one.step())
+    const loop = new BackgroundLoop('statistics', log, () => one.step())
     try {
       const sentence = `statistics: InfluxDB (${influx.place.socket}) is not running`
       await until('that is said', () => said.includes(sentence))

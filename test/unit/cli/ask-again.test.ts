@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import { ASK_AGAIN, EXIT_MARK } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 
@@ -12,7 +12,7 @@ beforeAll(() => {
 afterAll(() => program.remove())
 
 it('a cts-auth that restarts with what it was told is asked again when it is back, and nobody has to know', async () => {
-  const socket = pathsUnder(program.root).ctsAuthSocket
+  const socket = resolvePaths(program.root).ctsAuthSocket
   let next: Daemon | undefined
   const first: Daemon = await Daemon.listen(socket, (_asked, response) => {
     response.writeHead(ASK_AGAIN, { 'content-type': 'text/plain' }).end('cts-auth restarts\n')
@@ -31,7 +31,7 @@ it('a cts-auth that restarts with what it was told is asked again when it is bac
 })
 
 it('who may change things is not refused by a cts-auth that opens the socket for that a moment later', async () => {
-  const { ctsAuthSocket, ctsAdminSocket } = pathsUnder(program.root)
+  const { ctsAuthSocket, ctsAdminSocket } = resolvePaths(program.root)
   let opened: Daemon | undefined
   const everyones = await Daemon.listen(ctsAuthSocket, async (_asked, response) => {
     opened = await Daemon.listen(ctsAdminSocket, (_again, reply) => {

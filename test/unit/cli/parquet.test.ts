@@ -5,8 +5,8 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import { run } from '../../../src/cli/main.ts'
 import { toErrorReply } from '../../../src/http/reply.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { agent, FakeReader, HOUR, NOW, show } from '../../support/query/fake-reader.ts'
@@ -23,9 +23,9 @@ let folder: string
 let path: string
 beforeAll(async () => {
   program = Program.make()
-  daemon = await Daemon.listen(pathsUnder(program.root).netqdSocket, async ({ body }, response) => {
+  daemon = await Daemon.listen(resolvePaths(program.root).netqdSocket, async ({ body }, response) => {
     const answer = await show(body as ShowRequest, new FakeReader([agent('leaf01')]), NOW, past.kept).catch(
-      (error: unknown) => toErrorReply(error, makeLog('netqd')),
+      (error: unknown) => toErrorReply(error, createLog('netqd')),
     )
     response.statusCode = 'status' in answer ? answer.status : 200
     response.end(answer.body)

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
@@ -25,7 +25,7 @@ let program: Program
 let daemon: Daemon
 beforeAll(async () => {
   program = Program.make()
-  daemon = await Daemon.listen(pathsUnder(program.root).netqdSocket, async ({ body }, response) => {
+  daemon = await Daemon.listen(resolvePaths(program.root).netqdSocket, async ({ body }, response) => {
     response.setHeader('content-type', 'application/json')
     const request = body as ShowRequest
     // Of a copy that is a minute old.

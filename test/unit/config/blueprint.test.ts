@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { cablesIn } from '../../../src/config/blueprint.ts'
-import type { ConfigMistakes } from '../../../src/config/yml-file.ts'
+import { parseBlueprint } from '../../../src/config/blueprint.ts'
+import type { ConfigError } from '../../../src/config/yml-file.ts'
 
 const mistakes = (text: string) =>
-  cablesIn('topology.dot', text).then(
+  parseBlueprint('topology.dot', text).then(
     () => [],
-    (error: ConfigMistakes) => error.mistakes,
+    (error: ConfigError) => error.lines,
   )
 
 it('a graph says its cables, whatever else is in it', async () => {
@@ -19,7 +19,7 @@ it('a graph says its cables, whatever else is in it', async () => {
   /* "old":"swp1" -- "cable":"swp1" */
 }
 `
-  expect(await cablesIn('topology.dot', text)).toEqual([
+  expect(await parseBlueprint('topology.dot', text)).toEqual([
     ['leaf01', 'swp51', 'spine01', 'swp1'],
     ['leaf01', 'swp52', 'spine02', 'swp1'],
     ['leaf-02', 'swp51', 'spine01', 'swp2'],
@@ -30,8 +30,8 @@ it('JSON has the same', async () => {
   const end = (node: string, port: string) => ({ node, interface: port })
   const links = [[end('leaf01', 'swp51'), end('spine01', 'swp1')]]
   const cables = [['leaf01', 'swp51', 'spine01', 'swp1']]
-  expect(await cablesIn('a.json', JSON.stringify({ links }))).toEqual(cables)
-  expect(await cablesIn('a.json', JSON.stringify({ content: { links } }, null, 2))).toEqual(cables)
+  expect(await parseBlueprint('a.json', JSON.stringify({ links }))).toEqual(cables)
+  expect(await parseBlueprint('a.json', JSON.stringify({ content: { links } }, null, 2))).toEqual(cables)
 })
 
 it('all that is wrong is said at once, with its line', async () => {

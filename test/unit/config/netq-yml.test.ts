@@ -13,12 +13,12 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { writeAgentServers, writeAgentStats } from '../../../src/config/netq-yml-edit.ts'
-import { ConfigMistakes } from '../../../src/config/yml-file.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { ConfigError } from '../../../src/config/yml-file.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 
 let paths: Paths
 beforeEach(() => {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'yml-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'yml-')))
 })
 afterEach(() => rmSync(paths.root, { recursive: true }))
 
@@ -27,15 +27,15 @@ function write(path: string, text: string): void {
   writeFileSync(path, text)
 }
 const read = () => readFileSync(paths.netqConfig, 'utf8')
-const fragment = (name: string) => join(paths.netqConfigFolder, name)
+const fragment = (name: string) => join(paths.netqConfigDir, name)
 
 async function mistakes(): Promise<readonly string[]> {
   const error = await readNetqConfig(paths).then(
     () => undefined,
     (thrown: unknown) => thrown,
   )
-  expect(error).toBeInstanceOf(ConfigMistakes)
-  return (error as ConfigMistakes).mistakes
+  expect(error).toBeInstanceOf(ConfigError)
+  return (error as ConfigError).lines
 }
 
 /** The sections beside the agent's, where nothing is said. */
@@ -224,7 +224,7 @@ describe('writing the servers', () => {
     'leaves %j as it is',
     async (text) => {
       write(paths.netqConfig, text)
-      await expect(writeAgentServers(paths, { servers: ['10.0.0.5'] })).rejects.toBeInstanceOf(ConfigMistakes)
+      await expect(writeAgentServers(paths, { servers: ['10.0.0.5'] })).rejects.toBeInstanceOf(ConfigError)
       expect(read()).toBe(text)
     },
   )

@@ -4,18 +4,18 @@ import { dirname, join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import {
   ensureSecrets,
-  mendSecrets,
-  newSecrets,
+  generateSecrets,
   readSecrets,
   readServiceSecrets,
+  repairSecrets,
 } from '../../../src/config/secrets.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { skip } from '../../setup/skip.ts'
 
 let paths: Paths
 beforeEach(() => {
   const root = mkdtempSync(join(tmpdir(), 'se-'))
-  paths = pathsUnder(root)
+  paths = resolvePaths(root)
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
 })
 
@@ -34,7 +34,7 @@ it('they are those of the key, where they are of another one, not there, or dama
   rmSync(paths.serviceSecrets)
   ensureSecrets(paths)
   expect(readServiceSecrets(paths)?.reader).toBe(first.reader)
-  const { reader } = newSecrets(paths)
+  const { reader } = generateSecrets(paths)
   expect(reader).not.toBe(first.reader)
   expect(readServiceSecrets(paths)?.reader).toBe(reader)
   writeFileSync(paths.serviceSecrets, '{"prefix":')
@@ -62,7 +62,7 @@ it.each([
     const damaged = () => {
       rmSync(paths.secrets, { recursive: true })
       damage()
-      mendSecrets(paths, (sentence) => told.push(sentence))
+      repairSecrets(paths, (sentence) => told.push(sentence))
     }
     damaged()
     expect(readSecrets(paths)).toEqual(first)
@@ -70,7 +70,7 @@ it.each([
       /^\S+secrets\.json was damaged, and is as before again, .* kept as \S+\.damaged-/,
     )
     // A member that joins another cluster has the key of that one.
-    const second = newSecrets(paths)
+    const second = generateSecrets(paths)
     damaged()
     expect(readSecrets(paths)).toEqual(second)
     rmSync(paths.secretsCopy)

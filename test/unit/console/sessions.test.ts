@@ -7,7 +7,7 @@ import { json } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Accounts } from '../../../src/console/sessions.ts'
 import { OverloadedError } from '../../../src/http/request-queue.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 
 let root: string
 let ctsAuth: Server
@@ -15,7 +15,7 @@ let asked: number
 let accounts: Accounts
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'co-'))
-  const paths = pathsUnder(root)
+  const paths = resolvePaths(root)
   mkdirSync(dirname(paths.ctsAuthSocket), { recursive: true })
   asked = 0
   // It knows one session.

@@ -5,7 +5,7 @@ import { expect } from 'vitest'
 import { commandsFor } from '../../../src/cli/commands/index.ts'
 import { grammarOf } from '../../../src/cli/core/command.ts'
 import { run } from '../../../src/cli/main.ts'
-import { type Paths, pathsUnder } from '../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { A, B, C } from '../../support/server/model/reports.ts'
 import { expandRequired } from './commands.ts'
@@ -26,7 +26,7 @@ const FAILING_COMMANDS = ['show nothing', 'config ts show server 10.9.9.9', 'sho
 
 /** Runs the CLI against sample data, and lists the exit statuses, JSON keys and column headers. */
 export async function listConfigFacts(): Promise<string[]> {
-  const paths = pathsUnder(mkdtempSync(join(tmpdir(), 'contract-')))
+  const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'contract-')))
   const api = createSampleApi(paths)
   try {
     writeSampleFiles(paths)

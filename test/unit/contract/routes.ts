@@ -9,8 +9,8 @@ import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/protocol/co
 import { DAMAGED, FIGURES } from '../../../src/model/protocol/history-stats.ts'
 import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
-import { makeLog } from '../../../src/platform/log.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { restListener } from '../../../src/query/rest/handler.ts'
 import { showListener } from '../../../src/query/service/rpc-handler.ts'
 import { healthServer } from '../../../src/server/health/http.ts'
@@ -38,11 +38,11 @@ const CONSOLE_ROUTES = [
 
 /** Lists the ports and the routes of the listeners. The REST queries are in queries.ts. */
 export async function listRouteFacts(): Promise<string[]> {
-  const paths = pathsUnder('/nonexistent')
+  const paths = resolvePaths('/nonexistent')
   // The handlers' dependencies are absent: a route that exists fails, but not with 404 or 405.
   const deps = {
     paths,
-    log: { ...makeLog('contract', 'error'), error: () => {} },
+    log: { ...createLog('contract', 'error'), error: () => {} },
     unread: new ResponseBudget(),
     pages: { of: () => undefined },
     accounts: { personOf: async () => ({ user: 'alice' }) },

@@ -8,7 +8,7 @@ import { unreachable } from '../../../src/model/messages/unreachable.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { notifierApi } from '../../../src/notifier/api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status.ts'
-import { makeLog } from '../../../src/platform/log.ts'
+import { createLog } from '../../../src/platform/log.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { createAdminApi } from '../../../src/server/api/routes.ts'
 import { registerApiTokenRoutes } from '../../../src/server/api/settings/api-tokens.ts'
@@ -65,7 +65,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
   const parts = {
     paths,
     self: A,
-    log: makeLog('contract', 'error'),
+    log: createLog('contract', 'error'),
     controller: {
       secrets: { prefix: '' },
       report: async () => createMasterReport(now),

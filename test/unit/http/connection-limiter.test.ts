@@ -15,7 +15,7 @@ import {
   limitConnectionsPerUser,
   SLOW_REQUEST_CHECK_INTERVAL_MS,
 } from '../../../src/http/connection-limiter.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
@@ -216,7 +216,7 @@ describe('above TLS', () => {
   test('a question keeps its connection, a handshake that does not go on gives way', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'pl-'))
     try {
-      const { key, certificate: cert } = loadIdentity(pathsUnder(folder))
+      const { key, certificate: cert } = loadIdentity(resolvePaths(folder))
       const made = createSecureServer({
         key,
         cert,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { Validations } from '../../../src/notifier/check-scheduler.ts'
 import type { LocalStore } from '../../../src/notifier/store/connection.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** The store of a master that takes data since then, and has no results yet. */
 function local(writableSince: number, written: unknown[]): LocalStore {
@@ -23,7 +23,7 @@ test.each([
   'the checks that nobody asked for are made by a master that is settled: one that %s',
   async (_, since, made) => {
     const written: unknown[] = []
-    await new Validations(pathsUnder('/nowhere'), local(since, written)).step()
+    await new Validations(resolvePaths('/nowhere'), local(since, written)).step()
     expect(written).toHaveLength(made)
   },
 )

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { usableMemory } from '../../../src/platform/memory.ts'
+import { readUsableMemoryBytes } from '../../../src/platform/memory.ts'
 import { inCase } from '../../support/tables/fixtures.ts'
 
 const [limit, machine] = [...inCase('73-container-memory.txt').matchAll(/: (\d+)$/gm)].map(([, n]) =>
@@ -90,6 +90,6 @@ describe('73: the memory that can be used', () => {
     ],
     ['no control groups', {}, machine!],
   ])('of %s', (_, files, bytes) => {
-    expect(usableMemory(kernel(files), machine)).toBe(bytes)
+    expect(readUsableMemoryBytes(kernel(files), machine)).toBe(bytes)
   })
 })

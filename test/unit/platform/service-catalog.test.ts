@@ -2,41 +2,41 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { withServices } from '../../../scripts/deb-contents.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import {
+  filterServices,
+  getServiceDeclaration,
+  listServicesInStopOrder,
+  SERVICE_CATALOG,
   type ServiceName,
-  serverServicesToStop,
-  service,
-  services,
-  servicesWhere,
 } from '../../../src/platform/service-catalog.ts'
 
 const packaging = join(import.meta.dirname, '../../../packaging')
 const read = (...parts: string[]) => readFileSync(join(packaging, ...parts), 'utf8')
-const names = Object.keys(services) as ServiceName[]
+const names = Object.keys(SERVICE_CATALOG) as ServiceName[]
 /** What systemd runs besides, for a moment. */
 const NO_SERVICES = ['cts-backup.service', 'netq-appliance.service']
 
 test.each(names)('%s has a unit, which runs what is declared', (name) => {
-  const { unit, command, logsItself } = service(name)
+  const { unit, command, writesOwnLog } = getServiceDeclaration(name)
   const text = read('units', `${unit}.service`)
   const [started] = /^ExecStart=.*$/m.exec(text) ?? []
   const file = command?.find((word) => typeof word === 'object')?.file
-  const program = command ? pathsUnder('/')[file!] : `/usr/lib/netq/node /usr/lib/netq/${name}.js`
+  const program = command ? resolvePaths('/')[file!] : `/usr/lib/netq/node /usr/lib/netq/${name}.js`
   expect(started).toContain(program)
-  if (!logsItself) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
+  if (!writesOwnLog) expect(text).toMatch(new RegExp(`^SyslogIdentifier=${name}$`, 'm'))
 })
 
 test('there is no unit of a service that is not declared', () => {
   const units = readdirSync(join(packaging, 'units')).filter((file) => file.endsWith('.service'))
   expect(units.sort()).toEqual(
-    [...NO_SERVICES, ...names.map((name) => `${service(name).unit}.service`)].sort(),
+    [...NO_SERVICES, ...names.map((name) => `${getServiceDeclaration(name).unit}.service`)].sort(),
   )
 })
 
 test('what the packages do with a service, they take from its declaration', () => {
   for (const name of ['netq-agent', 'netq-ts'] as const) {
-    const own = servicesWhere((declared) => declared.package === name)
+    const own = filterServices((declared) => declared.package === name)
     const [postinst, prerm, postrm] = ['postinst', 'prerm', 'postrm'].map((file) =>
       withServices(name, read(name, file)),
     )
@@ -44,12 +44,12 @@ test('what the packages do with a service, they take from its declaration', () =
       withServices(name, read(name, file)),
     )
     for (const one of own) {
-      const { unit, log, keptByCtsAuth, logsItself } = service(one)
+      const { unit, log, supervisedByCtsAuth, writesOwnLog } = getServiceDeclaration(one)
       expect(prerm, `${one} is stopped`).toContain(`${unit}.service`)
       expect(postrm, `${one} is forgotten`).toContain(`${unit}.service`)
-      if (!keptByCtsAuth) expect(postinst, `${one} is switched on`).toContain(`${unit}.service`)
+      if (!supervisedByCtsAuth) expect(postinst, `${one} is switched on`).toContain(`${unit}.service`)
       expect(logrotate, `${one}'s log is rotated`).toContain(`/${log}\n`)
-      if (!logsItself) expect(rsyslog, `${one}'s log is written`).toContain(`"${one}"`)
+      if (!writesOwnLog) expect(rsyslog, `${one}'s log is written`).toContain(`"${one}"`)
     }
     // Nowhere is one of them named a second time.
     for (const file of ['postinst', 'prerm', 'postrm', 'rsyslog.conf'])
@@ -61,7 +61,7 @@ test('what the packages do with a service, they take from its declaration', () =
 })
 
 test('a server is stopped from those who start others to those who are worked with', () => {
-  expect(serverServicesToStop()).toEqual([
+  expect(listServicesInStopOrder()).toEqual([
     ...[
       'cts-auth',
       'netqd',
@@ -77,7 +77,7 @@ test('a server is stopped from those who start others to those who are worked wi
 })
 
 test('each has a log of its own, below the root', () => {
-  const { logs } = pathsUnder('/tmp/x')
+  const { logs } = resolvePaths('/tmp/x')
   expect(logs.redis).toBe('/tmp/x/var/log/cts/cts-redis.log')
   expect(new Set(Object.values(logs)).size).toBe(names.length)
 })

@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import {
   ensureSecrets,
-  mendSecrets,
   readAdminPassword,
   readServiceSecrets,
+  repairSecrets,
 } from '../../../src/config/secrets.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import {
@@ -93,13 +93,13 @@ test('a corrupt key name does not pass for an unknown key: the file is repaired 
 
 test('the secret files are read with unknown keys, and are not rewritten', () => {
   const paths = createRootWith('secrets', 'service-secrets', 'admin-password')
-  for (const path of [paths.secrets, paths.serviceSecrets, paths.admin]) addKey(path)
+  for (const path of [paths.secrets, paths.serviceSecrets, paths.adminPassword]) addKey(path)
   const before = readTree(paths.root)
-  mendSecrets(paths, (message) => expect.unreachable(message))
+  repairSecrets(paths, (message) => expect.unreachable(message))
   const { key, prefix, reader, notifier } = ensureSecrets(paths)
   expect(key).toBe('01'.repeat(32))
   expect(readServiceSecrets(paths)).toEqual({ prefix, reader, notifier })
-  expect(readAdminPassword(paths)).toBe(readJson(paths.admin).password)
+  expect(readAdminPassword(paths)).toBe(readJson(paths.adminPassword).password)
   expect(readTree(paths.root)).toMatchObject(before)
 })
 

@@ -2,19 +2,19 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { UserCommands } from '../../../src/agent/user-commands.ts'
+import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
-import { readIfThere } from '../../../src/platform/files.ts'
-import { pathsUnder } from '../../../src/platform/paths.ts'
+import { readFileIfExists } from '../../../src/platform/files.ts'
+import { resolvePaths } from '../../../src/platform/paths.ts'
 import { services } from '../../../src/tables/host/services.ts'
 import { screen } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {
   const root = mkdtempSync(join(tmpdir(), 'commands-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
-  const paths = pathsUnder(root)
-  mkdirSync(paths.netqConfigFolder, { recursive: true })
-  writeFileSync(join(paths.netqConfigFolder, 'netq-agent-commands.yml'), yml)
+  const paths = resolvePaths(root)
+  mkdirSync(paths.netqConfigDir, { recursive: true })
+  writeFileSync(join(paths.netqConfigDir, 'netq-agent-commands.yml'), yml)
   return { root, paths }
 }
 
@@ -45,20 +45,26 @@ const commands = (mark: string) => `user-commands:
 
 it("an operator's commands are run, and shown as services", async () => {
   const { root, paths } = node('')
-  writeFileSync(join(paths.netqConfigFolder, 'netq-agent-commands.yml'), commands(join(root, 'mark')))
+  writeFileSync(join(paths.netqConfigDir, 'netq-agent-commands.yml'), commands(join(root, 'mark')))
   const { userCommands } = await readNetqConfig(paths)
   const said: string[] = []
   const note = (sentence: string) => void said.push(sentence)
   const log = { debug: note, info: note, warning: note, error: note }
-  const running = new UserCommands({ commands: userCommands, file: paths.agentCommands, server: 'ts', log })
+  const running = new UserCommandRunner({
+    commands: userCommands,
+    file: paths.agentCommands,
+    server: 'ts',
+    log,
+  })
   running.start()
   onTestFinished(() => running.stop())
   const shown = (args = {}) =>
-    screen(services.shows[0]!, services.parse(['', '', readIfThere(paths.agentCommands)]), args).map((line) =>
-      line
-        .split(' | ')
-        .filter((_, index) => [0, 6].includes(index))
-        .join(' '),
+    screen(services.shows[0]!, services.parse(['', '', readFileIfExists(paths.agentCommands)]), args).map(
+      (line) =>
+        line
+          .split(' | ')
+          .filter((_, index) => [0, 6].includes(index))
+          .join(' '),
     )
   await expect
     .poll(() => shown())
@@ -81,7 +87,7 @@ it('all mistakes are told, with their lines', async () => {
       - { period: 60, key: a, command: 'true', always: yes }
 `)
   const mistakes = await readNetqConfig(paths).catch((error: Error) => error.message.split('\n'))
-  const file = join(paths.netqConfigFolder, 'netq-agent-commands.yml')
+  const file = join(paths.netqConfigDir, 'netq-agent-commands.yml')
   expect(mistakes).toEqual([
     `${file}, line 4: \`period\` must be whole seconds, from 10 to 86400`,
     `${file}, line 5: \`command\` must be a line for the shell, or a list of a program and its arguments`,

@@ -6,7 +6,7 @@ import { incidentOf } from '../../../src/notifier/channels/pagerduty/incident.ts
 import { slackText } from '../../../src/notifier/channels/slack/text.ts'
 import { logLine } from '../../../src/notifier/channels/syslog/line.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
-import { makeLog } from '../../../src/platform/log.ts'
+import { createLog } from '../../../src/platform/log.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
 import { toSafeJson } from '../../../src/text/format/safe-json.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
@@ -69,7 +69,7 @@ test.each([
 test('a log is harmless', () => {
   const lines: string[] = []
   vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  makeLog('program', 'info', (line) => lines.push(line)).info(`from ${HOSTILE}`)
+  createLog('program', 'info', (line) => lines.push(line)).info(`from ${HOSTILE}`)
   expect(lines.join('')).toMatch(/INFO: from ev\?il\?2J\?x\?y\?z\?\?\n$/)
 })
 

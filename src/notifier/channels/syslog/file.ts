@@ -1,7 +1,7 @@
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { sentenceOf } from '../../../platform/log.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import type { ChannelContext } from '../define.ts'
 import type { Channel, Notification, Sent } from '../types.ts'
 import { logLine } from './line.ts'
@@ -42,7 +42,7 @@ export class SyslogFile implements Channel {
     } catch (error) {
       const { taken, rest } = whole(lines, written - before)
       if (written > 0) this.brokenOff = rest > 0
-      return { taken, problem: `${this.path} cannot be written (${sentenceOf(error)})` }
+      return { taken, problem: `${this.path} cannot be written (${errorMessage(error)})` }
     }
   }
 

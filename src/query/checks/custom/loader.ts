@@ -1,17 +1,17 @@
 import { readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
-  ConfigMistakes,
-  type Mistake,
-  mistakeAt,
-  mistakesOf,
-  type ParsedFile,
-  parseFile,
-  section,
+  ConfigError,
+  type ConfigIssue,
+  createConfigIssue,
+  type ParsedYamlFile,
+  parseYamlFile,
+  sectionSchema,
+  toConfigIssues,
 } from '../../../config/yml-file.ts'
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import type { OwnCheck } from '../../../model/settings/custom-check.ts'
-import { readIfThere } from '../../../platform/files.ts'
+import { readFileIfExists } from '../../../platform/files.ts'
 import { tableNamed, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
 import { judgedFields } from '../../sql/views.ts'
@@ -37,7 +37,7 @@ export class ChecksFolder {
   /** Rejects with ConfigMistakes, the mistakes of all files together. */
   async checks(): Promise<OwnCheck[]> {
     const paths = filesIn(this.folder)
-    const texts = paths.slice(0, MOST).map((path) => readIfThere(path) ?? '')
+    const texts = paths.slice(0, MOST).map((path) => readFileIfExists(path) ?? '')
     const stamp = JSON.stringify([paths, texts])
     if (this.last?.stamp !== stamp) this.last = { stamp, checks: checksIn(this.folder, paths, texts) }
     return this.last.checks
@@ -50,17 +50,17 @@ async function checksIn(
   texts: readonly string[],
 ): Promise<OwnCheck[]> {
   const checks: OwnCheck[] = []
-  const mistakes: Mistake[] = []
-  if (paths.length > MOST) mistakes.push({ path: folder, what: `has more than ${MOST} checks` })
+  const mistakes: ConfigIssue[] = []
+  if (paths.length > MOST) mistakes.push({ path: folder, message: `has more than ${MOST} checks` })
   for (const [i, text] of texts.entries()) {
     try {
       checks.push(await ownCheckIn(paths[i]!, text))
     } catch (error) {
-      if (!(error instanceof ConfigMistakes)) throw error
-      mistakes.push(...error.found)
+      if (!(error instanceof ConfigError)) throw error
+      mistakes.push(...error.issues)
     }
   }
-  if (mistakes.length > 0) throw new ConfigMistakes(mistakes)
+  if (mistakes.length > 0) throw new ConfigError(mistakes)
   return checks
 }
 
@@ -76,18 +76,18 @@ function filesIn(folder: string): string[] {
 
 async function ownCheckIn(path: string, text: string): Promise<OwnCheck> {
   const name = basename(path).replace(/\.ya?ml$/, '')
-  const file = await parseFile(path, text)
+  const file = await parseYamlFile(path, text)
   const isQuery = Object.hasOwn(file.value, 'query')
   const read = (await schemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
   const mistakes = [
     ...(TOKEN_NAME.test(name)
       ? []
       : [{ path, what: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
-    ...(read.success ? [] : read.error.issues.flatMap((issue) => mistakesOf(issue, file))),
+    ...(read.success ? [] : read.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
     // Also where something else is wrong: all is said at once.
     ...(isQuery ? await ofSql(file) : ofTable(file)),
   ]
-  if (!read.success || mistakes.length > 0) throw new ConfigMistakes(mistakes)
+  if (!read.success || mistakes.length > 0) throw new ConfigError(mistakes)
   if ('query' in read.data) return { name, ...read.data }
   const { table, hosts, where, must, at_least: atLeast, message } = read.data
   return { name, table, hosts, where, must, atLeast, message }
@@ -115,8 +115,12 @@ async function schemas() {
   const message = z.string(sentence).regex(/^[^\0-\x1f\x7f]{1,200}$/, sentence)
   const sql = `\`query\` must be SQL of ${LETTERS} letters at most`
   const query = z.string(sql).max(LETTERS, sql)
-  const ofQuery = section(z, { query, message }, 'a check in SQL is a map of the keys query and message')
-  const ofRows = section(
+  const ofQuery = sectionSchema(
+    z,
+    { query, message },
+    'a check in SQL is a map of the keys query and message',
+  )
+  const ofRows = sectionSchema(
     z,
     {
       table: z.string('`table` must name what is judged, such as link'),
@@ -137,26 +141,28 @@ async function schemas() {
 }
 
 /** What is wrong with the query of a file. It is read here, and not run. */
-async function ofSql(file: ParsedFile): Promise<Mistake[]> {
+async function ofSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   const { query: sql } = file.value
   if (typeof sql !== 'string' || sql.length > LETTERS) return []
   const { columnsSelected } = await import('../../sql/engine.ts')
   try {
     if (columnsSelected({ sql, views: judgedFields }).includes('hostname')) return []
-    return [mistakeAt(file, ['query'], 'the query must select a column `hostname`: where it is wrong')]
+    return [
+      createConfigIssue(file, ['query'], 'the query must select a column `hostname`: where it is wrong'),
+    ]
   } catch (error) {
-    return [mistakeAt(file, ['query'], `the query cannot be answered: ${(error as Error).message}`)]
+    return [createConfigIssue(file, ['query'], `the query cannot be answered: ${(error as Error).message}`)]
   }
 }
 
 /** What is wrong with the table that a file names, and the columns. */
-function ofTable(file: ParsedFile): Mistake[] {
+function ofTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []
   const table = tableNamed(name)
   if (!table)
     return [
-      mistakeAt(
+      createConfigIssue(
         file,
         ['table'],
         `there is no table \`${name}\`; there are: ${tables.map((one) => one.name).join(', ')}`,
@@ -166,7 +172,7 @@ function ofTable(file: ParsedFile): Mistake[] {
     Object.keys(typeof conditions === 'object' && conditions !== null ? conditions : {})
       .filter((column) => !table.fields.includes(column))
       .map((column) =>
-        mistakeAt(
+        createConfigIssue(
           file,
           [key, column],
           `${name} has no column \`${column}\`; it has: ${table.fields.join(', ')}`,

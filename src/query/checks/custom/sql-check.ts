@@ -1,6 +1,6 @@
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import type { QueryCheck } from '../../../model/settings/custom-check.ts'
-import { sentenceOf } from '../../../platform/log.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
@@ -50,7 +50,7 @@ export async function selectedBy(
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
     // One that is slow leaves the others as much.
     const seconds = Math.round((end - performance.now()) / 2000)
-    const failed = (error: unknown) => notSelected(`its query has no answer: ${sentenceOf(error)}`)
+    const failed = (error: unknown) => notSelected(`its query has no answer: ${errorMessage(error)}`)
     if (seconds < 1) all.set(sql, notSelected('other queries have taken all the time'))
     else all.set(sql, await selectedOnce(sql, seconds, evidence, from).catch(failed))
   }

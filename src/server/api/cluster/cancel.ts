@@ -1,7 +1,7 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type Say, steps } from '../../../model/messages/progress.ts'
-import { sentenceOf } from '../../../platform/log.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 import { isRestored } from '../../control/decide/restore.ts'
 import type { CommandDeps } from '../core/deps.ts'
@@ -51,7 +51,7 @@ async function cancel(
     if (origin === self) controller.cancel(proposal.id, self)
     else await peers!.cancel(origin, proposal.id)
   } catch (error) {
-    const problem = sentenceOf(error)
+    const problem = errorMessage(error)
     if (origin === self) {
       emit(steps.of('not-taken-back', { problem }))
       return EXIT.no

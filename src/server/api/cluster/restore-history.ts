@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type Say, steps } from '../../../model/messages/progress.ts'
 import { FIGURES, type PastFigures, pastFigures } from '../../../model/protocol/history-stats.ts'
-import { ask } from '../../../platform/net/rpc-client.ts'
+import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isImportPending } from '../../../store/history-backup.ts'
 import { findHistoryBackups, stageHistory, unstageHistory } from '../../backup/history.ts'
@@ -68,7 +68,9 @@ export class HistoryRestore {
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */
   private fetchFigures(): Promise<PastFigures | undefined> {
-    return ask(this.paths.historySocket, FIGURES, {}, undefined, { as: pastFigures }).catch(() => undefined)
+    return callDaemon(this.paths.historySocket, FIGURES, {}, undefined, { schema: pastFigures }).catch(
+      () => undefined,
+    )
   }
 }
 

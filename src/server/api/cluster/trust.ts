@@ -3,7 +3,7 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type Say, steps } from '../../../model/messages/progress.ts'
 import { unreachable } from '../../../model/messages/unreachable.ts'
 import type { TrustRequest } from '../../../model/protocol/local-api.ts'
-import { sentenceOf } from '../../../platform/log.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import { NoReport } from '../../peers/pinning.ts'
@@ -43,7 +43,7 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: Say): P
   try {
     shown = await peers.fingerprint(server)
   } catch (error) {
-    const problem = unreachable.of('failed', { problem: sentenceOf(error) })
+    const problem = unreachable.of('failed', { problem: errorMessage(error) })
     say(steps.of('certificate-unseen', { server, why: error instanceof NoReport ? error.reason : problem }))
     return EXIT.no
   }
@@ -67,7 +67,7 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: Say): P
       await peers.trust(on, server, shown)
       told.push(on)
     } catch (error) {
-      say(steps.of('untold-there', { on, problem: sentenceOf(error) }))
+      say(steps.of('untold-there', { on, problem: errorMessage(error) }))
     }
   }
   if (told.length > 0) say(steps.of('believed-there', { server, on: told }))

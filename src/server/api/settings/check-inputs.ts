@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
-import { cablesIn } from '../../../config/blueprint.ts'
-import { ConfigMistakes } from '../../../config/yml-file.ts'
+import { parseBlueprint } from '../../../config/blueprint.ts'
+import { ConfigError } from '../../../config/yml-file.ts'
 import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { done, doneText } from '../../../model/messages/results.ts'
 import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/local-api.ts'
@@ -95,8 +95,8 @@ export class CustomCheckPublisher {
     try {
       return await this.read()
     } catch (error) {
-      if (!(error instanceof ConfigMistakes)) throw error
-      mistakes = error.mistakes
+      if (!(error instanceof ConfigError)) throw error
+      mistakes = error.lines
       if (mistakes.join() !== this.mistakes.join()) for (const line of mistakes) this.log.error(line)
       return undefined
     } finally {
@@ -108,10 +108,10 @@ export class CustomCheckPublisher {
 async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
   if (typeof text !== 'string') throw new Declined(refusals.of('file-missing'))
   try {
-    return await cablesIn(typeof file === 'string' ? file : 'the blueprint', text)
+    return await parseBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
   } catch (error) {
-    if (!(error instanceof ConfigMistakes)) throw error
-    throw new Declined(refusals.of('mistakes', { mistakes: error.mistakes }))
+    if (!(error instanceof ConfigError)) throw error
+    throw new Declined(refusals.of('mistakes', { mistakes: error.lines }))
   }
 }
 

@@ -5,7 +5,7 @@ import type { JsonRequest, SuppressionRequest } from '../../../model/protocol/lo
 import { checkNames } from '../../../model/queries/check-specs.ts'
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
-import { sentenceOf } from '../../../platform/log.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { readSuppressions } from '../../../store/settings/suppressions.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable, toPrintable } from '../../../text/format/table.ts'
@@ -65,7 +65,7 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
     aboutMatcher(about ?? '')
   } catch (error) {
     throw new Declined(
-      refusals.of('bad-argument', { problem: `${toPrintable(sentenceOf(error))}. Nothing was changed.` }),
+      refusals.of('bad-argument', { problem: `${toPrintable(errorMessage(error))}. Nothing was changed.` }),
     )
   }
   return {

@@ -1,4 +1,4 @@
-import type { Secrets } from '../../../config/secrets.ts'
+import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { Log } from '../../../platform/log.ts'
 import { connectRedis, type RedisConnectOptions } from '../../../store/client/connection.ts'
 import {
@@ -22,7 +22,7 @@ import { NOWHERE } from '../../redis/redis-conf.ts'
 export async function sendAway(
   strangers: readonly string[],
   state: ClusterState,
-  secrets: Secrets,
+  secrets: ClusterSecrets,
   log: Log,
   judgeOf: (ip: string) => RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {

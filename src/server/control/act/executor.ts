@@ -1,8 +1,8 @@
-import type { Secrets } from '../../../config/secrets.ts'
+import type { ClusterSecrets } from '../../../config/secrets.ts'
 import type { Refusal } from '../../../model/cluster/report.ts'
 import { CAUSES } from '../../../model/messages/failover-causes.ts'
-import type { Services } from '../../../platform/daemon/supervisor.ts'
-import { type Log, sentenceOf } from '../../../platform/log.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
+import { errorMessage, type Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.ts'
 import { loadLuaLibrary } from '../../../store/client/functions.ts'
@@ -34,7 +34,7 @@ import { Switchover } from './switchover.ts'
 export class Actor {
   private readonly paths: Paths
   private readonly address: string | undefined
-  private readonly services: Services
+  private readonly services: ServiceSupervisor
   private readonly local: LocalConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
@@ -59,11 +59,11 @@ export class Actor {
   constructor(parts: {
     paths: Paths
     address: string | undefined
-    services: Services
+    services: ServiceSupervisor
     local: LocalConnections
     state: ClusterState
     peers: PeerClient | undefined
-    secrets: Secrets
+    secrets: ClusterSecrets
     /** The password of the administrator of this server's Redis and Sentinel. */
     admin: string
     /** What was started by another version of this software, with other settings. */
@@ -90,7 +90,7 @@ export class Actor {
   }
 
   /** Those of now: they change when this server joins a cluster, and when it leaves one. */
-  get secrets(): Secrets {
+  get secrets(): ClusterSecrets {
     return this.membership.secrets
   }
 
@@ -103,7 +103,7 @@ export class Actor {
   async act(action: Action, view: View): Promise<void> {
     if (this.authorities.keep(view) && view.mine.redis?.onlyTls) {
       // Redis reads them again when it is told where they are; a Sentinel when it is started.
-      await (await this.local.redis()).config('SET', 'tls-ca-cert-file', this.paths.storeAuthorities)
+      await (await this.local.redis()).config('SET', 'tls-ca-cert-file', this.paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
     }
     switch (action.do) {
@@ -227,7 +227,7 @@ export class Actor {
       this.log.warning(`this server gives way to ${master}; its copy is kept in ${linkToArchive(this.paths)}`)
     } catch (error) {
       // A second master is worse than a copy less.
-      this.log.error(`this server gives way to ${master}; its copy could not be kept: ${sentenceOf(error)}`)
+      this.log.error(`this server gives way to ${master}; its copy could not be kept: ${errorMessage(error)}`)
     }
   }
 

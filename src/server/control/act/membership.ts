@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
-import { newSecrets, type Secrets, secretsFrom, writeSecrets } from '../../../config/secrets.ts'
+import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
 import type { ClusterList } from '../../../model/cluster/report.ts'
-import type { Services } from '../../../platform/daemon/supervisor.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import type { PeerClient } from '../../peers/client.ts'
@@ -22,21 +22,21 @@ const CONFIRM_MS = 400
 export class Membership {
   private readonly paths: Paths
   private readonly address: string | undefined
-  private readonly services: Services
+  private readonly services: ServiceSupervisor
   private readonly local: LocalConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
   private readonly log: Log
-  secrets: Secrets
+  secrets: ClusterSecrets
 
   constructor(parts: {
     paths: Paths
     address: string | undefined
-    services: Services
+    services: ServiceSupervisor
     local: LocalConnections
     state: ClusterState
     peers: PeerClient | undefined
-    secrets: Secrets
+    secrets: ClusterSecrets
     log: Log
   }) {
     this.paths = parts.paths
@@ -69,7 +69,7 @@ export class Membership {
     if ((view.mine.redis?.applied ?? 0) > 0)
       this.log.warning(`what this server held alone is kept in ${place}`)
     writeSecrets(this.paths, key)
-    this.secrets = secretsFrom(key)
+    this.secrets = deriveSecrets(key)
     this.state.setDesired({ ...theirs, formed: true })
   }
 
@@ -105,7 +105,7 @@ export class Membership {
     this.log.warning(
       `this server is in the cluster no more; what it held is kept in ${moveToArchive(this.paths)}`,
     )
-    this.secrets = newSecrets(this.paths)
+    this.secrets = generateSecrets(this.paths)
     this.state.leave(ended)
   }
 }

@@ -1,7 +1,7 @@
-import type { Secrets } from '../../../config/secrets.ts'
-import { ensureLog, servicesAccount } from '../../../platform/accounts.ts'
-import type { Services } from '../../../platform/daemon/supervisor.ts'
-import { putFolderAside, replaceFile } from '../../../platform/files.ts'
+import type { ClusterSecrets } from '../../../config/secrets.ts'
+import { ensureServiceLogFile, readServiceAccount } from '../../../platform/accounts.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
+import { quarantineIfDirectory, replaceFile } from '../../../platform/files.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { pluralize } from '../../../text/format/plural.ts'
@@ -21,9 +21,9 @@ const LOAD_AGAIN_MS = 5000
 export class RedisStarts {
   private readonly paths: Paths
   private readonly address: string | undefined
-  private readonly services: Services
+  private readonly services: ServiceSupervisor
   private readonly state: ClusterState
-  private readonly secrets: () => Secrets
+  private readonly secrets: () => ClusterSecrets
   private readonly admin: string
   private readonly outdated: Set<'redis' | 'sentinel'>
   private readonly log: Log
@@ -37,9 +37,9 @@ export class RedisStarts {
   constructor(parts: {
     paths: Paths
     address: string | undefined
-    services: Services
+    services: ServiceSupervisor
     state: ClusterState
-    secrets: () => Secrets
+    secrets: () => ClusterSecrets
     admin: string
     outdated: Set<'redis' | 'sentinel'>
     log: Log
@@ -66,11 +66,11 @@ export class RedisStarts {
     this.startedAt = now
     const follow: RedisRole['follow'] = as === 'fenced' ? 'nobody' : { ip: as.replicaOf }
     const role = { address: this.address, follow, member: this.state.desired?.formed === true, onlyTls }
-    ensureLog(this.paths, this.paths.logs.redis)
+    ensureServiceLogFile(this.paths, this.paths.logs.redis)
     const limit = await this.services.memoryLimit?.('redis')
     const config = redisConfig(this.paths, this.secrets(), this.admin, role, limit)
-    putFolderAside(this.paths.redisConfig, this.log.warning)
-    replaceFile(this.paths.redisConfig, config, 0o600, servicesAccount(this.paths))
+    quarantineIfDirectory(this.paths.redisConfig, this.log.warning)
+    replaceFile(this.paths.redisConfig, config, 0o600, readServiceAccount(this.paths))
     await prepareData({ paths: this.paths, log: this.log })
     await this.services.start('redis')
     this.outdated.delete('redis')

@@ -2,7 +2,7 @@ import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Aside } from '../../../model/cluster/report.ts'
 import { publishFile } from '../../../platform/files.ts'
-import { type Log, sentenceOf } from '../../../platform/log.ts'
+import { errorMessage, type Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { backupName } from '../../backup/files.ts'
 import { makeRoom } from '../../backup/retention.ts'
@@ -52,8 +52,8 @@ export class RestoreActor {
         this.aside = { id, done: true }
       },
       (error: unknown) => {
-        this.log.error(`what this server holds could not be put aside: ${sentenceOf(error)}`)
-        this.aside = { id, done: true, problem: sentenceOf(error) }
+        this.log.error(`what this server holds could not be put aside: ${errorMessage(error)}`)
+        this.aside = { id, done: true, problem: errorMessage(error) }
       },
     )
   }

@@ -1,5 +1,5 @@
-import type { Secrets } from '../../../config/secrets.ts'
-import type { Services } from '../../../platform/daemon/supervisor.ts'
+import type { ClusterSecrets } from '../../../config/secrets.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
@@ -12,10 +12,10 @@ import { required } from './require-peers.ts'
 export class SentinelStarts {
   private readonly paths: Paths
   private readonly address: string | undefined
-  private readonly services: Services
+  private readonly services: ServiceSupervisor
   private readonly local: LocalConnections
   private readonly state: ClusterState
-  private readonly secrets: () => Secrets
+  private readonly secrets: () => ClusterSecrets
   private readonly admin: string
   private readonly outdated: Set<'redis' | 'sentinel'>
   private readonly log: Log
@@ -25,10 +25,10 @@ export class SentinelStarts {
   constructor(parts: {
     paths: Paths
     address: string | undefined
-    services: Services
+    services: ServiceSupervisor
     local: LocalConnections
     state: ClusterState
-    secrets: () => Secrets
+    secrets: () => ClusterSecrets
     admin: string
     outdated: Set<'redis' | 'sentinel'>
     log: Log

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { Secrets } from '../../../config/secrets.ts'
+import type { ClusterSecrets } from '../../../config/secrets.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
@@ -20,7 +20,7 @@ export class Switchover {
   private readonly local: LocalConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
-  private readonly secrets: () => Secrets
+  private readonly secrets: () => ClusterSecrets
 
   constructor(parts: {
     paths: Paths
@@ -28,7 +28,7 @@ export class Switchover {
     local: LocalConnections
     state: ClusterState
     peers: PeerClient | undefined
-    secrets: () => Secrets
+    secrets: () => ClusterSecrets
   }) {
     this.paths = parts.paths
     this.address = parts.address
@@ -56,7 +56,7 @@ export class Switchover {
 
   /** The cts-auth of build f0105f5 cannot be asked to take over: its Redis is told, as its administrator. */
   private async handOverToFormer(redis: Redis, self: string, to: string): Promise<void> {
-    const login = { username: LEGACY_ADMIN_USER, password: this.secrets().formerAdmin }
+    const login = { username: LEGACY_ADMIN_USER, password: this.secrets().legacyAdmin }
     const successor = await connectRedis({ host: to, port: REDIS_PORT, login })
     try {
       await handOver(redis, to, (offset) => takeOver(successor, to, self, offset))

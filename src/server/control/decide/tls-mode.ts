@@ -3,8 +3,8 @@ import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import type { RedisReport } from '../../../model/cluster/report.ts'
 import { reasons } from '../../../model/messages/controller-reasons.ts'
-import { servicesAccount } from '../../../platform/accounts.ts'
-import { putFolderAside, readIfFile, replaceFile } from '../../../platform/files.ts'
+import { readServiceAccount } from '../../../platform/accounts.ts'
+import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
@@ -44,7 +44,7 @@ export function otherWay(
 export async function refuseClearText(redis: Redis, paths: Paths, really: boolean): Promise<void> {
   const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
   if (really) {
-    await set('tls-ca-cert-file', paths.storeAuthorities, 'tls-replication', 'yes')
+    await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
     await set('port', 0, 'tls-port', REDIS_PORT)
     // What is connected in clear text would stay so.
     await redis.call('CLIENT', 'KILL', 'USER', 'default')
@@ -94,8 +94,8 @@ export class Authorities {
 
   /** Writes them down. @returns whether they are others than before */
   keep(view: View): boolean {
-    const { storeAuthorities } = this.paths
-    const before = this.written ?? readIfFile(storeAuthorities) ?? ''
+    const { peerCaBundle } = this.paths
+    const before = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
     const own = view.mine.certificate
     if (own === undefined) return false
     const told = [...reportsOf(view).values()].flatMap(({ ip, certificate }) =>
@@ -108,8 +108,8 @@ export class Authorities {
     const all = new Set([own, ...told, ...kept].map((pem) => `${pem.trim()}\n`))
     const text = [...all].sort().join('')
     if (text !== before) {
-      putFolderAside(storeAuthorities, this.tell)
-      replaceFile(storeAuthorities, text, 0o644, servicesAccount(this.paths))
+      quarantineIfDirectory(peerCaBundle, this.tell)
+      replaceFile(peerCaBundle, text, 0o644, readServiceAccount(this.paths))
     }
     this.written = text
     return text !== before

@@ -1,9 +1,9 @@
 import { statfs } from 'node:fs/promises'
 import type { Redis } from 'ioredis'
 import type { RedisReport, SentinelReport } from '../../../model/cluster/report.ts'
-import type { Services } from '../../../platform/daemon/supervisor.ts'
-import { readIfFile } from '../../../platform/files.ts'
-import { sentenceOf } from '../../../platform/log.ts'
+import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
+import { readIfRegularFile } from '../../../platform/files.ts'
+import { errorMessage } from '../../../platform/log.ts'
 import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
 import { buildStoreKeys, requireSupportedStore } from '../../../store/client/keys.ts'
@@ -22,7 +22,7 @@ export interface Observed {
 }
 
 export async function observe(
-  services: Services,
+  services: ServiceSupervisor,
   local: LocalConnections,
   prefix: string,
 ): Promise<Observed> {
@@ -41,7 +41,7 @@ export async function observe(
 }
 
 async function heardFrom<T>(
-  services: Services,
+  services: ServiceSupervisor,
   name: 'redis' | 'sentinel',
   ask: () => Promise<T>,
 ): Promise<{ value: T } | { problem?: string }> {
@@ -49,7 +49,7 @@ async function heardFrom<T>(
   try {
     return { value: await ask() }
   } catch (error) {
-    return { problem: `${name} runs, but ${sentenceOf(error)}` }
+    return { problem: `${name} runs, but ${errorMessage(error)}` }
   }
 }
 
@@ -214,6 +214,8 @@ async function sentinelReport(
     failover: flags.includes('failover_in_progress'),
     masterDown: flags.includes('s_down') || flags.includes('o_down'),
     // It cannot be asked.
-    ...(/^tls-replication yes$/m.test(readIfFile(paths.sentinelConfig) ?? '') ? { onlyTls: true } : {}),
+    ...(/^tls-replication yes$/m.test(readIfRegularFile(paths.sentinelConfig) ?? '')
+      ? { onlyTls: true }
+      : {}),
   }
 }

@@ -105,11 +105,11 @@ describe('on a single server', () => {
     expect(first).toMatch(/^appendonly\.aof_master_\d{4}-\d\d-\d\d_\d{6}\.gz$/)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [second] = names()
-    const { backup, earlierBackups, backupLog, scratch } = server.paths
+    const { backup, olderBackups, backupLog, backupTempDir } = server.paths
     expect(readdirSync(backup)).toEqual([second])
-    expect(readdirSync(earlierBackups)).toEqual([first])
+    expect(readdirSync(olderBackups)).toEqual([first])
     expect(statSync(join(backup, second!)).mode & 0o007).toBe(0)
-    expect(readdirSync(scratch)).toEqual([])
+    expect(readdirSync(backupTempDir)).toEqual([])
     const lines = readFileSync(backupLog, 'utf8').trim().split('\n')
     expect(lines).toEqual([first, second].map((name) => expect.stringContaining(`INFO: made ${name}: `)))
     const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'backups')
@@ -143,7 +143,7 @@ describe('on a single server', () => {
     // The services' user may put a link where root writes that one is asked for.
     const roots = join(server.paths.root, 'of-root')
     writeFileSync(roots, 'kept')
-    symlinkSync(roots, join(server.paths.scratch, 'asked-for'))
+    symlinkSync(roots, join(server.paths.backupTempDir, 'asked-for'))
     const { out, status } = await cluster.netq('ts01', 'config', 'ts', 'backup')
     expect(status).toBe(0)
     expect(readFileSync(roots, 'utf8')).toBe('kept')
@@ -174,13 +174,13 @@ describe('on a single server', () => {
   test('one that finds no room for the earlier ones is made, and leaves them where they are', async () => {
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [newest] = names()
-    const { backup, earlierBackups } = server.paths
-    smallDisk(earlierBackups, '16k')
-    expect(() => writeFileSync(join(earlierBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
+    const { backup, olderBackups } = server.paths
+    smallDisk(olderBackups, '16k')
+    expect(() => writeFileSync(join(olderBackups, 'full'), Buffer.alloc(1 << 16))).toThrow(/ENOSPC/)
     const made = await runOn(server, 'cts-backup')
     expect(made).toMatchObject({ status: 0 })
     expect(made.err).toContain(`WARNING: ${join(backup, newest!)} stays there: ENOSPC`)
-    expect(readdirSync(earlierBackups)).toEqual(['full'])
+    expect(readdirSync(olderBackups)).toEqual(['full'])
     expect(readdirSync(backup).sort()).toEqual(names().sort())
     expect(names()).toContain(newest)
   })
@@ -209,9 +209,9 @@ describe('on a single server', () => {
     )
     const child = spawnOn(server, 'cts-backup', held)
     const gone = new Promise((resolve) => child.once('exit', resolve))
-    const { scratch, backup } = server.paths
+    const { backupTempDir, backup } = server.paths
     await until('its scratch Redis runs', () =>
-      readdirSync(scratch).some((name) => existsSync(join(scratch, name, 's.elsewhere'))),
+      readdirSync(backupTempDir).some((name) => existsSync(join(backupTempDir, name, 's.elsewhere'))),
     )
     child.kill('SIGKILL')
     await gone
@@ -219,7 +219,7 @@ describe('on a single server', () => {
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     expect(names().slice(1)).toEqual(before)
     expect(readdirSync(backup)).toEqual([names()[0]])
-    expect(readdirSync(scratch)).toEqual([])
+    expect(readdirSync(backupTempDir)).toEqual([])
   })
 
   test('what is no whole backup of this version is refused before anything is touched', async () => {
@@ -271,7 +271,7 @@ describe('on a single server', () => {
     expect(out).toMatch(/^nothing\.gz is no backup of this server.*Nothing was changed.*show backups\.?\n/)
     for (const [host, mark] of await agents.marksIn(server))
       expect(mark).toBeGreaterThanOrEqual(held.get(host)!)
-    expect(readdirSync(server.paths.scratch)).toEqual([])
+    expect(readdirSync(server.paths.backupTempDir)).toEqual([])
   })
 
   test('a restore brings the state back, also into a server with other secrets', async () => {

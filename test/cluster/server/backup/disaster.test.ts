@@ -67,7 +67,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   const { paths } = lost.named('ts02')
   const [{ name }] = backupsOf(paths)
   cpSync(paths.backup, join(offsite, 'var/log/backup'), { recursive: true })
-  cpSync(paths.earlierBackups, join(offsite, 'var/backup'), { recursive: true })
+  cpSync(paths.olderBackups, join(offsite, 'var/backup'), { recursive: true })
   await lost.end()
 
   const cluster = await startCluster()

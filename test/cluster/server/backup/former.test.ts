@@ -7,7 +7,7 @@ import { type SyntheticAgent, syntheticAgent } from '../../../../lab/cluster/syn
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { changesIn, storedIn } from '../../../../src/model/protocol/batch.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { TestCluster } from '../../../support/cluster.ts'
@@ -63,7 +63,7 @@ const backup = join(captured, readdirSync(captured).find((name) => name.endsWith
 const numbersOf = (host: 'load1' | 'load2') => Array.from({ length: made.marks[host] }, (_, i) => i + 1)
 
 test('the log in a backup of f0105f5 is read', async () => {
-  const scratch = Scratch.make(pathsUnder(join(cluster.folder, 'scratch')))
+  const scratch = Scratch.make(resolvePaths(join(cluster.folder, 'scratch')))
   try {
     await scratch.unpack(backup)
     const redis = await scratch.load(backup)
@@ -103,7 +103,7 @@ test('a backup of f0105f5 is restored: its state and its marks are there, on all
 
 test('what an agent of f0105f5 had not sent is in its spool, and is sent by the agent of now, once', async () => {
   const root = join(cluster.folder, 'agents', 'load1')
-  cpSync(join(captured, 'agent'), dirname(pathsUnder(root).spool), { recursive: true })
+  cpSync(join(captured, 'agent'), dirname(resolvePaths(root).spool), { recursive: true })
   agent = syntheticAgent({
     host: 'load1',
     root,

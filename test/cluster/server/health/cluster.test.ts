@@ -7,7 +7,7 @@ import { LabCluster } from '../../../../lab/cluster/cluster.ts'
 import { portsInUse } from '../../../../lab/cluster/preflight.ts'
 import { run } from '../../../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
-import { secretsFrom } from '../../../../src/config/secrets.ts'
+import { deriveSecrets } from '../../../../src/config/secrets.ts'
 import { HEALTH_PORT } from '../../../../src/model/protocol/local-api.ts'
 import type { Health } from '../../../../src/server/health/probes.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -57,7 +57,7 @@ async function statuses(server: LabServer, ...paths: string[]): Promise<string> 
 
 function secretsOf({ paths }: LabServer): string[] {
   const { key } = JSON.parse(readFileSync(paths.secrets, 'utf8')) as { key: string }
-  const { prefix, ...rest } = secretsFrom(key)
+  const { prefix, ...rest } = deriveSecrets(key)
   return [...Object.values(rest), prefix.split(':')[1]!]
 }
 

@@ -22,12 +22,12 @@ test('a link that changes after 20,000 routes is in the log before most of them,
   let said: Promise<Record<string, string>> | undefined
   const agent = agentOver({
     ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },
-    watch: {
+    observer: {
       acknowledged(seq) {
         if (seq > 0) said ??= store.admin.hgetall(keys.agent('exit01'))
       },
     },
-    readings: (onRows) => ({
+    createSource: (onRows) => ({
       unreadable: { route: { since: 1, why: 'not read yet' }, link: { since: 1, why: 'ip hung' } },
       start() {
         onRows(
@@ -63,7 +63,7 @@ test('whatever comes and is taken: all of a table is spooled once, in its order'
       const [added, spooled]: [string[], string[]] = [[], []]
       const backlog = new Backlog((payload) => spooled.push(payload.slice(0, 10).trim()))
       for (const one of steps) {
-        if (typeof one === 'number') backlog.taken(one)
+        if (typeof one === 'number') backlog.onAcknowledged(one)
         else {
           const names = one[1].map((_, i) => `${one[0]}${added.length + i}`)
           added.push(...names)
@@ -99,7 +99,7 @@ test('nothing waits for more than a minute, however steadily a slow store takes 
   for (let seconds = 5; seconds <= 60; seconds += 5) {
     expect(backlog.count).toBeGreaterThan(0)
     vi.advanceTimersByTime(5000)
-    backlog.taken(0)
+    backlog.onAcknowledged(0)
   }
   expect(backlog.count).toBe(0)
 })

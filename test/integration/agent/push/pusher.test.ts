@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { BatchTimes } from '../../../../src/agent/identity/clock.ts'
+import { BatchClock } from '../../../../src/agent/identity/clock.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
@@ -27,7 +27,7 @@ function pusherOf(host: string) {
   const servers = [store.address!]
   const pusher = new Pusher({
     ...{ host, id: randomUUID(), port: REDIS_PORT, heartbeatMs: 1000, spool, log, configured: servers },
-    times: new BatchTimes(() => {}),
+    times: new BatchClock(() => {}),
     certificates: new KnownServers(join(folder, 'known'), log),
     servers: () => servers,
     credentials: () => ({}),
@@ -36,7 +36,7 @@ function pusherOf(host: string) {
       ...{ version: '1', systemStart: 0, agentStart: 0, heartbeatMs: 1000 },
       ...{ spooledBatches: spool.count, spooledBytes: spool.bytes },
     }),
-    requireOwn: () => {},
+    requireOwnCluster: () => {},
     onStanding: () => {},
     onStatus: ({ state }) => void (seen.states.at(-1) === state || seen.states.push(state)),
     onFullReadingDue: () => void seen.readings++,

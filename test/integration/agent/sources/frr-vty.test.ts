@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { read } from '../../../../src/agent/sources/frr-vty.ts'
+import { readSource } from '../../../../src/agent/sources/frr-vty.ts'
 import { daemonSource } from '../../../../src/tables/core/frr.ts'
 import { tableNamed } from '../../../../src/tables/index.ts'
 import { summarySource } from '../../../../src/tables/routing/bgp-sessions.ts'
@@ -13,7 +13,7 @@ import { until } from '../../../support/until.ts'
 
 const BGPD = '/usr/lib/frr/bgpd'
 const ask = (folder: string, { argv } = summarySource, timeoutMs = 60_000) =>
-  read(argv, timeoutMs, new AbortController().signal, folder)
+  readSource(argv, timeoutMs, new AbortController().signal, folder)
 
 /** A folder that the user of FRR can reach, and that is gone when the test is over. */
 function reachable(): string {

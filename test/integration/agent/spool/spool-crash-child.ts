@@ -7,8 +7,8 @@ import { appendFileSync, readFileSync } from 'node:fs'
 import { flushCompileCache } from 'node:module'
 import { join } from 'node:path'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
-import { readIfThere } from '../../../../src/platform/files.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
+import { readFileIfExists } from '../../../../src/platform/files.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 
 // Who is killed would leave nothing of what Node has compiled to the next life.
 flushCompileCache()
@@ -16,9 +16,9 @@ const folder = process.argv[2]!
 const at = (name: string) => join(folder, name)
 // A kill may tear the last line of a file; the next life must not write behind the torn half.
 for (const name of ['made', 'sent', 'store'])
-  if (!/(^|\n)$/.test(readIfThere(at(name)) ?? '')) appendFileSync(at(name), '\n')
+  if (!/(^|\n)$/.test(readFileIfExists(at(name)) ?? '')) appendFileSync(at(name), '\n')
 
-const store = readIfThere(at('store')) ?? ''
+const store = readFileIfExists(at('store')) ?? ''
 let mark = 0
 for (const line of store.split('\n')) {
   try {
@@ -28,7 +28,7 @@ for (const line of store.split('\n')) {
   }
 }
 const capBytes = Number(readFileSync(at('cap'), 'utf8'))
-const log = makeLog('child', 'error')
+const log = createLog('child', 'error')
 const spool = Spool.open(at('spool'), { capBytes, segmentBytes: 700 }, log)
 appendFileSync(at('lives'), 'x')
 const random = (below: number) => Math.floor(Math.random() * below)

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import type { Batch } from '../../../../src/model/protocol/batch.ts'
-import { readIfThere } from '../../../../src/platform/files.ts'
+import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { freshFolder, recordingLog, StoreDouble } from '../../../support/agent/helpers.ts'
 
 const ROUNDS = Number(process.env.NETQ_CRASH_ROUNDS ?? 10)
@@ -23,7 +23,7 @@ async function life(folder: string): Promise<void> {
   })
   const closed = once(child, 'close')
   // The start of Node takes 60 to 300 ms, and seconds on a busy machine; then some lives make no batch.
-  const sizeOf = (name: string) => readIfThere(join(folder, name))?.length ?? 0
+  const sizeOf = (name: string) => readFileIfExists(join(folder, name))?.length ?? 0
   const before = { lives: sizeOf('lives'), made: sizeOf('made') }
   await waitWhile(60_000, () => sizeOf('lives') <= before.lives && child.exitCode === null)
   await waitWhile(500, () => sizeOf('made') <= before.made && child.exitCode === null)
@@ -50,7 +50,7 @@ async function lives(isEnough: () => boolean, live: () => Promise<void>): Promis
 }
 
 function batchesIn(folder: string, name: string): Batch[] {
-  const lines = (readIfThere(join(folder, name)) ?? '').split('\n')
+  const lines = (readFileIfExists(join(folder, name)) ?? '').split('\n')
   return lines.flatMap((line) => {
     try {
       return [JSON.parse(line) as Batch]
@@ -91,7 +91,7 @@ function prepare(capBytes: number): string {
 }
 
 const madeIn = (folder: string) =>
-  (readIfThere(join(folder, 'made')) ?? '').split('\n').filter((line) => / x*;$/.test(line))
+  (readFileIfExists(join(folder, 'made')) ?? '').split('\n').filter((line) => / x*;$/.test(line))
 
 it('killed at any moment: every batch that was made is applied once, none has the number of another', async () => {
   const cap = 64 << 20

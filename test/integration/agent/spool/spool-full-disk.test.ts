@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import type { Lost } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import { freshFolder, openSpool, recordingLog, roomy, StoreDouble } from '../../../support/agent/helpers.ts'
 import { smallDisk } from '../../../support/small-disk.ts'
 
@@ -55,7 +55,7 @@ it('a full disk is said once; batches go on from memory, and to the disk when it
 
 it('when the memory is full as well, the oldest are a gap', () => {
   const disk = ownDisk()
-  const lost: Lost[] = []
+  const lost: LostRange[] = []
   const log = recordingLog()
   const spool = openSpool(disk, { ...roomy, onLoss: (one) => lost.push(one) }, log)
   spool.reconcile(0)

@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import type { Lost } from '../../../../src/agent/spool/lost-ranges.ts'
+import type { LostRange } from '../../../../src/agent/spool/lost-ranges.ts'
 import { freshFolder, openSpool, recordingLog, roomy, StoreDouble } from '../../../support/agent/helpers.ts'
 
 const files = (folder: string) =>
@@ -146,7 +146,7 @@ it('a settled numbering survives kill -9 between the files of a chapter', () => 
 })
 
 it('when the store is ahead in the middle of a life, the unsent is dropped, said so, and read again', () => {
-  const lost: Lost[] = []
+  const lost: LostRange[] = []
   const log = recordingLog()
   const spool = openSpool(freshFolder(), { ...roomy, onLoss: (one) => lost.push(one) }, log)
   spool.reconcile(0)
@@ -200,9 +200,9 @@ it('a refused batch becomes a gap of its own number, also after a restart', () =
 
 it('above its cap the oldest batches are one gap that widens, and the newest are kept', () => {
   const folder = freshFolder()
-  const lost: Lost[] = []
+  const lost: LostRange[] = []
   const log = recordingLog()
-  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (one: Lost) => lost.push(one) }
+  const options = { capBytes: 4000, segmentBytes: 500, onLoss: (one: LostRange) => lost.push(one) }
   const spool = openSpool(folder, options, log)
   spool.reconcile(0)
   for (let i = 1; i <= 100; i++) spool.append(i, `batch ${i}`)
@@ -222,7 +222,7 @@ it('above its cap the oldest batches are one gap that widens, and the newest are
     return gap!.seq
   }
   const to = check(spool)
-  expect(spool.reconcile(0).fullReading).toBe(true)
+  expect(spool.reconcile(0).needsFullSync).toBe(true)
   // A mark inside of the gap (it was sent when it was narrower): the rest of it follows.
   expect(spool.after(to - 2, 1, 1)[0]).toMatchObject({ prev: to - 2, seq: to })
   spool.close()
@@ -269,8 +269,8 @@ it('damage in an older segment loses what follows in it, and that is an explicit
 
 it('damage that is found only when a batch is read back is a gap, too, and is reported', () => {
   const folder = freshFolder()
-  const lost: Lost[] = []
-  const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (one: Lost) => lost.push(one) }
+  const lost: LostRange[] = []
+  const options = { capBytes: 1 << 20, segmentBytes: 500, onLoss: (one: LostRange) => lost.push(one) }
   const spool = openSpool(folder, options)
   for (let i = 1; i <= 30; i++) spool.append(i, `batch ${i}`)
   spool.close()

@@ -9,7 +9,7 @@ import { run } from '../../../../src/cli/main.ts'
 import type { Node } from '../../../../src/grammar/grammar.ts'
 import { rangeOf } from '../../../../src/grammar/values.ts'
 import { EXIT_HEADER, EXIT_MARK, NOTE_HEADER } from '../../../../src/model/protocol/local-api.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { Daemon } from '../../../support/cli/daemon.ts'
 
@@ -60,7 +60,7 @@ afterEach(async () => {
 })
 
 async function answered(by: (response: ServerResponse) => void): Promise<void> {
-  for (const socket of [pathsUnder(root).netqdSocket, pathsUnder(root).ctsAuthSocket])
+  for (const socket of [resolvePaths(root).netqdSocket, resolvePaths(root).ctsAuthSocket])
     daemons.push(await Daemon.listen(socket, (_asked, response) => by(response)))
 }
 

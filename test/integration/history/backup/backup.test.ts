@@ -20,7 +20,7 @@ import { forget } from '../../../../src/history/maintenance/time-retention.ts'
 import { stateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
 import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
 import { buildStoreKeys, computeStoreDigest } from '../../../../src/store/client/keys.ts'
@@ -38,7 +38,7 @@ afterEach(() => {
 
 /** The history database and the backups of one server, without its daemons. */
 class Server {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'hb-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'hb-')))
   logged = []
   log = Object.fromEntries(
     ['debug', 'info', 'warning', 'error'].map((level) => [
@@ -286,7 +286,7 @@ describe('a restore of the history', () => {
   test('finds the backup beside the store backup, and none of another cluster', async () => {
     const { server } = await createChain()
     const copy = join(server.paths.root, 'usb')
-    cpSync(server.paths.earlierBackups, copy, { recursive: true })
+    cpSync(server.paths.olderBackups, copy, { recursive: true })
     const { paths } = new Server()
     expect(findHistoryBackups(paths, join(copy, 'a.gz'), PREFIX).backups).toHaveLength(1)
     expect(findHistoryBackups(paths, join(copy, 'a.gz'), `nq:${'cd'.repeat(12)}:`).backups).toEqual([])

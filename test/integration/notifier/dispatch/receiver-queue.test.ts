@@ -11,7 +11,7 @@ import { Lane, type Route } from '../../../../src/notifier/dispatch/receiver-que
 import { type NotifierShown, settingsText } from '../../../../src/notifier/render.ts'
 import { settingsOf } from '../../../../src/notifier/store/settings-sync.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/store.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -34,7 +34,7 @@ afterAll(async () => {
 })
 beforeEach(async () => {
   rmSync(join(folder, 'unrecorded.json'), { force: true })
-  unrecorded = new Unrecorded(join(folder, 'unrecorded.json'), makeLog('test', 'error'))
+  unrecorded = new Unrecorded(join(folder, 'unrecorded.json'), createLog('test', 'error'))
   const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
 })
@@ -64,7 +64,7 @@ function laneTo(receiver: Receiver, integration: string, route: Route = toAll): 
     channel: receiver,
     route,
     flaps: new Flaps(),
-    log: makeLog('test', 'error'),
+    log: createLog('test', 'error'),
     record: (made) => unrecorded.add(made),
   })
 }
@@ -400,7 +400,7 @@ test('what was sent while nothing could be written is recorded when it can be, o
   await unrecorded.settle(gone)
   expect(await records()).toEqual([])
   const written = (records: readonly SentRecord[]) => store.record(records)
-  const next = new Unrecorded(join(folder, 'unrecorded.json'), makeLog('test', 'error'))
+  const next = new Unrecorded(join(folder, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
   await next.settle(written)
   const shown = async () =>

@@ -13,8 +13,8 @@ import {
 import { SettingsKeeper } from '../../../../src/notifier/store/settings-sync.ts'
 import { type MasterStore, type NotifierStore, Stale } from '../../../../src/notifier/store/store.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
@@ -33,7 +33,7 @@ let client: PeerClient
 let store: MasterStore
 
 function member(name: string) {
-  const paths = pathsUnder(join(folder, name))
+  const paths = resolvePaths(join(folder, name))
   const state = new ClusterState(paths)
   state.setDesired({ order: [master, replica, third], clusterId: 'x', generation: 1, formed: true })
   return { identity: loadIdentity(paths), state }
@@ -98,8 +98,8 @@ test('settings that make no sense to the master, or are too large, are refused i
 })
 
 test('a file that an operator edits on a replica is published over the same way', async () => {
-  const paths = pathsUnder(join(folder, 'replica'))
-  const keeper = new SettingsKeeper(paths, makeLog('test', 'error'))
+  const paths = resolvePaths(join(folder, 'replica'))
+  const keeper = new SettingsKeeper(paths, createLog('test', 'error'))
   replaceFile(paths.netqConfig, 'notifier-filters:\n  - name: by hand\n    output: [None]\n')
   // Its own store is a copy of this one.
   await keeper.look(own, async () => store)
@@ -125,7 +125,7 @@ test('what was sent while nothing could be written is written down once, in port
     await store.record(some)
   }
   for (let i = 0; i < 2; i++) {
-    const unrecorded = new Unrecorded(join(folder, `unrecorded${i}.json`), makeLog('test', 'error'))
+    const unrecorded = new Unrecorded(join(folder, `unrecorded${i}.json`), createLog('test', 'error'))
     unrecorded.add(records)
     await unrecorded.settle(record)
   }

@@ -15,8 +15,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { ownMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
 import { SettingsKeeper, settingsIn, stepOf } from '../../../../src/notifier/store/settings-sync.ts'
 import { type NotifierStore, Stale } from '../../../../src/notifier/store/store.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
-import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -39,9 +39,9 @@ beforeEach(async () => {
   await redis.admin.del(buildStoreKeys(redis.secrets.prefix).settings)
   folder = mkdtempSync(join(tmpdir(), 'ns-'))
   servers = ['ts01', 'ts02'].map((name) => {
-    const paths = pathsUnder(join(folder, name))
+    const paths = resolvePaths(join(folder, name))
     mkdirSync(dirname(paths.netqConfig), { recursive: true })
-    return { paths, keeper: new SettingsKeeper(paths, makeLog('test', 'error')) }
+    return { paths, keeper: new SettingsKeeper(paths, createLog('test', 'error')) }
   })
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
@@ -167,7 +167,7 @@ describe('settings of all servers', () => {
 
   test('two processes of one server that look at the same time undo nothing', async () => {
     const { paths, keeper } = servers[0]!
-    const other = new SettingsKeeper(paths, makeLog('test', 'error'))
+    const other = new SettingsKeeper(paths, createLog('test', 'error'))
     write(0, filters('f0'))
     await look(0)
     for (let n = 1; n <= 100; n++) {

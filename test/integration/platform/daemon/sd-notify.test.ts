@@ -2,10 +2,10 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { passedSockets, serviceManager } from '../../../../src/platform/daemon/sd-notify.ts'
-import { makeServices } from '../../../../src/platform/daemon/supervisor.ts'
-import { ask } from '../../../../src/platform/net/rpc-client.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { createSystemdNotifier, takeActivationSockets } from '../../../../src/platform/daemon/sd-notify.ts'
+import { createSupervisor } from '../../../../src/platform/daemon/supervisor.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { NotifySocket } from '../../../support/notify-socket.ts'
 import { RunningProgram } from '../../../support/running-program.ts'
@@ -13,7 +13,7 @@ import { until } from '../../../support/until.ts'
 
 describe('the service manager', () => {
   it('is told nothing, and loads nothing, where no systemd started the process', async () => {
-    const manager = serviceManager({}, () => expect.unreachable('it was loaded'))
+    const manager = createSystemdNotifier({}, () => expect.unreachable('it was loaded'))
     await manager.ready()
     manager.alive('working')
     manager.stopping()
@@ -22,7 +22,7 @@ describe('the service manager', () => {
   it('is told of life no more often than four times in its watchdog, and of each other status', async () => {
     const told: string[] = []
     const env = { NOTIFY_SOCKET: '/x', WATCHDOG_USEC: '400000', WATCHDOG_PID: String(process.pid) }
-    const manager = serviceManager(env, async () => (state) => told.push(state))
+    const manager = createSystemdNotifier(env, async () => (state) => told.push(state))
     manager.alive('too early: systemd waits for READY first')
     await manager.ready()
     const beats = () => told.join('\n').split('WATCHDOG=1').length - 1
@@ -43,7 +43,7 @@ describe('the service manager', () => {
     ['if the watchdog is for another process', { WATCHDOG_USEC: '1000', WATCHDOG_PID: '1' }],
   ])('is told of no life %s', async (_, watchdog) => {
     const told: string[] = []
-    const manager = serviceManager(
+    const manager = createSystemdNotifier(
       { NOTIFY_SOCKET: '/x', ...watchdog },
       async () => (state) => told.push(state),
     )
@@ -64,7 +64,7 @@ describe('passed sockets', () => {
     ["are not another process's", { LISTEN_PID: '1', LISTEN_FDS: '1' }, {}],
     ['are none', {}, {}],
   ])('%s', (_, env: NodeJS.ProcessEnv, sockets) => {
-    expect(Object.fromEntries(passedSockets(env))).toEqual(sockets)
+    expect(Object.fromEntries(takeActivationSockets(env))).toEqual(sockets)
     expect(env).toEqual({})
   })
 })
@@ -73,14 +73,14 @@ describe('what the programs tell systemd', () => {
   let folder: string
   let socket: NotifySocket
   let program: RunningProgram | undefined
-  const paths = () => pathsUnder(folder)
+  const paths = () => resolvePaths(folder)
   beforeEach(async () => {
     folder = mkdtempSync(join(tmpdir(), 'no-'))
     socket = await NotifySocket.at(join(folder, 'notify'))
   })
   afterEach(async () => {
     await program?.stop()
-    for (const name of ['redis', 'sentinel'] as const) await makeServices(paths()).stop(name)
+    for (const name of ['redis', 'sentinel'] as const) await createSupervisor(paths()).stop(name)
     socket.close()
     rmSync(folder, { recursive: true, force: true })
   })
@@ -100,7 +100,7 @@ describe('what the programs tell systemd', () => {
   it('netqd: ready when it answers, alive as long as it answers itself, and then no more', async () => {
     const netqd = start('netqd')
     await until('it is ready', () => socket.count('READY') === 1)
-    await ask(paths().netqdSocket, '/v1/alive')
+    await callDaemon(paths().netqdSocket, '/v1/alive')
     await until('it lives', () => socket.count('WATCHDOG') >= 2)
     rmSync(paths().netqdSocket)
     await until('it has missed itself', () => netqd.log.includes('WARNING: a question to myself:'))
@@ -116,7 +116,7 @@ describe('what the programs tell systemd', () => {
   it('cts-auth: alive with each round of its loop, and what it is doing', async () => {
     const ctsAuth = start('cts-auth')
     await until('it is ready', () => socket.count('READY') === 1)
-    await ask(paths().ctsAuthSocket, '/v1/servers/show', { json: true })
+    await callDaemon(paths().ctsAuthSocket, '/v1/servers/show', { json: true })
     await until('it lives', () => socket.count('WATCHDOG') >= 3)
     await until('it says what it does', () => socket.count('STATUS=a single server, and in order') === 1)
     expect(await ctsAuth.stop()).toBe(0)

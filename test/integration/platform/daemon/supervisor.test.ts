@@ -5,16 +5,19 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { removeFolder, workingIn } from '../../../../lab/util/cleanup.ts'
-import { childServices, type Services } from '../../../../src/platform/daemon/supervisor.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import {
+  createChildProcessSupervisor,
+  type ServiceSupervisor,
+} from '../../../../src/platform/daemon/supervisor.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { until } from '../../../support/until.ts'
 
 let root = ''
-const starter = (): Services => childServices(pathsUnder(root))
+const starter = (): ServiceSupervisor => createChildProcessSupervisor(resolvePaths(root))
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'services-'))
-  const { redisConfig } = pathsUnder(root)
+  const { redisConfig } = resolvePaths(root)
   mkdirSync(dirname(redisConfig), { recursive: true })
   // A second Redis replaces the socket of the first and runs as well: only the starters keep it out.
   writeFileSync(redisConfig, `port 0\nunixsocket ${root}/redis.sock\nsave ""\n`)
@@ -27,7 +30,7 @@ afterEach(async () => {
 
 it('a service that many start at the same time runs once, and all of them find it', async () => {
   // All of them come to the point where each looks whether it runs, before any goes on.
-  const { pids } = pathsUnder(root)
+  const { pids } = resolvePaths(root)
   mkdirSync(pids, { recursive: true })
   const gate = spawn('flock', [pids, 'sh', '-c', 'echo shut; exec cat'], {
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -1,10 +1,10 @@
 import { readdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
 import { expect, test } from 'vitest'
-import { startProgram } from '../../../../src/platform/native/spawn.ts'
+import { spawnProcess } from '../../../../src/platform/native/spawn.ts'
 
 const env = { PATH: process.env.PATH, NAME: 'swp1' }
-const shell = async (script: string) => (await startProgram(['sh', '-c', script], env))!
+const shell = async (script: string) => (await spawnProcess(['sh', '-c', script], env))!
 
 test('a program has nothing to read, a session of its own, and no signal that is ignored', async () => {
   const program = await shell(
@@ -13,7 +13,7 @@ test('a program has nothing to read, a session of its own, and no signal that is
   const [said, complaint] = await Promise.all([text(program.stdout), text(program.stderr)])
   expect(said).toBe(`swp1\n${program.pid} ${program.pid}\nSigIgn:\t0000000000000000\n`)
   expect(complaint).toBe('why\n')
-  expect(await program.ended).toEqual({ status: 0, killedBy: undefined })
+  expect(await program.exited).toEqual({ status: 0, killedBy: undefined })
 })
 
 test('the end of each of many is told, however it ended, and nothing of them stays open', async () => {
@@ -23,7 +23,7 @@ test('the end of each of many is told, however it ended, and nothing of them sta
     const program = await shell(i % 2 === 0 ? `exit ${i}` : 'kill -TERM $$')
     program.stdout.resume()
     program.stderr.resume()
-    return program.ended
+    return program.exited
   })
   const expected = (_: unknown, i: number) =>
     i % 2 === 0 ? { status: i, killedBy: undefined } : { status: 0, killedBy: 'SIGTERM' }
@@ -32,7 +32,7 @@ test('the end of each of many is told, however it ended, and nothing of them sta
 })
 
 test('what is not there, and what cannot be run', async () => {
-  expect(await startProgram(['nosuchprogram'], env)).toBeUndefined()
-  expect(await startProgram(['/nosuch/program'], env)).toBeUndefined()
-  await expect(startProgram(['/etc/passwd'], env)).rejects.toThrow('permission denied')
+  expect(await spawnProcess(['nosuchprogram'], env)).toBeUndefined()
+  expect(await spawnProcess(['/nosuch/program'], env)).toBeUndefined()
+  await expect(spawnProcess(['/etc/passwd'], env)).rejects.toThrow('permission denied')
 })

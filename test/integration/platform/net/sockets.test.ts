@@ -2,9 +2,9 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { makeServices } from '../../../../src/platform/daemon/supervisor.ts'
-import { ask } from '../../../../src/platform/net/rpc-client.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { createSupervisor } from '../../../../src/platform/daemon/supervisor.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { skip } from '../../../setup/skip.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { RunningProgram } from '../../../support/running-program.ts'
@@ -17,7 +17,7 @@ beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'so-'))
 })
 afterEach(async () => {
-  for (const name of ['redis', 'sentinel'] as const) await makeServices(pathsUnder(root)).stop(name)
+  for (const name of ['redis', 'sentinel'] as const) await createSupervisor(resolvePaths(root)).stop(name)
   rmSync(root, { recursive: true, force: true })
 })
 
@@ -38,13 +38,18 @@ it('cts-auth answers on the sockets that systemd opened for it, and leaves them 
     // A socket is there before it listens; the second is made once the first does.
     await until('systemd listens', () => existsSync(admin))
     // Asked before it runs: the first question starts it, and waits for it.
-    const { servers } = await ask<{ servers: object[] }>(socket, '/v1/servers/show', { json: true }, 20_000)
+    const { servers } = await callDaemon<{ servers: object[] }>(
+      socket,
+      '/v1/servers/show',
+      { json: true },
+      20_000,
+    )
     expect(servers).toHaveLength(1)
-    const change = (on: string) => ask(on, '/v1/notifier/service', { do: 'stop' }, 20_000)
+    const change = (on: string) => callDaemon(on, '/v1/notifier/service', { do: 'stop' }, 20_000)
     await expect(change(socket)).rejects.toThrow('needs root or the group netq')
     // What is answered is a line of text, which `ask` does not take: it was let in.
     await expect(change(admin)).rejects.toThrow('answered what is not JSON')
-    const { ctsAuthSocket, ctsAdminSocket } = pathsUnder(root)
+    const { ctsAuthSocket, ctsAdminSocket } = resolvePaths(root)
     expect([ctsAuthSocket, ctsAdminSocket].filter(existsSync)).toEqual([])
   } finally {
     expect(await program.stop()).toBe(0)

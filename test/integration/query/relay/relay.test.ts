@@ -14,7 +14,7 @@ import { ResponseBudget } from '../../../../src/http/response-budget.ts'
 import { problemOf } from '../../../../src/model/messages/problem.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Log } from '../../../../src/platform/log.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Relay } from '../../../../src/query/relay/relay.ts'
 import { serversNow } from '../../../../src/query/relay/upstreams.ts'
 import { showListener } from '../../../../src/query/service/rpc-handler.ts'
@@ -29,8 +29,8 @@ let one: Identity
 let other: Identity
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 're-'))
-  one = loadIdentity(pathsUnder(join(folder, 'one')))
-  other = loadIdentity(pathsUnder(join(folder, 'other')))
+  one = loadIdentity(resolvePaths(join(folder, 'one')))
+  other = loadIdentity(resolvePaths(join(folder, 'other')))
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
@@ -105,9 +105,9 @@ describe('a server whose netqd has a key of its own', () => {
    * What netqd shows on the server with this identity; with `issuer`, it claims that another has signed it.
    */
   function doorOf(name: string, identity: Identity, issuer = identity): Identity {
-    const paths = pathsUnder(join(folder, name))
+    const paths = resolvePaths(join(folder, name))
     const fingerprint = ensureDoorCertificate(paths, identity)!
-    const pem = readFileSync(paths.door, 'utf8').replace(identity.certificate, issuer.certificate)
+    const pem = readFileSync(paths.httpsCertificate, 'utf8').replace(identity.certificate, issuer.certificate)
     return { key: pem, certificate: pem, fingerprint }
   }
 

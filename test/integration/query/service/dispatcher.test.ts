@@ -6,7 +6,7 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { LocalCopy } from '../../../../src/query/service/dispatcher.ts'
 import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { generateApiToken } from '../../../../src/store/settings/api-tokens.ts'
@@ -16,15 +16,15 @@ import { startStore } from '../../../support/redis.ts'
 test('what cannot be answered is told from a no, and a Redis that is not running is named', async () => {
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const [address] = freshAddresses()
-  const copy = new LocalCopy(pathsUnder(root), address)
+  const copy = new LocalCopy(resolvePaths(root), address)
   try {
-    ensureSecrets(pathsUnder(root))
+    ensureSecrets(resolvePaths(root))
     // Of what judges, 1 would say that something is wrong with the network.
     const then = { around: true, 'text-time': '2x' } as const
     expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({ status: 400, exit: 3 })
     expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exit')
     await expect(copy.show({ question: 'agents', args: {} })).rejects.toThrow(
-      `the Redis of this server cannot be asked: ${pathsUnder(root).redisSocket} refused the connection (not running). ` +
+      `the Redis of this server cannot be asked: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
         'What is done about it: netq config ts show server config',
     )
   } finally {
@@ -36,7 +36,7 @@ test('what cannot be answered is told from a no, and a Redis that is not running
 test('a question is answered though Redis hangs up on it, as it does when it gets another role', async () => {
   const store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'l-'))
-  const paths = store.ownedBy(pathsUnder(root))
+  const paths = store.ownedBy(resolvePaths(root))
   mkdirSync(dirname(paths.secrets), { recursive: true })
   writeSecrets(paths, store.secrets.key)
   const copy = new LocalCopy(paths, store.address)

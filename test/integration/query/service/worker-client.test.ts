@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import type { Place } from '../../../../src/query/service/executor.ts'
 import { Apart } from '../../../../src/query/service/worker-client.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -16,7 +16,7 @@ let place: Place
 beforeAll(async () => {
   store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'ap-'))
-  place = { paths: store.ownedBy(pathsUnder(root)), address: store.address }
+  place = { paths: store.ownedBy(resolvePaths(root)), address: store.address }
   writeSecrets(place.paths, store.secrets.key)
 })
 afterAll(async () => {

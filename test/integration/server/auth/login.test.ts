@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { type FastifyInstance, fastify } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { everyoneHas, PASSWORD, pamAsks } from '../../../../lab/cluster/fake-pam.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
-import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { Callers } from '../../../../src/server/auth/callers.ts'
 import { logInApi } from '../../../../src/server/auth/login.ts'
 import { Sessions } from '../../../../src/server/auth/sessions.ts'
@@ -19,7 +19,7 @@ let paths: Paths
 let server: FastifyInstance
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pa-'))
-  paths = pathsUnder(root)
+  paths = resolvePaths(root)
   everyoneHas(PASSWORD, paths)
   server = fastify()
   logInApi(server, paths, new Sessions(() => 'key'))
@@ -145,7 +145,12 @@ it('who has left the group of administrators since the log-in changes nothing an
   const sessions = new Sessions(() => 'key')
   const session = sessions.make('nobody', Date.now())
   const call = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
-  const callers = new Callers({ paths, sessions, log: makeLog('cts-auth', 'error'), peerOf: () => undefined })
+  const callers = new Callers({
+    paths,
+    sessions,
+    log: createLog('cts-auth', 'error'),
+    peerOf: () => undefined,
+  })
   const asked = () => callers.administrator(call, 'netq config ts step-down')
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
   await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
 import { skip } from '../../../setup/skip.ts'
 
@@ -23,17 +23,17 @@ it('a backup that root restores is loaded as the user of the services, in a fold
   const root = mkdtempSync(join(tmpdir(), 'sc-'))
   onTestFinished(() => rmSync(root, { recursive: true, force: true }))
   for (const path of [tmpdir(), root]) chmodSync(path, 0o711)
-  const paths = pathsUnder(root)
-  for (const path of [paths.users, paths.restoring]) mkdirSync(dirname(path), { recursive: true })
+  const paths = resolvePaths(root)
+  for (const path of [paths.users, paths.restoreTempDir]) mkdirSync(dirname(path), { recursive: true })
   writeFileSync(paths.users, `netqd:x:${NETQD}:${NETQD}::/:/bin/false\n`)
-  mkdirSync(paths.restoring)
+  mkdirSync(paths.restoreTempDir)
   const file = join(root, 'appendonly.aof.gz')
   writeFileSync(file, gzipSync('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n'))
   const scratch = Scratch.make(paths)
   try {
     await scratch.unpack(file)
-    const [made = ''] = readdirSync(paths.restoring)
-    expect(statSync(join(paths.restoring, made)).uid).toBe(0)
+    const [made = ''] = readdirSync(paths.restoreTempDir)
+    expect(statSync(join(paths.restoreTempDir, made)).uid).toBe(0)
     const redis = await scratch.load(file)
     expect(await redis.get('a')).toBe('1')
     const [, pid = ''] = /^process_id:(\d+)/m.exec(await redis.info('server')) ?? []
@@ -41,6 +41,6 @@ it('a backup that root restores is loaded as the user of the services, in a fold
   } finally {
     await scratch.close()
   }
-  expect(readdirSync(paths.restoring)).toEqual([])
-  expect(existsSync(paths.scratch)).toBe(false)
+  expect(readdirSync(paths.restoreTempDir)).toEqual([])
+  expect(existsSync(paths.backupTempDir)).toBe(false)
 })

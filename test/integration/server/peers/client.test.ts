@@ -10,7 +10,7 @@ import { problemOf } from '../../../../src/model/messages/problem.ts'
 import { unreachable } from '../../../../src/model/messages/unreachable.ts'
 import { LISTS, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
@@ -33,13 +33,13 @@ let respond: (reply: ServerResponse, call: IncomingMessage) => void
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'pc-'))
-  const identity = (name: string) => loadIdentity(pathsUnder(join(folder, name)))
+  const identity = (name: string) => loadIdentity(resolvePaths(join(folder, name)))
   ;[mine, theirs, other] = [identity('mine'), identity('theirs'), identity('other')]
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 beforeEach(() => {
-  rmSync(pathsUnder(folder).clusterState, { force: true })
-  state = new ClusterState(pathsUnder(folder))
+  rmSync(resolvePaths(folder).clusterState, { force: true })
+  state = new ClusterState(resolvePaths(folder))
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
   asked = []
   lost = 0

@@ -9,8 +9,8 @@ import { LabServer } from '../../../../lab/cluster/server.ts'
 import { PROBLEM_TYPE } from '../../../../src/model/messages/problem.ts'
 import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
-import { ask } from '../../../../src/platform/net/rpc-client.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
 import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -37,7 +37,7 @@ const redis = (change: object) => report({ redis: { ...told(b, order).redis, ...
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'rogue-'))
-  identity = loadIdentity(pathsUnder(join(folder, 'rogue')))
+  identity = loadIdentity(resolvePaths(join(folder, 'rogue')))
   respond = answers(report())
   rogue = createServer({ key: identity.key, cert: identity.certificate }, (call, response) =>
     respond(response, call),
@@ -47,7 +47,7 @@ beforeAll(async () => {
   await server.start()
   // What it answers is a text, not JSON.
   await until('it is told of the three', async () => {
-    await ask(server.paths.ctsAdminSocket, '/v1/servers', { addresses: order }).catch(() => {})
+    await callDaemon(server.paths.ctsAdminSocket, '/v1/servers', { addresses: order }).catch(() => {})
     return /^waiting for/.test((await shown()).doing)
   })
   pid = (await server.services.running('cts-auth'))!.pid
@@ -63,7 +63,7 @@ afterAll(async () => {
  * What `netq config ts show server config` says: what this server does, and what it says of the rogue one.
  */
 async function shown(): Promise<{ doing: string; rogue: string }> {
-  const { servers } = await ask<{ servers: { server: string; doing: string }[] }>(
+  const { servers } = await callDaemon<{ servers: { server: string; doing: string }[] }>(
     server.paths.ctsAuthSocket,
     '/v1/servers/config',
     { json: true },

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
 import { LISTS, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
@@ -28,13 +28,13 @@ let https: PinnedHttpsClient
 
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'psv-'))
-  mine = loadIdentity(pathsUnder(join(folder, 'mine')))
-  theirs = loadIdentity(pathsUnder(join(folder, 'theirs')))
+  mine = loadIdentity(resolvePaths(join(folder, 'mine')))
+  theirs = loadIdentity(resolvePaths(join(folder, 'theirs')))
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 beforeEach(async () => {
-  rmSync(pathsUnder(folder).clusterState, { force: true })
-  state = new ClusterState(pathsUnder(folder))
+  rmSync(resolvePaths(folder).clusterState, { force: true })
+  state = new ClusterState(resolvePaths(folder))
   state.setDesired({ order, clusterId: 'x', generation: 1, formed: true })
   handlers = {
     report: vi.fn(async () => told(a, order)),
@@ -86,7 +86,7 @@ const edit = {
 } as const
 
 test('what a member asks comes to its handler as it was said, with who asks', async () => {
-  const client = new PeerClient(theirs, new ClusterState(pathsUnder(join(folder, 'theirs'))), b, () => [a])
+  const client = new PeerClient(theirs, new ClusterState(resolvePaths(join(folder, 'theirs'))), b, () => [a])
   try {
     expect(await client.report(a)).toMatchObject({ report: { ip: a } })
     expect(await client.clusterKey(a)).toBe('ab'.repeat(32))

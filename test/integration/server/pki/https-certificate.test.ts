@@ -3,7 +3,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { ensureDoorCertificate } from '../../../../src/server/pki/https-certificate.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../../../src/server/pki/redis-certificate.ts'
@@ -12,19 +12,19 @@ let paths: Paths
 let identity: Identity
 let told: string[]
 beforeEach(() => {
-  paths = pathsUnder(mkdtempSync(join(tmpdir(), 'dc-')))
+  paths = resolvePaths(mkdtempSync(join(tmpdir(), 'dc-')))
   identity = loadIdentity(paths)
   told = []
 })
 afterEach(() => rmSync(paths.root, { recursive: true }))
 
 const start = () => ensureDoorCertificate(paths, loadIdentity(paths), (sentence) => told.push(sentence))
-const modes = () => [paths.identityKey, paths.door].map((path) => statSync(path).mode & 0o777)
-const holdsIdentity = () => readFileSync(paths.door, 'utf8').includes(identity.key)
+const modes = () => [paths.identityKey, paths.httpsCertificate].map((path) => statSync(path).mode & 0o777)
+const holdsIdentity = () => readFileSync(paths.httpsCertificate, 'utf8').includes(identity.key)
 
 test('netqd and the console get a key of their own, once, and that of the server stays with root', () => {
   const fingerprint = start()
-  expect(fingerprint).toBe(new X509Certificate(readFileSync(paths.door)).fingerprint256)
+  expect(fingerprint).toBe(new X509Certificate(readFileSync(paths.httpsCertificate)).fingerprint256)
   expect(holdsIdentity()).toBe(false)
   expect(modes()).toEqual([0o600, 0o640])
   expect(start()).toBe(fingerprint)
@@ -32,7 +32,7 @@ test('netqd and the console get a key of their own, once, and that of the server
 })
 
 test.each([
-  ['is damaged', () => writeFileSync(paths.door, 'garbage')],
+  ['is damaged', () => writeFileSync(paths.httpsCertificate, 'garbage')],
   [
     'is of another identity',
     () => [paths.identityKey, paths.identityCertificate].map((path) => rmSync(path)),
@@ -42,13 +42,13 @@ test.each([
   spoil()
   expect(start()).not.toBe(before)
   const signer = new X509Certificate(loadIdentity(paths).certificate)
-  expect(new X509Certificate(readFileSync(paths.door)).verify(signer.publicKey)).toBe(true)
+  expect(new X509Certificate(readFileSync(paths.httpsCertificate)).verify(signer.publicKey)).toBe(true)
 })
 
 test('a key that an operator has put back for all to read is not given to the services', () => {
   start()
   ensureStoreCertificate(paths, identity)
-  rmSync(paths.door)
+  rmSync(paths.httpsCertificate)
   chmodSync(paths.identityKey, 0o644)
   start()
   expect(holdsIdentity()).toBe(false)
@@ -56,7 +56,7 @@ test('a key that an operator has put back for all to read is not given to the se
 })
 
 test('where it cannot be written that is said, and cts-auth goes on', () => {
-  writeFileSync(dirname(paths.door), '')
+  writeFileSync(dirname(paths.httpsCertificate), '')
   expect(start()).toBeUndefined()
   expect(told).toEqual([expect.stringMatching(/^netqd and the console have no certificate until /)])
 })
@@ -65,8 +65,10 @@ test('a server of f0105f5 shows what its nodes know, and says so, until the oper
   chmodSync(paths.identityKey, 0o640)
   expect([start(), start()]).toEqual([identity.fingerprint, identity.fingerprint])
   expect(modes()).toEqual([0o600, 0o640])
-  expect(told).toEqual(Array(2).fill(expect.stringContaining(`remove ${paths.door} and restart cts-auth`)))
-  rmSync(paths.door)
+  expect(told).toEqual(
+    Array(2).fill(expect.stringContaining(`remove ${paths.httpsCertificate} and restart cts-auth`)),
+  )
+  rmSync(paths.httpsCertificate)
   expect(start()).not.toBe(identity.fingerprint)
   expect(holdsIdentity()).toBe(false)
   expect(told).toHaveLength(2)

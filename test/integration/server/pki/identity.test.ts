@@ -3,14 +3,14 @@ import { copyFileSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
 
 let root: string
 let paths: Paths
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'id-'))
-  paths = pathsUnder(join(root, 'one'))
+  paths = resolvePaths(join(root, 'one'))
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
@@ -29,7 +29,7 @@ const damages: [string, () => void][] = [
   [
     'the key is that of another server',
     () => {
-      const other = pathsUnder(join(root, 'other'))
+      const other = resolvePaths(join(root, 'other'))
       loadIdentity(other)
       copyFileSync(other.identityKey, paths.identityKey)
     },

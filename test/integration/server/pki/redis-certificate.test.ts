@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
 import { ensureStoreCertificate } from '../../../../src/server/pki/redis-certificate.ts'
 
@@ -16,7 +16,7 @@ afterEach(() => {
 })
 
 test('the certificate of Redis is made once, and again before it ends or if it is of another time', () => {
-  const paths = pathsUnder(folder)
+  const paths = resolvePaths(folder)
   const identity = loadIdentity(paths)
   const madeOn = (date?: number) => {
     if (date !== undefined) vi.useFakeTimers({ toFake: ['Date'], now: date })

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type Log, makeLog } from '../../../../src/platform/log.ts'
+import { createLog, type Log } from '../../../../src/platform/log.ts'
 import { CrowdWatch } from '../../../../src/server/ratelimit/connection-limiter.ts'
 import { type Client, excessOf, strangersIn } from '../../../../src/server/redis/client-list.ts'
 import { connectRedis as openRedis } from '../../../../src/store/client/connection.ts'
@@ -80,7 +80,7 @@ describe('on a Redis', () => {
       redis: async () => store.admin,
       sentinel: () => Promise.reject(new Error('there is none')),
     }
-    log = makeLog('crowd', 'info', (line) => logged.push(line))
+    log = createLog('crowd', 'info', (line) => logged.push(line))
     watch = new CrowdWatch(local as never, log)
   })
   afterEach(async () => {

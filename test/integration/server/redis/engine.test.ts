@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { endChild } from '../../../../lab/util/child.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import * as room from '../../../../src/server/backup/disk-space.ts'
 import { writeVerifiedCopy } from '../../../../src/server/backup/verified-copy.ts'
 import { isDamaged } from '../../../../src/server/redis/aof-check.ts'
@@ -29,7 +29,7 @@ const prefix = `nq:${'ab'.repeat(12)}:`
 const keys = buildStoreKeys(prefix)
 
 async function startEngine(...args) {
-  const paths = pathsUnder(mkdtempSync(join(tmpdir(), 'e-')))
+  const paths = resolvePaths(mkdtempSync(join(tmpdir(), 'e-')))
   const [host] = freshAddresses()
   mkdirSync(paths.redisData, { recursive: true })
   const config = join(paths.root, 'conf')
@@ -112,7 +112,7 @@ describe.each([
       method,
       uncompressedBytes: readFileSync(base).length + readFileSync(increment).length,
     })
-    expect(readdirSync(paths.scratch)).toEqual([])
+    expect(readdirSync(paths.backupTempDir)).toEqual([])
   })
 
   test.each(['base', 'increment'])('is refused and deleted if the %s is corrupt', async (file) => {

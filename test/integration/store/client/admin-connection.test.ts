@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { newAdminPassword, readAdminPassword } from '../../../../src/config/secrets.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { generateAdminPassword, readAdminPassword } from '../../../../src/config/secrets.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { formerRights } from '../../../../src/server/redis/acl.ts'
 import { connectAsAdmin } from '../../../../src/store/client/admin-connection.ts'
 import { LEGACY_ADMIN_USER } from '../../../../src/store/client/constants.ts'
@@ -11,7 +11,7 @@ import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
 const root = mkdtempSync(join(tmpdir(), 'ad-'))
-const paths = pathsUnder(root)
+const paths = resolvePaths(root)
 
 beforeAll(async () => {
   store = await startStore()
@@ -43,9 +43,9 @@ test('any other over its unix socket, and nowhere else, also where its configura
 
 test('the password is made by chance, kept, and none once its file is damaged', () => {
   expect(readAdminPassword(paths)).toBeUndefined()
-  const first = newAdminPassword(paths)
+  const first = generateAdminPassword(paths)
   expect(readAdminPassword(paths)).toBe(first)
-  expect(newAdminPassword(paths)).not.toBe(first)
-  writeFileSync(paths.admin, '{')
+  expect(generateAdminPassword(paths)).not.toBe(first)
+  writeFileSync(paths.adminPassword, '{')
   expect(readAdminPassword(paths)).toBeUndefined()
 })

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
-import { secretsFrom, serviceSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { deriveSecrets, requireServiceSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { READER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import {
@@ -20,11 +20,11 @@ import { until } from '../../../support/until.ts'
 let store: Awaited<ReturnType<typeof startStore>>
 let root: string
 let own: LocalRedisConnection
-const paths = () => pathsUnder(root)
+const paths = () => resolvePaths(root)
 const reader = (limits = PATIENT) =>
   createReaderConnection({
     paths: paths(),
-    secrets: () => serviceSecrets(paths()),
+    secrets: () => requireServiceSecrets(paths()),
     ...limits,
   })
 
@@ -101,20 +101,20 @@ test('the secrets change, as when this server joins a cluster: the next who asks
   await expect(own.get()).rejects.toThrow('refused the log-in (another cluster, or changed secrets)')
   await noneIsLeft()
   expect(before.redis.status).toBe('end')
-  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${secretsFrom(key).reader}`)
+  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${deriveSecrets(key).reader}`)
   const after = await own.get()
   expect(await after.redis.ping()).toBe('PONG')
-  expect(after.keys.log).toBe(buildStoreKeys(secretsFrom(key).prefix).log)
+  expect(after.keys.log).toBe(buildStoreKeys(deriveSecrets(key).prefix).log)
   expect(await connections()).toBe(1)
 })
 
 test('the secrets change while it is being opened: who asks then does not get the one of before', async () => {
-  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${secretsFrom('cd'.repeat(32)).reader}`)
+  await store.admin.call('ACL', 'SETUSER', READER_USER, `>${deriveSecrets('cd'.repeat(32)).reader}`)
   const before = expect(own.get()).rejects.toThrow('was closed')
   writeSecrets(paths(), 'cd'.repeat(32))
   const after = own.get()
   await before
-  expect((await after).keys.log).toBe(buildStoreKeys(secretsFrom('cd'.repeat(32)).prefix).log)
+  expect((await after).keys.log).toBe(buildStoreKeys(deriveSecrets('cd'.repeat(32)).prefix).log)
   await until('one is left', async () => (await connections()) === 1)
 })
 

@@ -7,9 +7,12 @@ import { text } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
 import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
-import { childServices, type Services } from '../../../../src/platform/daemon/supervisor.ts'
-import { ask } from '../../../../src/platform/net/rpc-client.ts'
-import { type Paths, pathsUnder } from '../../../../src/platform/paths.ts'
+import {
+  createChildProcessSupervisor,
+  type ServiceSupervisor,
+} from '../../../../src/platform/daemon/supervisor.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
+import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { until } from '../../../support/until.ts'
 
@@ -18,7 +21,7 @@ const program = join(import.meta.dirname, '../../../../dist/netq.cjs')
 let folder: string
 let servers: LabServer[]
 let node: Paths
-let nodeServices: Services
+let nodeServices: ServiceSupervisor
 const addresses = freshAddresses()
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'no-'))
@@ -26,8 +29,8 @@ beforeEach(async () => {
   servers = addresses
     .slice(1)
     .map((address, i) => new LabServer(`ts0${i + 2}`, address, join(folder, `ts0${i + 2}`)))
-  node = pathsUnder(join(folder, 'node'))
-  nodeServices = childServices(node)
+  node = resolvePaths(join(folder, 'node'))
+  nodeServices = createChildProcessSupervisor(node)
   await Promise.all(servers.map((server) => server.start()))
 })
 afterEach(async () => {
@@ -69,7 +72,11 @@ it('netq on a node shows what the configured servers know, and changes nothing t
   for (const { name, paths } of servers)
     await until(`${name} is in order`, async () => {
       const request = { question: 'interfaces', args: { json: true } }
-      const { notes } = await ask<{ notes: { code: string }[] }>(paths.netqdSocket, '/v1/show', request)
+      const { notes } = await callDaemon<{ notes: { code: string }[] }>(
+        paths.netqdSocket,
+        '/v1/show',
+        request,
+      )
       return notes.map(({ code }) => code).join() === 'no-agents'
     })
 
@@ -135,10 +142,10 @@ it('over the network a server takes questions only, with the certificate that it
   const fingerprint = () => fingerprintOf(server.address)
   const before = await fingerprint()
   const other = servers[1]!.paths
-  await until('there is another identity', () => existsSync(other.door))
+  await until('there is another identity', () => existsSync(other.httpsCertificate))
   // Two servers that start together write their files in one tick of the kernel's clock, now and then.
-  execFileSync('touch', ['--reference', server.paths.door, other.door])
-  renameSync(other.door, server.paths.door)
+  execFileSync('touch', ['--reference', server.paths.httpsCertificate, other.httpsCertificate])
+  renameSync(other.httpsCertificate, server.paths.httpsCertificate)
   await until('the other certificate is shown', async () => (await fingerprint()) !== before)
 })
 

@@ -2,12 +2,12 @@ import { appendFileSync, chmodSync, readFileSync, renameSync, rmSync, writeFileS
 import { createServer, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { Readability } from '../../../../src/agent/collect/collection-health.ts'
+import { CollectionHealth } from '../../../../src/agent/collect/collection-health.ts'
 import { Collector } from '../../../../src/agent/collect/collector.ts'
-import { Group } from '../../../../src/agent/collect/poll-group.ts'
-import { Reporter } from '../../../../src/agent/collect/throttled-log.ts'
-import { run } from '../../../../src/agent/sources/exec.ts'
-import { readIfThere } from '../../../../src/platform/files.ts'
+import { PollGroup } from '../../../../src/agent/collect/poll-group.ts'
+import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
+import { execCommand } from '../../../../src/agent/sources/exec.ts'
+import { readFileIfExists } from '../../../../src/platform/files.ts'
 import { socketSource } from '../../../../src/tables/core/script.ts'
 import type { Row, Table } from '../../../../src/tables/core/table.ts'
 import { freshFolder, noParts, recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
@@ -33,7 +33,7 @@ class Programs {
   }
 
   runs(name: string): number {
-    return (readIfThere(`${this.path(name)}.runs`) ?? '').split('\n').length - 1
+    return (readFileIfExists(`${this.path(name)}.runs`) ?? '').split('\n').length - 1
   }
 }
 
@@ -196,7 +196,7 @@ it('a program that hangs is killed with all it started, and holds up no other', 
 })
 
 it('31: what prints more than any table is killed before it takes the memory, and that is why nothing is read', async () => {
-  const outcome = await run(['sh', '-c', 'cat /dev/zero'], 200_000, new AbortController().signal)
+  const outcome = await execCommand(['sh', '-c', 'cat /dev/zero'], 200_000, new AbortController().signal)
   expect(outcome).toEqual({
     kind: 'failed',
     sentence: expect.stringMatching(/cat \/dev\/zero.* printed more than 128 MB and was killed$/),
@@ -208,7 +208,7 @@ it('stop ends running programs at once and gives nothing any more', async () => 
   const hanging = programs.write('hang', `sleep 300 & echo $! > ${programs.path('pid')}; wait`)
   const { collector, readings } = collect([sampleTable('slow', [hanging])])
   collector.start()
-  await expect.poll(() => readIfThere(programs.path('pid')), quickly).toMatch(/\d\n/)
+  await expect.poll(() => readFileIfExists(programs.path('pid')), quickly).toMatch(/\d\n/)
   const began = performance.now()
   await collector.stop()
   // By itself it would take 300 s, and be given up after 60 s.
@@ -225,7 +225,7 @@ it('a trigger that does not exist is refused before anything runs', () => {
 })
 
 function isRunning(pid: number): boolean {
-  return !['Z', undefined].includes(readIfThere(`/proc/${pid}/stat`)?.split(') ')[1]?.[0])
+  return !['Z', undefined].includes(readFileIfExists(`/proc/${pid}/stat`)?.split(') ')[1]?.[0])
 }
 
 it('a program whose news can wait is run at one in so many periodic readings, and its table keeps what it told', async () => {
@@ -243,7 +243,7 @@ it('a program whose news can wait is run at one in so many periodic readings, an
   const told: Row[][] = []
   const group = groupOf(table, (rows) => told.push(rows))
   for (let reading = 1; reading <= 9; reading++) {
-    group.readInTurn()
+    group.pollPeriodic()
     await expect.poll(() => told.length, quickly).toBe(reading)
   }
   expect([programs.runs('often'), programs.runs('seldom')]).toEqual([9, 3])
@@ -270,7 +270,7 @@ it('what the kernel tells of is read more rarely while it is heard, and as often
   const read = async (times: number) => {
     for (let reading = 1; reading <= times; reading++) {
       const before = told
-      group.readInTurn()
+      group.pollPeriodic()
       await expect.poll(() => told, quickly).toBe(before + 1)
     }
     return [programs.runs('polled'), programs.runs('announced')]
@@ -346,19 +346,19 @@ it('what waited while news were lost is not said after the list that is newer', 
   const told: string[] = []
   const note = (rows: readonly Row[]) => void told.push(...rows.map(({ name }) => String(name)))
   const group = groupOf(table, () => {}, {
-    reading: () => ({ add: note, end: () => void told.push('end') }),
-    change: (_, __, after) => note(after),
+    beginSnapshot: () => ({ add: note, end: () => void told.push('end') }),
+    update: (_, __, after) => note(after),
   })
-  group.readAll()
+  group.pollAll()
   await expect.poll(() => told, quickly).toEqual(['a', 'end'])
   group.trigger(new Set(['link']))
   // It has gone again, and that is what was lost.
-  group.follow([about('gone')])
-  group.readAll()
+  group.enqueueEvents([about('gone')])
+  group.pollAll()
   await expect.poll(() => told, quickly).toEqual(['a', 'end', 'a', 'end'])
   await expect
     .poll(() => {
-      group.follow([about('b')])
+      group.enqueueEvents([about('b')])
       return told
     }, quickly)
     .toContain('b')
@@ -370,16 +370,16 @@ function groupOf(
   emit: (rows: Row[]) => void,
   parts = noParts,
   kernel = { listening: false, fetch: () => {} },
-): Group {
-  const group = new Group([table], {
-    succession: { turnOf: async () => {} },
+): PollGroup {
+  const group = new PollGroup([table], {
+    ordering: { waitForDependency: async () => {} },
     timeoutMs: 60_000,
-    reporter: new Reporter(recordingLog()),
-    readability: new Readability([table], () => {}),
+    log: new ThrottledLog(recordingLog()),
+    health: new CollectionHealth([table], () => {}),
     emit: (_, rows) => emit(rows),
-    parts,
-    most: 1000,
-    kernel,
+    sink: parts,
+    maxRows: 1000,
+    netlink: kernel,
   })
   onTestFinished(() => group.stop())
   return group
@@ -436,7 +436,7 @@ it('what a program says that stays is read at once, also after it was started ag
   const source = { ...table.sources[0]!, watch, oneIn: 1e9 }
   const { collector, last } = collect([{ ...table, sources: [source] }], 20)
   collector.start()
-  const pid = () => Number(readIfThere(pidFile))
+  const pid = () => Number(readFileIfExists(pidFile))
   await expect.poll(() => [last('all'), pid() > 0], quickly).toEqual([[{ name: 'one', size: 1 }], true])
   programs.write('all', 'echo two 2')
   appendFileSync(said, 'lldp-added\n')

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, test } from 'vitest'
 import { Agent } from '../../../../src/agent/agent.ts'
-import { isPhysical, sampleLines } from '../../../../src/agent/collect/counters.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { isPhysicalInterface, toCounterSampleLines } from '../../../../src/agent/collect/counters.ts'
+import { createLog } from '../../../../src/platform/log.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { until } from '../../../support/until.ts'
 
 const procNetDev = `Inter-|   Receive                                                |  Transmit
@@ -16,7 +16,7 @@ const procNetDev = `Inter-|   Receive                                           
 `
 
 test('a line of /proc/net/dev becomes a line of a batch, digit for digit, without what is 0', () => {
-  expect(sampleLines(procNetDev, (name) => name !== 'lo')).toEqual([
+  expect(toCounterSampleLines(procNetDev, (name) => name !== 'lo')).toEqual([
     'A\tinterface-stats\tswp1\t{"rx_bytes":18014398509481985,"rx_packets":2,"rx_errs":3,"rx_drop":4,"rx_frame":6,' +
       '"rx_multicast":8,"tx_bytes":9,"tx_packets":10,"tx_errs":11,"tx_drop":12,"tx_colls":14,"tx_carrier":15}',
     'A\tinterface-stats\tswp2\t{}',
@@ -25,7 +25,7 @@ test('a line of /proc/net/dev becomes a line of a batch, digit for digit, withou
 
 describe('an interface is physical', () => {
   const withDevice = ['enp3s0f0np0', 'ens4', 'wlan0', 'eth1']
-  const physical = (name: string) => isPhysical(name, (one) => withDevice.includes(one))
+  const physical = (name: string) => isPhysicalInterface(name, (one) => withDevice.includes(one))
 
   it.each([...withDevice, 'swp1', 'swp32s3', 'eth0'])('%s', (name) => expect(physical(name)).toBe(true))
 
@@ -39,23 +39,23 @@ test('samples are left out while the spool is half full, and changes are not', a
   const root = mkdtempSync(join(tmpdir(), 'as-'))
   const spooled: string[] = []
   const said: string[] = []
-  const log = { ...makeLog('test', 'error'), warning: (sentence: string) => void said.push(sentence) }
+  const log = { ...createLog('test', 'error'), warning: (sentence: string) => void said.push(sentence) }
   let push: (mtu: number) => void = () => {}
   const table = { name: 'link', sources: [], fields: ['interface', 'mtu'], keys: ['interface'], shows: [] }
   const agent = new Agent({
-    paths: pathsUnder(root),
+    paths: resolvePaths(root),
     host: 'leaf01',
     servers: ['127.0.0.1'],
     port: 1,
     heartbeatMs: 1000,
     spoolCapBytes: 8000,
     log,
-    readings: (onRows) => {
+    createSource: (onRows) => {
       push = (mtu) => onRows({ ...table, parse: () => [] }, [{ interface: 'swp1', mtu }])
       return { start() {}, readAll() {}, async stop() {} }
     },
     sample: { lines: () => ['A\tinterface-stats\tswp1\t{"rx_bytes":1}'], everyMs: 1 },
-    watch: { spooled: ({ payload }) => spooled.push(payload) },
+    observer: { spooled: ({ payload }) => spooled.push(payload) },
   })
   agent.start()
   try {

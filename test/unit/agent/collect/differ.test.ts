@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { Differ } from '../../../../src/agent/collect/differ.ts'
+import { RowDiffer } from '../../../../src/agent/collect/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { sampleTable } from '../../../support/agent/helpers.ts'
 
@@ -8,14 +8,14 @@ const table = sampleTable('port', ['true'])
 const row = (name: string, size: number): Row => ({ size, name })
 
 it('a full reading begins, says every row in declared field order, and ends', () => {
-  expect(new Differ().full(table, [row('swp1', 1), row('swp2', 2)])).toEqual([
+  expect(new RowDiffer().full(table, [row('swp1', 1), row('swp2', 2)])).toEqual([
     'B\tport\nS\tport\tswp1\t{"name":"swp1","size":1}\nS\tport\tswp2\t{"name":"swp2","size":2}\nE\tport',
   ])
-  expect(new Differ().full(table, [])).toEqual(['B\tport\nE\tport'])
+  expect(new RowDiffer().full(table, [])).toEqual(['B\tport\nE\tport'])
 })
 
 it('changes are what is new, different or gone, and nothing if there is none', () => {
-  const differ = new Differ()
+  const differ = new RowDiffer()
   differ.full(table, [row('a', 1), row('b', 2), row('c', 3)])
   expect(differ.changes(table, [row('c', 3), row('a', 1), row('b', 2)])).toEqual([])
   expect(differ.changes(table, [row('a', 1), row('b', 9), row('d', 4)])).toEqual([
@@ -25,24 +25,24 @@ it('changes are what is new, different or gone, and nothing if there is none', (
 })
 
 it('the first reading of a table is a full one', () => {
-  expect(new Differ().changes(table, [row('a', 1)])).toEqual(new Differ().full(table, [row('a', 1)]))
+  expect(new RowDiffer().changes(table, [row('a', 1)])).toEqual(new RowDiffer().full(table, [row('a', 1)]))
 })
 
 it('the last of two rows with one key counts, in every order of reading again', () => {
-  const differ = new Differ()
+  const differ = new RowDiffer()
   expect(differ.full(table, [row('a', 1), row('a', 2)])[0]).toContain('\t{"name":"a","size":2}\nE')
   expect(differ.changes(table, [row('a', 2)])).toEqual([])
 })
 
 it('a large reading is split within 500 lines and 256 KB, and only the last part ends it', () => {
   const many = Array.from({ length: 1200 }, (_, i) => row(`p${i}`, i))
-  const parts = new Differ().full(table, many)
+  const parts = new RowDiffer().full(table, many)
   expect(parts.map((part) => part.split('\n').length)).toEqual([500, 500, 202])
   expect(parts[0]).toMatch(/^B\tport\n/)
   expect(parts.map((part) => part.endsWith('E\tport'))).toEqual([false, false, true])
   const wide = { ...table, keys: ['size'] }
   const heavy = Array.from({ length: 20 }, (_, i) => row('ä'.repeat(30_000), i))
-  for (const part of new Differ().full(wide, heavy))
+  for (const part of new RowDiffer().full(wide, heavy))
     expect(Buffer.byteLength(part)).toBeLessThanOrEqual(256 * 1024)
 })
 
@@ -52,7 +52,7 @@ it.each([
   [{ name: 'a', size: 1, speed: 2 }, 'has the undeclared field speed'],
   [{ name: '', size: 1 }, 'has a key of 0 characters'],
 ])('the row %j is refused, and what was known stays', (bad, sentence) => {
-  const differ = new Differ()
+  const differ = new RowDiffer()
   differ.full(table, [row('a', 1)])
   expect(() => differ.changes(table, [row('z', 1), bad as unknown as Row])).toThrow(sentence)
   expect(differ.changes(table, [row('a', 1)])).toEqual([])
@@ -64,7 +64,7 @@ it('whatever the names, a line has its fields and replaying the lines gives the 
   )
   fc.assert(
     fc.property(fc.array(rows, { maxLength: 6 }), (readings) => {
-      const differ = new Differ()
+      const differ = new RowDiffer()
       const state = new Map<string, string>()
       for (const reading of readings) {
         for (const line of differ.changes(table, reading).flatMap((part) => part.split('\n'))) {

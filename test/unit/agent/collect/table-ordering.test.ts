@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { Succession } from '../../../../src/agent/collect/table-ordering.ts'
+import { TableOrdering } from '../../../../src/agent/collect/table-ordering.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
 import { route } from '../../../../src/tables/l3/route.ts'
 import { sampleTable } from '../../../support/agent/helpers.ts'
@@ -20,31 +20,31 @@ function made() {
   const fetch = () => {
     state.news ||= state.unheard
   }
-  return { state, succession: new Succession([link, bgp], () => [group], fetch) }
+  return { state, succession: new TableOrdering([link, bgp], () => [group], fetch) }
 }
 const up = [{ name: 'swp1', size: 1 }]
 const down = [{ name: 'swp1', size: 0 }]
 
 it('a session that was read before the news of its link is left out, and read again after them', () => {
   const { state, succession } = made()
-  succession.told(link, up)
-  expect(succession.isEarly(bgp)).toBe(false)
+  succession.recordEmitted(link, up)
+  expect(succession.shouldDefer(bgp)).toBe(false)
   // The kernel has said it, and nobody has listened yet.
   state.unheard = true
-  expect(succession.isEarly(bgp)).toBe(true)
-  expect(succession.isEarly(link)).toBe(false)
+  expect(succession.shouldDefer(bgp)).toBe(true)
+  expect(succession.shouldDefer(link)).toBe(false)
   state.unheard = false
   state.news = false
   // What the link was told for was something else, and the session has waited all the same.
-  succession.told(link, up)
+  succession.recordEmitted(link, up)
   expect(state.read).toEqual(['link'])
-  expect(succession.isEarly(bgp)).toBe(false)
+  expect(succession.shouldDefer(bgp)).toBe(false)
 })
 
 it('sessions are read when links have changed, and not when they are as they were', () => {
   const { state, succession } = made()
-  for (const rows of [up, up, down, down]) succession.told(link, rows)
-  succession.told(bgp, up)
+  for (const rows of [up, up, down, down]) succession.recordEmitted(link, rows)
+  succession.recordEmitted(bgp, up)
   expect(state.read).toEqual(['link'])
 })
 
@@ -56,10 +56,10 @@ it.each([
   const now = vi.spyOn(performance, 'now').mockImplementation(() => 100 * looks)
   onTestFinished(() => now.mockRestore())
   const group = { hasNewsOf: () => looks > 0 && looks < toldAt, changed: () => {} }
-  await new Succession(
+  await new TableOrdering(
     [link, route],
     () => [group],
     () => void looks++,
-  ).turnOf(route)
+  ).waitForDependency(route)
   expect(looks).toBe(waited)
 })

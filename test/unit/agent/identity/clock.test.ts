@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { afterEach, expect, it, vi } from 'vitest'
-import { Reporter } from '../../../../src/agent/collect/throttled-log.ts'
-import { BatchTimes, ClockState, StartTime, sinceBoot } from '../../../../src/agent/identity/clock.ts'
+import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
+import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
 import { ntp } from '../../../../src/tables/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 import { inCase } from '../../../support/tables/fixtures.ts'
@@ -10,19 +10,19 @@ afterEach(() => void vi.useRealTimers())
 
 it('58: the agent says of its clock what `show ntp` says, whichever daemon keeps it, until that is old', () => {
   vi.useFakeTimers()
-  const clock = new ClockState()
-  expect(clock.synchronised).toBeUndefined()
+  const clock = new NtpSyncState()
+  expect(clock.isSynchronized).toBeUndefined()
   const followed = 'chrony\n0A090102,192.0.2.1,3,0,0,0,0,0,0,0,0,0,64.0,Normal\n'
-  clock.note(ntp, ntp.parse([followed]))
-  expect(clock.synchronised).toBe(true)
-  clock.note(sampleTable('port', []), [])
-  expect(clock.synchronised).toBe(true)
-  clock.note(ntp, ntp.parse(['chrony\n']))
-  expect(clock.synchronised).toBe(false)
+  clock.update(ntp, ntp.parse([followed]))
+  expect(clock.isSynchronized).toBe(true)
+  clock.update(sampleTable('port', []), [])
+  expect(clock.isSynchronized).toBe(true)
+  clock.update(ntp, ntp.parse(['chrony\n']))
+  expect(clock.isSynchronized).toBe(false)
   vi.advanceTimersByTime(121_000)
-  expect(clock.synchronised).toBeUndefined()
-  clock.note(ntp, ntp.parse(['none\n']))
-  expect(clock.synchronised).toBeUndefined()
+  expect(clock.isSynchronized).toBeUndefined()
+  clock.update(ntp, ntp.parse(['none\n']))
+  expect(clock.isSynchronized).toBeUndefined()
 })
 
 it('79: an agent that was started before the clock was set has been running since a moment ago, not since then', () => {
@@ -44,7 +44,7 @@ it('79: an agent that was started before the clock was set has been running sinc
 it('79: what is said again after an hour is said after an hour, however far the clock was set back', () => {
   vi.useFakeTimers({ now: Date.UTC(2038, 0, 1) })
   const log = recordingLog()
-  const reporter = new Reporter(log)
+  const reporter = new ThrottledLog(log)
   reporter.warn('bgpd hangs')
   vi.setSystemTime(Date.UTC(2026, 10, 30))
   vi.advanceTimersByTime(30 * 60_000)
@@ -60,7 +60,7 @@ it('79: batches that wait while the clock is set are dated by the clock of now, 
   vi.useFakeTimers({ now: clockAtStart })
   const began = performance.now()
   const told: number[] = []
-  const times = new BatchTimes(
+  const times = new BatchClock(
     (by) => void told.push(by),
     () => performance.now() - began,
   )
@@ -75,15 +75,15 @@ it('79: batches that wait while the clock is set are dated by the clock of now, 
   make()
   expect(told).toEqual([set - clockAtStart - 40_000])
   vi.advanceTimersByTime(20_000)
-  expect(seconds(times.byClockOfNow(made, { first: 1, last: 3 }))).toEqual([-60, -20, -20])
+  expect(seconds(times.correctTimes(made, { first: 1, last: 3 }))).toEqual([-60, -20, -20])
   const again = made.map(({ seq, time }) => ({ seq: seq + 100, time }))
-  expect(seconds(times.byClockOfNow(again, { first: 101, last: 103 }))).toEqual([-60, -20, -20])
+  expect(seconds(times.correctTimes(again, { first: 101, last: 103 }))).toEqual([-60, -20, -20])
   vi.setSystemTime(set - 3_600_000)
-  times.look()
+  times.detectStep()
   make()
-  expect(seconds(times.byClockOfNow(made, { first: 1, last: 4 }))).toEqual([-60, -20, -20, 0])
+  expect(seconds(times.correctTimes(made, { first: 1, last: 4 }))).toEqual([-60, -20, -20, 0])
   // What has left the spool is not thought of any more.
-  expect(times.byClockOfNow(made.slice(3), { first: 4, last: 4 })).toEqual(made.slice(3))
+  expect(times.correctTimes(made.slice(3), { first: 4, last: 4 })).toEqual(made.slice(3))
   expect(told).toHaveLength(2)
 })
 
@@ -94,7 +94,7 @@ it('the time since boot is that of the machine, whatever becomes of the time of 
     vi.setSystemTime(Date.UTC(year, 10, 30))
     // /proc/uptime has hundredths of a second.
     const before = machine() - 20
-    const said = sinceBoot()
+    const said = readUptimeMs()
     expect(said).toBeGreaterThanOrEqual(before)
     // Two clocks that part by less than 100 ms are taken for one.
     expect(said).toBeLessThanOrEqual(machine() + 120)

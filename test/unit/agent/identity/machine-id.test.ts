@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { Named } from '../../../../src/agent/hostname-watcher.ts'
-import { identityOf, machineOf } from '../../../../src/agent/identity/machine-id.ts'
+import { HostnameWatcher } from '../../../../src/agent/hostname-watcher.ts'
+import { deriveAgentId, readMachineId } from '../../../../src/agent/identity/machine-id.ts'
 import { freshFolder, recordingLog } from '../../../support/agent/helpers.ts'
 
 const image = { 'etc/machine-id': '0123456789abcdef0123456789abcdef' }
@@ -22,7 +22,7 @@ function card(name: string, ifindex: number, address: string, kind = 0) {
 }
 
 const uuid = (text: string) => ({ 'sys/class/dmi/id/product_uuid': text })
-const idOf = (root: string, netqRoot = '/') => identityOf(netqRoot, machineOf(root), root)
+const idOf = (root: string, netqRoot = '/') => deriveAgentId(netqRoot, readMachineId(root), root)
 
 it.each([
   ['the serial number', uuid('a'), uuid('b')],
@@ -42,27 +42,27 @@ it.each([
 it('76: a machine is the same with another card, a virtual one, or a bridge with the lowest of all addresses', () => {
   const own = { ...uuid('a'), ...card('eth0', 2, '02:00:00:00:00:09') }
   const more = { ...card('swp1', 7, '02:00:00:00:00:01'), ...card('br0', 1, '02:00:00:00:00:00', 3) }
-  expect(machineOf(machine({ ...own, ...more }))).toBe(machineOf(machine(own)))
-  expect(machineOf(machine(card('lo', 1, '00:00:00:00:00:00')))).toBe('')
+  expect(readMachineId(machine({ ...own, ...more }))).toBe(readMachineId(machine(own)))
+  expect(readMachineId(machine(card('lo', 1, '00:00:00:00:00:00')))).toBe('')
 })
 
 it('a machine with a bond has an identity: the driver keeps a file among the interfaces', () => {
   const own = { ...uuid('a'), ...card('eth0', 2, '02:00:00:00:00:09') }
   const bond = { 'sys/class/net/bonding_masters': 'bond0' }
-  expect(machineOf(machine({ ...own, ...bond }))).toBe(machineOf(machine(own)))
+  expect(readMachineId(machine({ ...own, ...bond }))).toBe(readMachineId(machine(own)))
 })
 
 function named(names: string[]) {
   const told: string[] = []
   const log = recordingLog()
-  const agent = new Named({
-    nameOf: () => (names.length > 1 ? names.shift()! : names[0]!),
-    make: (name) => ({
+  const agent = new HostnameWatcher({
+    readHostname: () => (names.length > 1 ? names.shift()! : names[0]!),
+    createAgent: (name) => ({
       start: () => void told.push(`start ${name}`),
       stop: async () => void told.push(`stop ${name}`),
     }),
     log,
-    everyMs: 5,
+    intervalMs: 5,
   })
   onTestFinished(() => agent.stop())
   agent.start()

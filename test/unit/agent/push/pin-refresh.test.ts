@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { lookForVouchers } from '../../../../src/agent/push/pin-refresh.ts'
+import { refreshCertificatePins } from '../../../../src/agent/push/pin-refresh.ts'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
 import type { Dialer } from '../../../../src/store/ingest/dial.ts'
 
@@ -31,7 +31,7 @@ function dialOf(said: Readonly<Record<string, readonly [mark: number, certificat
   }
 }
 const look = (dial: Dialer) =>
-  lookForVouchers([A, B, C], { certificates, dial, port: 6379, requireOwn: () => {} })
+  refreshCertificatePins([A, B, C], { certificates, dial, port: 6379, requireOwnCluster: () => {} })
 
 test('a server that was installed afresh is known once one says so; the newest copy is believed, and no other', async () => {
   certificates.verify(C, OLD)

@@ -4,7 +4,7 @@ import { createServer, type RequestListener } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { runOrAsk } from '../../../../src/agent/sources/unix-http.ts'
+import { readCommandOrSocket } from '../../../../src/agent/sources/unix-http.ts'
 import { socketSource } from '../../../../src/tables/core/script.ts'
 
 /** A server of this test in the place of Docker's, whose real answers are in test/fixtures/shown. */
@@ -24,7 +24,7 @@ async function daemon(answers?: RequestListener) {
 }
 
 const asked = (of: Awaited<ReturnType<typeof daemon>>, timeoutMs = 60_000) =>
-  runOrAsk(socketSource(of).argv, timeoutMs, new AbortController().signal)
+  readCommandOrSocket(socketSource(of).argv, timeoutMs, new AbortController().signal)
 
 it('gives what the daemon answers, also what it refuses', async () => {
   const docker = await daemon(({ url }, reply) => void reply.writeHead(503).end(`{"message":"no ${url}"}`))

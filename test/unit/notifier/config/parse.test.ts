@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { ConfigMistakes } from '../../../../src/config/yml-file.ts'
+import { ConfigError } from '../../../../src/config/yml-file.ts'
 import { shownOf } from '../../../../src/notifier/channels/index.ts'
 import { readNotifierSections, withNotifierSections } from '../../../../src/notifier/config/parse.ts'
 
@@ -12,8 +12,8 @@ async function mistakes(...text: string[]): Promise<readonly string[]> {
     () => undefined,
     (thrown: unknown) => thrown,
   )
-  expect(error).toBeInstanceOf(ConfigMistakes)
-  return (error as ConfigMistakes).mistakes
+  expect(error).toBeInstanceOf(ConfigError)
+  return (error as ConfigError).lines
 }
 
 const everything = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
@@ -277,6 +277,6 @@ describe('writing the sections', () => {
   )
 
   it('refuses a text that is no YAML', async () => {
-    await expect(withNotifierSections('a: [', {})).rejects.toBeInstanceOf(ConfigMistakes)
+    await expect(withNotifierSections('a: [', {})).rejects.toBeInstanceOf(ConfigError)
   })
 })

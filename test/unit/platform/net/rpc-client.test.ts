@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { clusterViewSchema } from '../../../../src/model/cluster/view.ts'
-import { ask } from '../../../../src/platform/net/rpc-client.ts'
+import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { othersBy } from '../../../../src/stats/peer-client.ts'
 
 let folder: string
@@ -30,7 +30,7 @@ const view = {
   servers: [{ server: '10.0.0.5', role: 'master', status: 'ok' }],
   lastChange: { time: 1, to: '10.0.0.5', why: 'failover', gap: 258, exact: true, stopped: false },
 }
-const asked = () => ask(socket, '/v1/view', {}, 5000, { as: clusterViewSchema })
+const asked = () => callDaemon(socket, '/v1/view', {}, 5000, { schema: clusterViewSchema })
 
 describe('an answer of another daemon of this machine', () => {
   test('is what it must be, and what is not known of it is left out', async () => {
@@ -44,7 +44,7 @@ describe('an answer of another daemon of this machine', () => {
   test('that does not come says why in words', async () => {
     respond = (response) => response.destroy()
     await expect(asked()).rejects.toThrow(`${socket} hung up`)
-    await expect(ask(`${socket}.gone`, '/v1/view')).rejects.toThrow(`${socket}.gone is not there`)
+    await expect(callDaemon(`${socket}.gone`, '/v1/view')).rejects.toThrow(`${socket}.gone is not there`)
   })
 
   test.each([
@@ -64,9 +64,11 @@ describe('an answer of another daemon of this machine', () => {
       const more = () => response.write('x'.repeat(100_000), more)
       more()
     }
-    const limited = ask(socket, '/v1/view', {}, 60_000, { bytes: 1_000_000 })
+    const limited = callDaemon(socket, '/v1/view', {}, 60_000, { maxBytes: 1_000_000 })
     await expect(limited).rejects.toThrow(`${socket} answered more than 1.0 MB`)
-    await expect(ask(socket, '/v1/view', {}, 60_000)).rejects.toThrow(`${socket} answered more than 16.0 MB`)
+    await expect(callDaemon(socket, '/v1/view', {}, 60_000)).rejects.toThrow(
+      `${socket} answered more than 16.0 MB`,
+    )
   })
 
   test('of statistics is refused where it is none', async () => {

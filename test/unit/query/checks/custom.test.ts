@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
-import type { ConfigMistakes } from '../../../../src/config/yml-file.ts'
+import type { ConfigError } from '../../../../src/config/yml-file.ts'
 import { ChecksFolder } from '../../../../src/query/checks/custom/loader.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
@@ -74,7 +74,7 @@ it('all that is wrong in all files is said at once, with its line', async () => 
   write('a.yml', 'table: interfaces\nmust: {state: up}\nmessage: down\n')
   write('b.yml', "table: link\nwhere: {speed: 10}\nmust:\n  mtu: '> much'\n  color: red\nwhen: now\n")
   write('c.yml', 'table: link\nmessage: nothing\n')
-  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigMistakes) => error.mistakes)
+  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigError) => error.lines)
   expect((mistakes as string[]).map((one) => one.replace(`${folder}/`, '')).sort()).toEqual([
     expect.stringMatching(/^a\.yml, line 1: there is no table `interfaces`; there are: link, /),
     expect.stringMatching(/^b\.yml, line 1: `message` must say what is wrong /),
@@ -156,6 +156,6 @@ it.each([
   ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
 ])('a file with %s is refused', async (sql, why) => {
   writeQuery(sql)
-  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigMistakes) => error.mistakes)
+  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigError) => error.lines)
   expect(mistakes).toEqual([`${folder}/sql.yml, line 1: the query ${why}`])
 })

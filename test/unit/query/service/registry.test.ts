@@ -8,7 +8,7 @@ import { PROBLEM_TYPE } from '../../../../src/model/messages/problem.ts'
 import { inBothForms } from '../../../../src/model/protocol/legacy-queries.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { questionLines } from '../../../../src/model/queries/specs.ts'
-import { makeLog } from '../../../../src/platform/log.ts'
+import { createLog } from '../../../../src/platform/log.ts'
 import { questions } from '../../../../src/query/service/registry.ts'
 import { type ShowParts, showListener } from '../../../../src/query/service/rpc-handler.ts'
 import { tables } from '../../../../src/tables/index.ts'
@@ -25,7 +25,7 @@ it('every line that can be typed has its question, under a name of its own', () 
 
 /** Asks a netqd that answers so. */
 async function asks(show: ShowParts['show'], body: object, headers = {}): Promise<Response> {
-  const listener = showListener({ show, log: makeLog('netqd', 'error'), unread: new ResponseBudget() })
+  const listener = showListener({ show, log: createLog('netqd', 'error'), unread: new ResponseBudget() })
   const server = createServer(listener).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
 import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { pathsUnder } from '../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Controller } from '../../../../src/server/control/controller.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { A, asMaster, B, C, D, healthy, member, ORDER } from '../../../support/server/model/reports.ts'
@@ -28,7 +28,7 @@ const lonely = asMaster({ replicas: [], minReplicas: 0, clusterId: '', generatio
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   root = mkdtempSync(join(tmpdir(), 'loop-'))
-  state = new ClusterState(pathsUnder(root))
+  state = new ClusterState(resolvePaths(root))
   logged = []
   acted = []
   act = async () => {}

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { Differ } from '../../../../src/agent/collect/differ.ts'
+import { RowDiffer } from '../../../../src/agent/collect/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { bgp, bgpPrefixes } from '../../../../src/tables/routing/bgp.ts'
 import { bgpDetails } from '../../../../src/tables/routing/bgp-details.ts'
@@ -78,7 +78,7 @@ describe('what both ends of a session agree on', () => {
   })
 
   it('is no news while only counters and ages change, whatever is lost by rounding', () => {
-    const differ = new Differ()
+    const differ = new RowDiffer()
     differ.full(bgpDetails, at(1_795_446_000_400))
     const later = neighbors
       .replace(/"(\w+(?:Sent|Recv)|bgpTimer(?:Up|Last)\w+|\w+PrefixCounter)":\d+/g, '"$1":4711')

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { pathsUnder } from '../../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { Actor } from '../../../../../src/server/control/act/executor.ts'
 import { ClusterState } from '../../../../../src/server/peers/cluster-state.ts'
 import { A, B, C, healthy, ORDER, view } from '../../../../support/server/model/reports.ts'
@@ -20,7 +20,7 @@ beforeEach(() => {
   calls = []
   answers = { WAIT: 1 }
   voters = []
-  state = new ClusterState(pathsUnder(root))
+  state = new ClusterState(resolvePaths(root))
   state.setDesired({ order: ORDER, clusterId: 'c', generation: 1, formed: true })
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
@@ -34,7 +34,7 @@ function actor(): Actor {
     },
   }
   return new Actor({
-    paths: pathsUnder(root),
+    paths: resolvePaths(root),
     address: A,
     state,
     local: { redis: async () => redis, sentinel: async () => redis },

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { situationOf } from '../../../../../src/app/health-snapshot.ts'
 import type { Seen } from '../../../../../src/model/cluster/report.ts'
 import { statuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
-import { pathsUnder } from '../../../../../src/platform/paths.ts'
+import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
 import type { View } from '../../../../../src/server/control/decide/types.ts'
 import { serverDetail } from '../../../../../src/server/control/observe/server-detail.ts'
@@ -68,7 +68,7 @@ test('a Sentinel that has no majority for a moment is not called so, and is when
 test('the detail of a server has the last day of its certificate, and bears one that is none', () => {
   const folder = mkdtempSync(join(tmpdir(), 'sv-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const { certificate } = loadIdentity(pathsUnder(folder))
+  const { certificate } = loadIdentity(resolvePaths(folder))
   const said = (pem: string, now = Date.now()) => {
     const [line] = lines()
     const report = { ...member(A), certificate: pem }
