@@ -33,7 +33,7 @@ import { listenOnGroupSocket, listenOnPublicSocket } from '../platform/net/unix-
 import type { Paths } from '../platform/paths.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { ChecksFolder } from '../query/checks/custom/loader.ts'
-import { statusOf } from '../query/core/agent-liveness.ts'
+import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { handleStageRequest } from '../server/api/cluster/remote-staging.ts'
 import { createAdminApi } from '../server/api/routes.ts'
 import { applySettingEditLocally, registerApiTokenRoutes } from '../server/api/settings/api-tokens.ts'
@@ -170,7 +170,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     watch: feeding(watch, () => systemd.alive(reasons.words(controller.decision.why))),
   })
 
-  const store = new HealthStore({ paths, secrets: () => controller.secrets }, statusOf)
+  const store = new HealthStore({ paths, secrets: () => controller.secrets }, evaluateLiveness)
   shutdownHooks.add("the health endpoints' connections to Redis", () => store.close())
   const api = createAdminApi({
     self,

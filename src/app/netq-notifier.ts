@@ -2,8 +2,8 @@ import { Notifier } from '../notifier/notifier.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import type { LogLevel } from '../platform/log.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
-import { statusOf } from '../query/core/agent-liveness.ts'
-import { unreadableOf } from '../query/core/collection-warnings.ts'
+import { evaluateLiveness } from '../query/core/agent-liveness.ts'
+import { listUnreadableTables } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
 
 interface NotifierDaemonParts extends DaemonDeps {
@@ -17,7 +17,13 @@ export class NotifierDaemon extends Daemon<NotifierDaemonParts> {
     const { log, systemd, shutdownHooks, ...parts } = this.deps
     requireSupportedFiles(parts.paths, 'netq-notifier')
     const looked = () => systemd.alive()
-    const notifier = new Notifier({ ...parts, log, statusOf, unreadableOf, looked })
+    const notifier = new Notifier({
+      ...parts,
+      log,
+      statusOf: evaluateLiveness,
+      unreadableOf: listUnreadableTables,
+      looked,
+    })
     shutdownHooks.add('the notifier', () => notifier.stop())
     notifier.start()
     await systemd.ready()

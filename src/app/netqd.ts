@@ -13,13 +13,13 @@ import { loadPeerCredentialsReader } from '../platform/native/ffi.ts'
 import { toVrfDevice } from '../platform/native/vrf.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnPublicSocket } from '../platform/net/unix-listen.ts'
-import { Relay } from '../query/relay/relay.ts'
-import { serversNow } from '../query/relay/upstreams.ts'
-import { restListener } from '../query/rest/handler.ts'
-import { Followed } from '../query/rest/watch.ts'
-import { LocalCopy } from '../query/service/dispatcher.ts'
-import { byPath, networkDoor } from '../query/service/https-server.ts'
-import { showListener } from '../query/service/rpc-handler.ts'
+import { QueryRelay } from '../query/relay/relay.ts'
+import { readUpstreamServers } from '../query/relay/upstreams.ts'
+import { createRestListener } from '../query/rest/handler.ts'
+import { WatchManager } from '../query/rest/watch.ts'
+import { QueryDispatcher } from '../query/service/dispatcher.ts'
+import { createQueryHttpsServer, routeByPath } from '../query/service/https-server.ts'
+import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
 import { VERSION } from '../version.ts'
 
 /** How often netqd asks itself whether it answers, in milliseconds. */
@@ -32,30 +32,34 @@ const USERS_QUESTIONS = 500
  * The netqd of one machine: it answers questions, of a telemetry server's copy or, on a node, of a server.
  */
 export class Netqd extends Daemon {
-  private readonly copy: LocalCopy
-  private relay: Relay | undefined
+  private readonly copy: QueryDispatcher
+  private relay: QueryRelay | undefined
 
   constructor(parts: DaemonDeps) {
     super(parts)
-    this.copy = new LocalCopy(parts.paths, parts.address)
+    this.copy = new QueryDispatcher(parts.paths, parts.address)
   }
 
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     shutdownHooks.add('the connection to Redis', () => this.copy.close())
     const unread = new ResponseBudget()
-    const listener = showListener({ show: (request) => this.show(request), log, unread })
+    const listener = createQueryRpcListener({
+      show: (request) => this.show(request),
+      log,
+      responseBudget: unread,
+    })
     const peerOf = await loadPeerCredentialsReader()
     const own = process.getuid?.()
     // Everybody on this machine may ask what is shown: who it is, is only for taking turns. The console,
     // which runs as the same user, says for whom it asks; the others are who they are.
-    const local = restListener({
+    const local = createRestListener({
       show: (request) => this.show(request),
       token: async (name, socket) => ({ name: peerOf(socket)?.uid === own ? name : getClientId(socket) }),
       log,
-      unread,
+      responseBudget: unread,
     })
-    const server = createServer(byPath(listener, local))
+    const server = createServer(routeByPath(listener, local))
     limitConnectionsPerUser(server, peerOf, own, USERS_QUESTIONS)
     logThrottledClients(server, 'the socket', log)
     await listenOnPublicSocket(server, paths.netqdSocket)
@@ -63,15 +67,15 @@ export class Netqd extends Daemon {
       server.close()
       server.closeAllConnections()
     })
-    const rest = restListener({
+    const rest = createRestListener({
       show: (request) => this.copy.show(request),
       token: (text) => this.copy.token(text),
       log,
-      unread,
+      responseBudget: unread,
       // Not on the socket: the console, which asks there, cannot tell when its user logs out.
-      followed: new Followed(),
+      watches: new WatchManager(),
     })
-    const door = networkDoor({ paths, address, log }, listener, rest)
+    const door = createQueryHttpsServer({ paths, address, log }, listener, rest)
     shutdownHooks.add('the port for the nodes', () => door.close())
     const opening = new BackgroundLoop('answers to the nodes', log, () => door.reloadCertificate())
     shutdownHooks.add('the look for the certificate', () => opening.stop())
@@ -96,8 +100,8 @@ export class Netqd extends Daemon {
         'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.'
       return toProblemReply(problemOf(503, 'told-of-no-server', problem))
     }
-    const now = () => serversNow(paths.agentStatus, servers)
-    this.relay = new Relay(now, new KnownServers(paths.knownServers, log), log, toVrfDevice(vrf))
+    const now = () => readUpstreamServers(paths.agentStatus, servers)
+    this.relay = new QueryRelay(now, new KnownServers(paths.knownServers, log), log, toVrfDevice(vrf))
     return this.relay.show(request)
   }
 }

@@ -1,6 +1,6 @@
 import { readSync, writeFileSync } from 'node:fs'
 import { applySeccompSandbox } from '../platform/native/seccomp.ts'
-import { answerQuery } from '../query/sql/engine.ts'
+import { serveSqlRequest } from '../query/sql/engine.ts'
 import { createLineReader } from '../text/parse/line-reader.ts'
 
 /**
@@ -11,5 +11,5 @@ import { createLineReader } from '../text/parse/line-reader.ts'
 const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
 const end = await applySeccompSandbox(seconds, mebibytes * 2 ** 20)
 const next = createLineReader((buffer) => readSync(0, buffer))
-answerQuery(next, (line) => writeFileSync(1, line))
+serveSqlRequest(next, (line) => writeFileSync(1, line))
 end()

@@ -1,5 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
-import type { Place } from '../query/service/executor.ts'
-import { answerApart } from '../query/service/worker.ts'
+import type { ServerLocation } from '../query/service/executor.ts'
+import { serveWorkerQueries } from '../query/service/worker.ts'
 
-answerApart(parentPort!, workerData as Place)
+serveWorkerQueries(parentPort!, workerData as ServerLocation)

@@ -9,9 +9,9 @@ import type { HttpReply } from '../../src/http/reply.ts'
 import { ResponseBudget } from '../../src/http/response-budget.ts'
 import { SHOW_PORT, type ShowRequest } from '../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
-import { type RestParts, restListener } from '../../src/query/rest/handler.ts'
-import { networkDoor } from '../../src/query/service/https-server.ts'
-import { showListener } from '../../src/query/service/rpc-handler.ts'
+import { createRestListener, type RestDeps } from '../../src/query/rest/handler.ts'
+import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
+import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
 import { ensureDoorCertificate } from '../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { freshAddresses } from './addresses.ts'
@@ -73,7 +73,7 @@ export class TestDoor {
   /** Questions one after the other have one connection: an address may open so many a second only. */
   private readonly agent = new Agent({ keepAlive: true })
 
-  constructor(parts: Omit<RestParts, 'log' | 'unread'>) {
+  constructor(parts: Omit<RestDeps, 'log' | 'unread'>) {
     const [address] = freshAddresses()
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
@@ -83,8 +83,12 @@ export class TestDoor {
     const log = { debug: keep, info: keep, warning: keep, error: keep }
     const show = (asked: ShowRequest): Promise<HttpReply> => parts.show(asked)
     const unread = new ResponseBudget()
-    const rest = restListener({ ...parts, log, unread })
-    this.door = networkDoor({ paths, address, log }, showListener({ show, log, unread }), rest)
+    const rest = createRestListener({ ...parts, log, responseBudget: unread })
+    this.door = createQueryHttpsServer(
+      { paths, address, log },
+      createQueryRpcListener({ show, log, responseBudget: unread }),
+      rest,
+    )
   }
 
   async open(): Promise<void> {

@@ -10,13 +10,37 @@ import { address } from '../../tables/l3/address.ts'
 import { neighbor } from '../../tables/l3/neighbor.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
-import { type Asked, answerOf, fitting, type KnownSpan, type Question } from '../core/handler.ts'
-import { numberOrNull, oneOf, seconds, text, textOrNull } from '../core/json-schema.ts'
-import { type Place, type Sighting, storyOf, WHAT, wordsOf } from './address-timeline.ts'
-import { type Changed, changedIn, foundBetween, sinceYesterday, WITHIN_MS } from './range.ts'
+import {
+  type AvailableRange,
+  createHostFilter,
+  type QueryHandler,
+  type QueryParams,
+  renderResultTable,
+} from '../core/handler.ts'
+import {
+  createEnumSchema,
+  nullableNumberSchema,
+  nullableStringSchema,
+  stringSchema,
+  timestampSchema,
+} from '../core/json-schema.ts'
+import {
+  type AddressLocation,
+  type AddressSighting,
+  buildAddressTimeline,
+  formatTimelineEntry,
+  TIMELINE_ACTIONS,
+} from './address-timeline.ts'
+import {
+  CHANGE_SCAN_TIMEOUT_MS,
+  defaultToLastDay,
+  type ParsedChange,
+  parseTransition,
+  scanHistory,
+} from './range.ts'
 
 /** Where a row of one of these tables has the address. */
-const PLACES: Readonly<Record<string, (row: Row) => Place>> = {
+const PLACES: Readonly<Record<string, (row: Row) => AddressLocation>> = {
   [mac.name]: (row) => ({
     kind: row.origin === true ? 'own' : row.remote === true ? 'far' : 'learned',
     interface: told(row, 'egressPort') ?? '?',
@@ -33,36 +57,41 @@ const PLACES: Readonly<Record<string, (row: Row) => Place>> = {
 function historyOf(
   line: QuestionLine,
   tables: readonly Table[],
-  keysOf: (args: Asked['args']) => readonly string[],
-): Question {
-  const fields = { time: seconds, hostname: text, what: oneOf(...WHAT), vlan: numberOrNull }
+  keysOf: (args: QueryParams['args']) => readonly string[],
+): QueryHandler {
+  const fields = {
+    time: timestampSchema,
+    hostname: stringSchema,
+    what: createEnumSchema(...TIMELINE_ACTIONS),
+    vlan: nullableNumberSchema,
+  }
   return {
     name: line.name,
     command: {
       line,
       records: {
         name: line.name,
-        fields: { ...fields, from: textOrNull, to: textOrNull, sentence: text },
+        fields: { ...fields, from: nullableStringSchema, to: nullableStringSchema, sentence: stringSchema },
       },
     },
-    async answer(asked, from, now) {
+    async execute(asked, from, now) {
       const beginnings = keysOf(asked.args)
       const vlan = vlanArgument(asked.args)
       const take = (transition: Transition) => {
         if (!beginnings.some((one) => transition.key.startsWith(one))) return undefined
-        const change = changedIn(transition)
+        const change = parseTransition(transition)
         return change && (vlan === undefined || vlanOf(change) === vlan) ? change : undefined
       }
-      const { found, isCut, known, notes } = await foundBetween(
+      const { found, isCut, known, notes } = await scanHistory(
         tables,
-        sinceYesterday(asked),
+        defaultToLastDay(asked),
         from,
         now,
         take,
       )
       // Whoever asks who had an address means those, too, with whom it has been all the time.
-      const first = await rowsAt(known, tables, fitting(asked.hostname), take)
-      const story = storyOf([
+      const first = await rowsAt(known, tables, createHostFilter(asked.hostname), take)
+      const story = buildAddressTimeline([
         ...first.map((change) => ({ ...sightingOf(change), time: known.from, already: true as const })),
         ...found.toReversed().map(sightingOf),
       ])
@@ -71,34 +100,39 @@ function historyOf(
         count: story.length,
         isCut,
         heads: ['When', 'What'],
-        cells: () => story.map((one) => [formatAge(now - one.time), wordsOf(one)]),
-        records: () => story.map((one) => ({ ...one, time: one.time / 1000, sentence: wordsOf(one) })),
+        cells: () => story.map((one) => [formatAge(now - one.time), formatTimelineEntry(one)]),
+        records: () =>
+          story.map((one) => ({ ...one, time: one.time / 1000, sentence: formatTimelineEntry(one) })),
       }
-      return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+      return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
     },
   }
 }
 
 /** What is taken of the rows that were there when the while began. */
 async function rowsAt(
-  { file, from, hosts }: KnownSpan,
+  { file, from, hosts }: AvailableRange,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
-  take: (transition: Transition) => Changed | undefined,
-): Promise<Changed[]> {
-  const found: Changed[] = []
-  const isWhole = await eachHost(hosts.filter(fits), performance.now() + WITHIN_MS, (hostname) => {
-    for (const { name: table } of tables)
-      for (const [key, { row, changed }] of stateAt(file, hostname, table, from)) {
-        const change = take({ hostname, table, key, at: from, changed, after: row })
-        if (change) found.push(change)
-      }
-  })
+  take: (transition: Transition) => ParsedChange | undefined,
+): Promise<ParsedChange[]> {
+  const found: ParsedChange[] = []
+  const isWhole = await eachHost(
+    hosts.filter(fits),
+    performance.now() + CHANGE_SCAN_TIMEOUT_MS,
+    (hostname) => {
+      for (const { name: table } of tables)
+        for (const [key, { row, changed }] of stateAt(file, hostname, table, from)) {
+          const change = take({ hostname, table, key, at: from, changed, after: row })
+          if (change) found.push(change)
+        }
+    },
+  )
   if (!isWhole) throw new Declined(refusals.of('many-changes'))
   return found
 }
 
-function sightingOf(change: Changed): Sighting {
+function sightingOf(change: ParsedChange): AddressSighting {
   const place = PLACES[change.table.name]!
   return {
     hostname: change.hostname,
@@ -109,18 +143,18 @@ function sightingOf(change: Changed): Sighting {
   }
 }
 
-function vlanOf({ before, after }: Changed): number | null {
+function vlanOf({ before, after }: ParsedChange): number | null {
   const { vlan } = (after ?? before)!.row
   return typeof vlan === 'number' ? vlan : null
 }
 
 /** Where a MAC address was learned, and where it went. */
-export const macHistoryQuestion = historyOf(ownLines['mac-history'], [mac], (args) => [
+export const macHistoryHandler = historyOf(ownLines['mac-history'], [mac], (args) => [
   `${macArgument(args)} `,
 ])
 
 /** On which interfaces an IP address was, and by which MAC address others knew it. */
-export const addressHistoryQuestion = historyOf(ownLines['address-history'], [address, neighbor], (args) => {
+export const addressHistoryHandler = historyOf(ownLines['address-history'], [address, neighbor], (args) => {
   const ip = normalizeIp(word(args, 'ip') ?? '')
   return [`${ip}/`, `${ip} `]
 })

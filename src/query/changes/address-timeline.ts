@@ -1,5 +1,5 @@
 /** Where a node has an address. */
-export interface Place {
+export interface AddressLocation {
   /** `own`: it is the node's; `learned`: it is behind this interface; `far`: behind another switch. */
   readonly kind: 'own' | 'learned' | 'far'
   readonly interface: string
@@ -8,24 +8,32 @@ export interface Place {
 }
 
 /** What became of an address on a node. */
-export interface Sighting {
+export interface AddressSighting {
   readonly hostname: string
   /** When the agent saw it, by the master's clock; ms since the epoch. */
   readonly time: number
   readonly vlan: number | null
-  readonly before: Place | undefined
-  readonly after: Place | undefined
+  readonly before: AddressLocation | undefined
+  readonly after: AddressLocation | undefined
   /** It was there when the while began that is asked for. */
   readonly already?: true
 }
 
-export const WHAT = ['was', 'configured', 'removed', 'learned', 'gone', 'moved', 'changed'] as const
+export const TIMELINE_ACTIONS = [
+  'was',
+  'configured',
+  'removed',
+  'learned',
+  'gone',
+  'moved',
+  'changed',
+] as const
 
 /** One sentence of the story of an address; `from` and `to` are a host and its interface. */
-export interface Sentence {
+export interface TimelineEntry {
   readonly time: number
   readonly hostname: string
-  readonly what: (typeof WHAT)[number]
+  readonly what: (typeof TIMELINE_ACTIONS)[number]
   readonly vlan: number | null
   readonly from: string | null
   readonly to: string | null
@@ -39,10 +47,10 @@ const TOGETHER_MS = 60_000
  * behind another switch now, and the other has learned it. That it is gone here and learned there means
  * nothing by itself: switches forget who is quiet.
  */
-export function storyOf(sightings: readonly Sighting[]): Sentence[] {
-  const story: Sentence[] = []
-  const left = new Set<Sentence>()
-  const came = new Set<Sentence>()
+export function buildAddressTimeline(sightings: readonly AddressSighting[]): TimelineEntry[] {
+  const story: TimelineEntry[] = []
+  const left = new Set<TimelineEntry>()
+  const came = new Set<TimelineEntry>()
   for (const one of [...sightings].sort((a, b) => a.time - b.time)) {
     const sentence = sentenceOf(one)
     if (!sentence) continue
@@ -67,15 +75,25 @@ export function storyOf(sightings: readonly Sighting[]): Sentence[] {
 }
 
 /** Undefined where nothing is to be said: that an address is behind another switch, all others tell. */
-function sentenceOf({ hostname, time, vlan, before, after, already }: Sighting): Sentence | undefined {
+function sentenceOf({
+  hostname,
+  time,
+  vlan,
+  before,
+  after,
+  already,
+}: AddressSighting): TimelineEntry | undefined {
   const [from, to] = [before, after].map((place) => (place?.kind === 'far' ? undefined : place))
   const what = already && to ? 'was' : whatOf(from, to)
-  const textOf = (place: Place | undefined) =>
+  const textOf = (place: AddressLocation | undefined) =>
     place ? `${hostname} ${place.interface}${place.mac === undefined ? '' : ` (${place.mac})`}` : null
   return what && { time, hostname, what, vlan, from: textOf(from), to: textOf(to) }
 }
 
-function whatOf(from: Place | undefined, to: Place | undefined): Sentence['what'] | undefined {
+function whatOf(
+  from: AddressLocation | undefined,
+  to: AddressLocation | undefined,
+): TimelineEntry['what'] | undefined {
   if (!from && !to) return undefined
   if (!to) return from!.kind === 'own' ? 'removed' : 'gone'
   if (from?.kind !== to.kind) return to.kind === 'own' ? 'configured' : 'learned'
@@ -84,7 +102,7 @@ function whatOf(from: Place | undefined, to: Place | undefined): Sentence['what'
 }
 
 /** As an operator reads it. */
-export function wordsOf({ what, vlan, from, to }: Sentence): string {
+export function formatTimelineEntry({ what, vlan, from, to }: TimelineEntry): string {
   const where = {
     was: `on ${to}`,
     configured: `on ${to}`,

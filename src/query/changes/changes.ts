@@ -1,27 +1,32 @@
 import { ownLines } from '../../model/queries/specs.ts'
 import { tablesAsked } from '../../tables/index.ts'
-import { answerOf, type Question } from '../core/handler.ts'
-import { seconds } from '../core/json-schema.ts'
-import { changesBetween } from './range.ts'
-import { cellsOf, HEADS, summaryFields, summaryRecord } from './summary.ts'
+import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { timestampSchema } from '../core/json-schema.ts'
+import { readChanges } from './range.ts'
+import {
+  CHANGE_SUMMARY_HEADERS,
+  changeSummaryFields,
+  formatChangeRows,
+  toChangeSummaryJson,
+} from './summary.ts'
 
 /** What changed, whatever it was: what came before a trouble. */
-export const changesQuestion: Question = {
+export const changesHandler: QueryHandler = {
   name: ownLines.changes.name,
   command: {
     line: ownLines.changes,
-    records: { name: 'changes', fields: { ...summaryFields, lastChanged: seconds } },
+    records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
   },
-  async answer(asked, from, now) {
-    const { found, count, isCut, notes } = await changesBetween(tablesAsked(asked.args), asked, from, now)
+  async execute(asked, from, now) {
+    const { found, count, isCut, notes } = await readChanges(tablesAsked(asked.args), asked, from, now)
     const listing = {
       name: 'changes',
       count,
       isCut,
-      heads: HEADS,
-      cells: () => cellsOf(found, now),
-      records: () => found.map(summaryRecord),
+      heads: CHANGE_SUMMARY_HEADERS,
+      cells: () => formatChangeRows(found, now),
+      records: () => found.map(toChangeSummaryJson),
     }
-    return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
   },
 }

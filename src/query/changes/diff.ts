@@ -9,20 +9,33 @@ import { shownAs, shownNames, tablesAsked } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { Missing } from '../core/collection-warnings.ts'
+import { MissingRowTracker } from '../core/collection-warnings.ts'
 import {
-  type AnswerValue,
-  type Asked,
-  fitting,
-  hostNotes,
-  type Question,
-  type Sources,
+  buildHostWarnings,
+  createHostFilter,
+  type QueryHandler,
+  type QueryParams,
+  type QueryResult,
+  type QuerySources,
 } from '../core/handler.ts'
-import { flag, number, seconds, secondsOrNull, text } from '../core/json-schema.ts'
-import { rangeAsked } from '../core/time-range.ts'
-import { agentsNotes, type Changed, changedIn, MOST, notKept, timesOf } from './range.ts'
-import { summaryFields, summaryRecord, together } from './summary.ts'
-import { dbState } from './table-changes.ts'
+import {
+  booleanSchema,
+  nullableTimestampSchema,
+  numberSchema,
+  stringSchema,
+  timestampSchema,
+} from '../core/json-schema.ts'
+import { parseTimeRange } from '../core/time-range.ts'
+import {
+  buildRetentionWarnings,
+  MAX_CHANGES_PER_RESULT,
+  type ParsedChange,
+  parseTransition,
+  readAgentWarnings,
+  toRangeDetails,
+} from './range.ts'
+import { changeSummaryFields, groupSimilarChanges, toChangeSummaryJson } from './summary.ts'
+import { toDbState } from './table-changes.ts'
 
 /**
  * Half of it is no answer, so it has longer than others that look through changes. All tables of 1,000 hosts
@@ -39,45 +52,50 @@ interface Counts {
 }
 
 /** How the network differs between two moments. */
-export const diffQuestion: Question = {
+export const diffHandler: QueryHandler = {
   name: ownLines.diff.name,
   command: {
     line: ownLines.diff,
     records: {
       name: 'differences',
-      fields: { ...summaryFields, lastChanged: secondsOrNull },
-      beside: {
-        ...{ from: seconds, to: seconds },
-        complete: { ...flag, description: 'false: not all could be compared; the notes say what' },
+      fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
+      extraFields: {
+        ...{ from: timestampSchema, to: timestampSchema },
+        complete: { ...booleanSchema, description: 'false: not all could be compared; the notes say what' },
         tables: {
           type: 'array',
           items: {
             type: 'object',
-            properties: { table: text, added: number, removed: number, changed: number },
+            properties: {
+              table: stringSchema,
+              added: numberSchema,
+              removed: numberSchema,
+              changed: numberSchema,
+            },
           },
         },
       },
     },
   },
-  judges: true,
-  answer: differences,
+  hasVerdict: true,
+  execute: differences,
 }
 
-async function differences(asked: Asked, { past }: Sources, now: number): Promise<AnswerValue> {
-  const range = rangeAsked(asked, now)!
-  const before = past.at(range.from, now)
-  const known = past.between(range, now)
-  const fits = fitting(asked.hostname)
+async function differences(asked: QueryParams, { history }: QuerySources, now: number): Promise<QueryResult> {
+  const range = parseTimeRange(asked, now)!
+  const before = history.openAt(range.from, now)
+  const known = history.openRange(range, now)
+  const fits = createHostFilter(asked.hostname)
   const hosts = known.hosts.filter(fits).sort(naturalCompare)
   const tables = tablesAsked(asked.args)
   const counts = new Map<string, Counts>()
-  const missing = new Missing()
-  const shelf = new Shelf<Changed>(MOST)
+  const missing = new MissingRowTracker()
+  const shelf = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
   const isWhole = await eachHost(hosts, performance.now() + WITHIN_MS, (host) =>
     eachDifference(known.file, host, names, range, (one) => {
-      const change = changedIn(one)
-      if (!change) missing.tell(host, 'no-row')
+      const change = parseTransition(one)
+      if (!change) missing.record(host, 'no-row')
       if (!change) return
       count(counts, change)
       // The first stay, as if they were the newest.
@@ -95,17 +113,17 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
       buildReplicaWarnings({ ...(await store.health()), markerTime: now }, now),
     ),
   )
-  const ofThen = await agentsNotes({ store: before, to: range.from }, tables, fits)
+  const ofThen = await readAgentWarnings({ store: before, to: range.from }, tables, fits)
   const about = [
-    notes.of('differences', timesOf({ ...range, server: known.server })),
+    notes.of('differences', toRangeDetails({ ...range, server: known.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
-    ...notKept(known, tables, fits),
-    ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),
+    ...buildRetentionWarnings(known, tables, fits),
+    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
     ...ofThen
       .filter(({ code }) => !HARMLESS.includes(code))
       .map((note) => notes.of('of-earlier', { time: formatIsoSeconds(range.from), note: notes.words(note) })),
-    ...(await agentsNotes(known, tables, fits)),
-    ...missing.notes,
+    ...(await readAgentWarnings(known, tables, fits)),
+    ...missing.warnings,
   ]
   const isKnown = hosts.length > 0 || asked.hostname === undefined
   const isCertain = about.every(({ code }) => HARMLESS.includes(code))
@@ -135,25 +153,25 @@ async function differences(asked: Asked, { past }: Sources, now: number): Promis
 /** What may be noted where all was compared; the others name what is not known of one of the moments. */
 const HARMLESS: readonly Note['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
-function count(counts: Map<string, Counts>, change: Changed): void {
+function count(counts: Map<string, Counts>, change: ParsedChange): void {
   const table = shownAs(change.table.name)
   const so = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
   counts.set(table, so)
-  so[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[dbState(change)]]++
+  so[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
 }
 
 /** When a row went is not known from the two moments. */
-function changeRecord(change: Changed): Record<string, unknown> {
-  const record = summaryRecord(change)
+function changeRecord(change: ParsedChange): Record<string, unknown> {
+  const record = toChangeSummaryJson(change)
   return change.after ? record : { ...record, lastChanged: null }
 }
 
-function screenOf(counts: readonly Counts[], found: readonly Changed[], isCut: boolean): string {
+function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isCut: boolean): string {
   const numbers = counts.map(({ table, added, removed, changed }) => [
     table,
     ...[added, removed, changed].map(String),
   ])
-  const rows = together(found, () => '').map(({ first, what, summary }) => [
+  const rows = groupSimilarChanges(found, () => '').map(({ first, what, summary }) => [
     shownAs(first.table.name),
     first.hostname,
     what,

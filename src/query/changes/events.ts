@@ -6,34 +6,34 @@ import { ownLines } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { type Asked, answerOf, type Question } from '../core/handler.ts'
-import { flag, oneOf, seconds, text } from '../core/json-schema.ts'
-import { foundBetween } from './range.ts'
+import { type QueryHandler, type QueryParams, renderResultTable } from '../core/handler.ts'
+import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { scanHistory } from './range.ts'
 
 /** Of whose changes an operator is told. */
 const telling = tables.filter(({ happening }) => happening)
 
 /** What happened, by the same rules as the notifier tells it. */
-export const eventsQuestion: Question = {
+export const eventsHandler: QueryHandler = {
   name: ownLines.events.name,
   command: {
     line: ownLines.events,
     records: {
       name: 'events',
       fields: {
-        time: seconds,
-        hostname: text,
-        type: oneOf(...EVENT_TYPES),
-        severity: oneOf(...SEVERITIES),
-        message: text,
-        subject: text,
-        recovers: flag,
+        time: timestampSchema,
+        hostname: stringSchema,
+        type: createEnumSchema(...EVENT_TYPES),
+        severity: createEnumSchema(...SEVERITIES),
+        message: stringSchema,
+        subject: stringSchema,
+        recovers: booleanSchema,
       },
     },
   },
-  async answer(asked, from, now) {
+  async execute(asked, from, now) {
     const take = asksOf(asked)
-    const { found, count, isCut, notes } = await foundBetween(telling, asked, from, now, take, OBSERVED)
+    const { found, count, isCut, notes } = await scanHistory(telling, asked, from, now, take, OBSERVED)
     const listing = {
       name: 'events',
       count,
@@ -43,12 +43,12 @@ export const eventsQuestion: Question = {
         found.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
       records: () => found.map((event) => ({ ...event, time: event.time / 1000 })),
     }
-    return answerOf(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
   },
 }
 
 /** The event of a change, if it is one that is asked for. */
-function asksOf({ args }: Asked): (change: Transition) => Told | undefined {
+function asksOf({ args }: QueryParams): (change: Transition) => Told | undefined {
   const isAsked = (word: string) => args[word.toLowerCase()] === true
   const least = SEVERITIES.findIndex(isAsked)
   const type = EVENT_TYPES.find(isAsked)

@@ -9,10 +9,10 @@ const NONE = 'none'
  * How a text was and is: `up -> down`. Of one that has parts (`VLANs: 10, MTU: 1500`) only those that differ:
  * `MTU: 1500 -> 9000`, and `+swp3` or `-swp3` for one that is new or gone.
  */
-export function difference(before: string, after: string): string {
+export function formatValueChange(before: string, after: string): string {
   const [was, is] = [partsOf(before), partsOf(after)]
   const [come, gone] = [subtractList(is, was), subtractList(was, is)]
-  if (![before, after].some(hasParts) || come.length + gone.length === 0)
+  if (![before, after].some(isCompoundValue) || come.length + gone.length === 0)
     return `${before || NONE} -> ${after || NONE}`
   const isOne = come.length === 1 && gone.length === 1
   if (isOne && labelOf(gone[0]!) !== labelOf(come[0]!)) return `${gone[0]} -> ${come[0]}`
@@ -30,18 +30,18 @@ export function difference(before: string, after: string): string {
 const partsOf = (text: string) => (text === '' ? [] : text.split(', '))
 const labelOf = (part: string) => /^[^:]+: /.exec(part)?.[0] ?? ''
 /** Whether a text has several parts, or one with a label. */
-export const hasParts = (text: string) => text.includes(', ') || labelOf(text) !== ''
+export const isCompoundValue = (text: string) => text.includes(', ') || labelOf(text) !== ''
 
 /**
  * The fields of a row that differ, each by its name in words: `state: up -> down`; `reason: Interface down`
  * for one that had no value.
  */
-export function differences(before: Row, after: Row, fields: readonly string[]): string[] {
+export function formatFieldChanges(before: Row, after: Row, fields: readonly string[]): string[] {
   return fields
     .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
     .map((field) => {
       const [was, is] = [cellOf(before[field]), cellOf(after[field])]
-      return `${inWords(field)}: ${was === '' ? is : difference(was, is)}`
+      return `${inWords(field)}: ${was === '' ? is : formatValueChange(was, is)}`
     })
 }
 

@@ -8,32 +8,32 @@ import type { StoredRow, Table } from '../../tables/core/table.ts'
 import { shownAs, tableNamed } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { agentNotes } from '../core/agent-warnings.ts'
+import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import {
-  forgottenNotes,
-  leftOutNotes,
-  Missing,
-  unreadableNotes,
-  unreadableOf,
+  buildExcludedRowWarnings,
+  buildPrunedWarnings,
+  buildUnreadableWarnings,
+  listUnreadableTables,
+  MissingRowTracker,
 } from '../core/collection-warnings.ts'
 import {
-  type Asked,
-  fitting,
-  hostNotes,
-  type KnownSpan,
-  type PastKept,
-  type Sources,
+  type AvailableRange,
+  buildHostWarnings,
+  createHostFilter,
+  type HistoryAccess,
+  type QueryParams,
+  type QuerySources,
 } from '../core/handler.ts'
-import { rangeAsked } from '../core/time-range.ts'
+import { parseTimeRange } from '../core/time-range.ts'
 
 /** The range where none is given, in milliseconds. */
 const LATELY_MS = 3_600_000
 /** Changes in one answer: netqd has to hold them, and to give an answer within the time that netq waits. */
-export const MOST = 2000
-export const WITHIN_MS = 3000
+export const MAX_CHANGES_PER_RESULT = 2000
+export const CHANGE_SCAN_TIMEOUT_MS = 3000
 
 /** What became of a row that was asked for. */
-export interface Changed {
+export interface ParsedChange {
   readonly hostname: string
   readonly table: Table
   readonly before?: StoredRow | undefined
@@ -43,12 +43,12 @@ export interface Changed {
 }
 
 /** Of some of the past, the newest first. */
-export interface Found<T> {
+export interface HistoryScan<T> {
   readonly found: readonly T[]
   readonly count: number
   readonly isCut: boolean
   /** The past of which they are, as far as it is known. */
-  readonly known: KnownSpan
+  readonly known: AvailableRange
   readonly notes: readonly Note[]
 }
 
@@ -57,20 +57,20 @@ export interface Found<T> {
  * them.
  * @param asks what of a change is asked for; undefined: nothing
  */
-export async function changesBetween(
+export async function readChanges(
   tables: readonly Table[],
-  asked: Asked,
-  from: Sources,
+  asked: QueryParams,
+  from: QuerySources,
   now: number,
-  asks: (change: Changed) => Changed | undefined = (change) => change,
-): Promise<Found<Changed>> {
-  const missing = new Missing()
-  const all = await foundBetween(tables, asked, from, now, (transition) => {
-    const change = changedIn(transition)
-    if (!change) missing.tell(transition.hostname, 'no-row')
+  asks: (change: ParsedChange) => ParsedChange | undefined = (change) => change,
+): Promise<HistoryScan<ParsedChange>> {
+  const missing = new MissingRowTracker()
+  const all = await scanHistory(tables, asked, from, now, (transition) => {
+    const change = parseTransition(transition)
+    if (!change) missing.record(transition.hostname, 'no-row')
     return change && asks(change)
   })
-  return { ...all, notes: [...all.notes, ...missing.notes] }
+  return { ...all, notes: [...all.notes, ...missing.warnings] }
 }
 
 /**
@@ -78,16 +78,16 @@ export async function changesBetween(
  * @param take undefined: nothing is made of this one
  * @param observed tables in which the servers write, besides those of the agents
  */
-export async function foundBetween<T>(
+export async function scanHistory<T>(
   tables: readonly Table[],
-  asked: Asked,
-  { past }: Sources,
+  asked: QueryParams,
+  { history }: QuerySources,
   now: number,
   take: (transition: Transition) => T | undefined,
   observed: readonly string[] = [],
-): Promise<Found<T>> {
-  const { known, notes: ofWhile } = knownLately(asked, tables, past, now)
-  const fits = fitting(asked.hostname)
+): Promise<HistoryScan<T>> {
+  const { known, notes: ofWhile } = resolveChangeRange(asked, tables, history, now)
+  const fits = createHostFilter(asked.hostname)
   const servers = observed.length > 0 ? known.file.namesOfServers() : []
   // Anybody can call a host like a server.
   const hosts = [...new Set([...known.hosts, ...servers])].filter(fits).sort(naturalCompare)
@@ -95,7 +95,7 @@ export async function foundBetween<T>(
   const { found, count, since } = await newestOf(
     known.file,
     { hosts, tables: names, from: known.from, to: known.to },
-    { most: MOST, withinMs: WITHIN_MS, counts: asked.args.count === true },
+    { most: MAX_CHANGES_PER_RESULT, withinMs: CHANGE_SCAN_TIMEOUT_MS, counts: asked.args.count === true },
     take,
   )
   if (since === known.to && known.from < known.to) throw new Declined(refusals.of('many-changes'))
@@ -103,38 +103,45 @@ export async function foundBetween<T>(
   const about = [
     ...ofWhile,
     ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
-    ...(hosts.length > 0 ? [] : hostNotes([], asked.hostname, await known.store.health())),
-    ...(await agentsNotes(known, tables, fits)),
+    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
+    ...(await readAgentWarnings(known, tables, fits)),
   ]
   return { found, count, isCut, known, notes: about }
 }
 
 /** The last day, where no while is given: of what changes rarely, or by the hour. */
-export function sinceYesterday(asked: Asked): Asked {
+export function defaultToLastDay(asked: QueryParams): QueryParams {
   const day = { 'text-time': '1d', 'text-endtime': 'now' }
   return { ...asked, args: { ...day, ...asked.args } }
 }
 
 /** The while of which changes are asked for, as far as it is known, and what is to be known of it. */
-export function knownLately(
-  asked: Asked,
+export function resolveChangeRange(
+  asked: QueryParams,
   tables: readonly Table[],
-  past: PastKept,
+  past: HistoryAccess,
   now: number,
-): { readonly known: KnownSpan; readonly notes: readonly Note[] } {
-  const range = rangeAsked(asked, now)
+): { readonly known: AvailableRange; readonly notes: readonly Note[] } {
+  const range = parseTimeRange(asked, now)
   const { from, to } = range ?? { from: now - LATELY_MS, to: now }
-  const known = past.between({ from, to: Math.min(to, now) }, now)
+  const known = past.openRange({ from, to: Math.min(to, now) }, now)
   // The last hour of a moment that is past is none of now.
   const isLately = !range && asked.args.around !== true
   const about = isLately
     ? notes.of('changes-lately', { server: known.server })
-    : notes.of('changes', timesOf(known))
-  return { known, notes: [about, ...known.notes, ...notKept(known, tables, fitting(asked.hostname))] }
+    : notes.of('changes', toRangeDetails(known))
+  return {
+    known,
+    notes: [
+      about,
+      ...known.warnings,
+      ...buildRetentionWarnings(known, tables, createHostFilter(asked.hostname)),
+    ],
+  }
 }
 
 /** Of which while an answer is, and by whose past. */
-export const timesOf = ({ from, to, server }: Span & Pick<KnownSpan, 'server'>) => ({
+export const toRangeDetails = ({ from, to, server }: Span & Pick<AvailableRange, 'server'>) => ({
   from: formatIsoSeconds(from),
   until: formatIsoSeconds(to),
   server,
@@ -144,10 +151,10 @@ export const timesOf = ({ from, to, server }: Span & Pick<KnownSpan, 'server'>) 
  * Undefined where what was sent as a row is none.
  * @param read reads a row as `storedRow` does
  */
-export function changedIn(
+export function parseTransition(
   { hostname, table, at, changed, before, after }: Transition,
   read = parseStoredRow,
-): Changed | undefined {
+): ParsedChange | undefined {
   const rowOf = (row: string | undefined) =>
     row === undefined ? undefined : read(hostname, { taken: at, changed, row })
   const rows = { before: rowOf(before), after: rowOf(after) }
@@ -156,8 +163,8 @@ export function changedIn(
 }
 
 /** What is not known of the beginning of a range, as less is kept of it than of the rest. */
-export function notKept(
-  { file, from }: Pick<KnownSpan, 'file' | 'from'>,
+export function buildRetentionWarnings(
+  { file, from }: Pick<AvailableRange, 'file' | 'from'>,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
 ): Note[] {
@@ -165,22 +172,27 @@ export function notKept(
   const names = new Set(tables.map(({ name }) => shownAs(name)))
   const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
     [...all].flatMap(([name, why]) => (isAsked(name) ? why : []))
-  return forgottenNotes([...of(forgotten.tables, (name) => names.has(name)), ...of(forgotten.hosts, fits)])
+  return buildPrunedWarnings([
+    ...of(forgotten.tables, (name) => names.has(name)),
+    ...of(forgotten.hosts, fits),
+  ])
 }
 
 /** Of whom the newest changes are not known: as of the end of the range. */
-export async function agentsNotes(
-  { store, to }: Pick<KnownSpan, 'store' | 'to'>,
+export async function readAgentWarnings(
+  { store, to }: Pick<AvailableRange, 'store' | 'to'>,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
 ): Promise<Note[]> {
   const [agents, health] = await Promise.all([store.agents(fits), store.health()])
   const names = new Set(tables.map(({ name }) => shownAs(name)))
-  const unreadable = unreadableOf(agents).filter(({ table, forgotten }) => names.has(table) && !forgotten)
+  const unreadable = listUnreadableTables(agents).filter(
+    ({ table, forgotten }) => names.has(table) && !forgotten,
+  )
   return [
     ...buildStalenessWarnings(health, to),
-    ...agentNotes(agents, health, to, ['Rotten', 'Waiting']),
-    ...unreadableNotes(unreadable, to),
-    ...[...names].flatMap((name) => leftOutNotes(agents, name)),
+    ...buildAgentWarnings(agents, health, to, ['Rotten', 'Waiting']),
+    ...buildUnreadableWarnings(unreadable, to),
+    ...[...names].flatMap((name) => buildExcludedRowWarnings(agents, name)),
   ]
 }

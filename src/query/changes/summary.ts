@@ -3,18 +3,18 @@ import type { Row, Table } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { text } from '../core/json-schema.ts'
-import { differences } from './field-diff.ts'
-import type { Changed } from './range.ts'
-import { changeFields, changeRecord, dbState } from './table-changes.ts'
+import { stringSchema } from '../core/json-schema.ts'
+import { formatFieldChanges } from './field-diff.ts'
+import type { ParsedChange } from './range.ts'
+import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
 
 /** Of a row that is new or gone, so much of what it says. */
 const SHORT = 50
 const [NEW, GONE] = ['new', 'gone']
 
 /** A change in a line that is understood by itself, whichever table it is of. */
-function summary({ table, before, after }: Pick<Changed, 'table' | 'before' | 'after'>): string {
-  if (before && after) return differences(before.row, after.row, table.fields).join(', ')
+function summary({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {
+  if (before && after) return formatFieldChanges(before.row, after.row, table.fields).join(', ')
   const about = after ? NEW : GONE
   const said = sayingOf(table, (after ?? before)!.row)
   return said === '' ? about : `${about}: ${said}`
@@ -31,7 +31,7 @@ function sayingOf(table: Table, row: Row): string {
 
 /** Changes that say the same, on the screen. */
 interface Together {
-  readonly first: Changed
+  readonly first: ParsedChange
   readonly what: string
   readonly summary: string
 }
@@ -41,11 +41,14 @@ interface Together {
  * along, one for all of them.
  * @param of what else has to be the same
  */
-export function together(found: readonly Changed[], of: (change: Changed) => string): Together[] {
-  const groups: { readonly alike: string; readonly first: Changed; more: number }[] = []
+export function groupSimilarChanges(
+  found: readonly ParsedChange[],
+  of: (change: ParsedChange) => string,
+): Together[] {
+  const groups: { readonly alike: string; readonly first: ParsedChange; more: number }[] = []
   for (const change of found) {
     const { before, after, hostname, table } = change
-    const became = before && after ? summary(change) : dbState(change)
+    const became = before && after ? summary(change) : toDbState(change)
     const alike = [hostname, table.name, became, of(change)].join('\t')
     const last = groups.at(-1)
     if (last?.alike === alike) last.more++
@@ -63,12 +66,12 @@ export function together(found: readonly Changed[], of: (change: Changed) => str
   })
 }
 
-export const HEADS = ['When', 'Hostname', 'Table', 'What', 'Change']
+export const CHANGE_SUMMARY_HEADERS = ['When', 'Hostname', 'Table', 'What', 'Change']
 
 /** Changes of whatever table and host, as the screens have them. */
-export function cellsOf(found: readonly Changed[], now: number): string[][] {
-  const when = ({ changed }: Changed) => formatAge(now - changed)
-  return together(found, when).map(({ first, what, summary: change }) => [
+export function formatChangeRows(found: readonly ParsedChange[], now: number): string[][] {
+  const when = ({ changed }: ParsedChange) => formatAge(now - changed)
+  return groupSimilarChanges(found, when).map(({ first, what, summary: change }) => [
     when(first),
     first.hostname,
     shownAs(first.table.name),
@@ -78,7 +81,7 @@ export function cellsOf(found: readonly Changed[], now: number): string[][] {
 }
 
 /** What a row is of, as an operator calls it. */
-function whatOf({ table, before, after }: Changed): string {
+function whatOf({ table, before, after }: ParsedChange): string {
   const { row } = (after ?? before)!
   if (table.called) return table.called(row)
   const parts = table.keys.map((field) => cellOf(row[field]))
@@ -86,14 +89,14 @@ function whatOf({ table, before, after }: Changed): string {
 }
 
 /** As JSON has it. */
-export function summaryRecord(change: Changed): Record<string, unknown> {
-  const { before, after, lastChanged } = changeRecord(change)
+export function toChangeSummaryJson(change: ParsedChange): Record<string, unknown> {
+  const { before, after, lastChanged } = toChangeJson(change)
   const { hostname, table } = change
   return {
     hostname,
     table: shownAs(table.name),
     what: whatOf(change),
-    dbState: dbState(change),
+    dbState: toDbState(change),
     change: summary(change),
     before,
     after,
@@ -101,4 +104,10 @@ export function summaryRecord(change: Changed): Record<string, unknown> {
   }
 }
 
-export const summaryFields = { hostname: text, table: text, what: text, change: text, ...changeFields }
+export const changeSummaryFields = {
+  hostname: stringSchema,
+  table: stringSchema,
+  what: stringSchema,
+  change: stringSchema,
+  ...changeJsonFields,
+}

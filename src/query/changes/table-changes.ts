@@ -1,40 +1,43 @@
 import { lastChanged } from '../../tables/core/columns.ts'
 import type { Column, Show, StoredRow, Table } from '../../tables/core/table.ts'
 import { link } from '../../tables/link/link.ts'
-import { type AnswerValue, type Asked, answerOf, type Sources } from '../core/handler.ts'
-import { oneOf, type Records } from '../core/json-schema.ts'
-import { unknownNotes } from '../core/not-found-warnings.ts'
-import { cellOf, type Listing } from '../core/result-table.ts'
-import { difference, differences, hasParts } from './field-diff.ts'
-import { type Changed, changesBetween } from './range.ts'
+import { type QueryParams, type QueryResult, type QuerySources, renderResultTable } from '../core/handler.ts'
+import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
+import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
+import { type ResultTable, renderCell } from '../core/result-table.ts'
+import { formatFieldChanges, formatValueChange, isCompoundValue } from './field-diff.ts'
+import { type ParsedChange, readChanges } from './range.ts'
 
 const STATES = ['Add', 'Update', 'Del'] as const
 
 /** As NetQ calls what became of a row. */
-export function dbState({ before, after }: Pick<Changed, 'before' | 'after'>): (typeof STATES)[number] {
+export function toDbState({
+  before,
+  after,
+}: Pick<ParsedChange, 'before' | 'after'>): (typeof STATES)[number] {
   if (!before) return 'Add'
   return after ? 'Update' : 'Del'
 }
 
 /** What of a change is asked for, by the filters of a show; undefined: nothing. */
-export type Asks = (change: Changed) => Changed | undefined
+export type ChangeFilter = (change: ParsedChange) => ParsedChange | undefined
 
 /** The answer to a show with `changes`. */
-export async function changesAnswer(
+export async function queryTableChanges(
   { table, show }: { readonly table: Table; readonly show: Show },
-  asks: Asks,
-  asked: Asked,
-  from: Sources,
+  asks: ChangeFilter,
+  asked: QueryParams,
+  from: QuerySources,
   now: number,
-): Promise<AnswerValue> {
-  const { found, count, isCut, known, notes } = await changesBetween([table], asked, from, now, asks)
+): Promise<QueryResult> {
+  const { found, count, isCut, known, notes } = await readChanges([table], asked, from, now, asks)
   const rowsOf = async (one: Table) => (await known.store.rows([one.name], known.hosts)).flat()
   const unknown =
     count > 0 || known.hosts.length === 0
       ? []
-      : await unknownNotes({ table, show }, asked.args, await rowsOf(table), () => rowsOf(link))
+      : await buildNotFoundWarnings({ table, show }, asked.args, await rowsOf(table), () => rowsOf(link))
   const health = { markerTime: now, writableSince: 0 }
-  return answerOf(
+  return renderResultTable(
     listingOf(table, show, { found, count, isCut }, now),
     asked,
     [...notes, ...unknown],
@@ -46,9 +49,9 @@ export async function changesAnswer(
 function listingOf(
   table: Table,
   show: Show,
-  { found, count, isCut }: Pick<Awaited<ReturnType<typeof changesBetween>>, 'found' | 'count' | 'isCut'>,
+  { found, count, isCut }: Pick<Awaited<ReturnType<typeof readChanges>>, 'found' | 'count' | 'isCut'>,
   now: number,
-): Listing {
+): ResultTable {
   const columns = (show.changes ?? show.columns).filter(({ head }) => head !== lastChanged.head)
   const others = found.map((change) => unseen(table, columns, change, now))
   const more = others.some((text) => text !== '')
@@ -61,39 +64,44 @@ function listingOf(
       found.map((change, i) => [
         ...columns.map((column) => cellBetween(column, change, now)),
         ...(more ? [others[i]!] : []),
-        dbState(change),
+        toDbState(change),
         lastChanged.cell((change.after ?? change.before)!, now),
       ]),
-    records: () => found.map((change) => changeRecord(change)),
+    records: () => found.map((change) => toChangeJson(change)),
   }
 }
 
 /** Of a row that stays, one with several parts has only those that differ. */
-function cellBetween(column: Column, { before, after }: Changed, now: number): string {
-  const [was, is] = [before, after].map((row) => row && cellOf(column, row, now))
+function cellBetween(column: Column, { before, after }: ParsedChange, now: number): string {
+  const [was, is] = [before, after].map((row) => row && renderCell(column, row, now))
   if (was === undefined || is === undefined) return was ?? is ?? ''
-  if (was !== is) return difference(was, is)
-  return hasParts(is) ? '' : is
+  if (was !== is) return formatValueChange(was, is)
+  return isCompoundValue(is) ? '' : is
 }
 
 /** What differs, and is in none of these columns. */
-function unseen(table: Table, columns: readonly Column[], { before, after }: Changed, now: number): string {
+function unseen(
+  table: Table,
+  columns: readonly Column[],
+  { before, after }: ParsedChange,
+  now: number,
+): string {
   if (!before || !after) return ''
   const hidden = table.fields.filter((field) => {
     const other: StoredRow = { ...before, row: { ...before.row, [field]: after.row[field] ?? null } }
-    return columns.every((column) => cellOf(column, before, now) === cellOf(column, other, now))
+    return columns.every((column) => renderCell(column, before, now) === renderCell(column, other, now))
   })
-  return differences(before.row, after.row, hidden).join(', ')
+  return formatFieldChanges(before.row, after.row, hidden).join(', ')
 }
 
 /** A change as JSON has it: what identifies the row, and the whole row before and after. */
-export function changeRecord(change: Changed): Record<string, unknown> {
+export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   const { hostname, table, before, after, changed } = change
   const row = (after ?? before)!.row
   return {
     hostname,
     ...Object.fromEntries(table.keys.map((field) => [field, row[field] ?? null])),
-    dbState: dbState(change),
+    dbState: toDbState(change),
     before: before?.row ?? null,
     after: after?.row ?? null,
     lastChanged: changed / 1000,
@@ -103,4 +111,8 @@ export function changeRecord(change: Changed): Record<string, unknown> {
 const row = { type: ['object', 'null'], description: 'the whole row; null: there was none' }
 
 /** What a change has besides what identifies its row. */
-export const changeFields: Records['fields'] = { dbState: oneOf(...STATES), before: row, after: row }
+export const changeJsonFields: ResultSchema['fields'] = {
+  dbState: createEnumSchema(...STATES),
+  before: row,
+  after: row,
+}

@@ -2,8 +2,8 @@ import { notesJson } from '../../model/messages/warnings.ts'
 import { checkLines, checkNameOf } from '../../model/queries/check-specs.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import type { Asked, Question } from '../core/handler.ts'
-import { number, oneOf, text } from '../core/json-schema.ts'
+import type { QueryHandler, QueryParams } from '../core/handler.ts'
+import { createEnumSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
 import { against, comparedSchema } from './compare.ts'
 import { ENDS } from './engine/link-pairs.ts'
 import { judgement } from './engine/run.ts'
@@ -12,18 +12,24 @@ import { EXIT_OF, VERDICTS } from './handler.ts'
 import { checks } from './index.ts'
 
 /** All checks at once, of one reading of the store: what to look at first. */
-export const allQuestion: Question = {
+export const allQuestion: QueryHandler = {
   name: checkLines.all.name,
   command: {
     line: checkLines.all,
     records: {
       name: 'checks',
-      fields: { check: text, verdict: oneOf(...VERDICTS), judged: number, failed: number, unknown: number },
-      beside: { against: comparedSchema, verdict: oneOf(...VERDICTS) },
+      fields: {
+        check: stringSchema,
+        verdict: createEnumSchema(...VERDICTS),
+        judged: numberSchema,
+        failed: numberSchema,
+        unknown: numberSchema,
+      },
+      extraFields: { against: comparedSchema, verdict: createEnumSchema(...VERDICTS) },
     },
   },
-  judges: true,
-  async answer(asked, from, at) {
+  hasVerdict: true,
+  async execute(asked, from, at) {
     const declared = checks.filter(({ of }) => of === undefined || asksAll(asked))
     // Where it cannot be read what they judge by, they have no test, and are unknown.
     const prepared = await Promise.all(
@@ -87,5 +93,5 @@ const mayLack = ({ of, tests, columns }: Check, hasPorts: boolean) =>
   of === undefined && tests.length > 0 && !(hasPorts && columns === ENDS)
 
 /** Whether it is asked of everything as it is now: of the servers no past is kept, and they are no hosts. */
-const asksAll = ({ hostname, args }: Asked) =>
+const asksAll = ({ hostname, args }: QueryParams) =>
   [hostname, args.hostnames, args.around, args.against].every((one) => one === undefined)

@@ -6,9 +6,9 @@ import { link } from '../../tables/link/link.ts'
 import { lldp } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import type { Asked, Sources } from '../core/handler.ts'
-import { oneOf, text } from '../core/json-schema.ts'
-import { earlierAsked } from '../core/time-range.ts'
+import type { QueryParams, QuerySources } from '../core/handler.ts'
+import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import { parseAgainstTime } from '../core/time-range.ts'
 import { type Found, identityOf, type Result, unique } from './engine/evaluate.ts'
 import { type Judgement, judgement } from './engine/run.ts'
 import type { Evidence } from './engine/snapshot.ts'
@@ -44,7 +44,14 @@ export const comparedSchema = {
   items: {
     type: 'object',
     properties: {
-      ...{ change: oneOf(...FATES), check: text, hostname: text, what: text, reason: text, test: text },
+      ...{
+        change: createEnumSchema(...FATES),
+        check: stringSchema,
+        hostname: stringSchema,
+        what: stringSchema,
+        reason: stringSchema,
+        test: stringSchema,
+      },
     },
   },
   description: 'only with against: what is different from then',
@@ -57,12 +64,12 @@ export const comparedSchema = {
 export async function against(
   checks: readonly Check[],
   { results, evidence, notes }: Judgement,
-  asked: Asked,
-  from: Sources,
+  asked: QueryParams,
+  from: QuerySources,
   at: number,
 ): Promise<Comparison> {
-  const then = earlierAsked(asked, at)
-  const before = await judgement(checks, asked, { ...from, store: from.past.at(then, at) }, then)
+  const then = parseAgainstTime(asked, at)
+  const before = await judgement(checks, asked, { ...from, store: from.history.openAt(then, at) }, then)
   const compared = checks
     .flatMap(({ line }, i) =>
       fates(before.results[i]!, results[i]!, evidence).map((one) => ({

@@ -2,8 +2,8 @@ import { newestOf } from '../../history/read/change-scan.ts'
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import { shownTables } from '../../tables/index.ts'
 import { lldp } from '../../tables/link/lldp.ts'
-import { type Changed, changedIn, notKept } from '../changes/range.ts'
-import type { KnownSpan } from '../core/handler.ts'
+import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/range.ts'
+import type { AvailableRange } from '../core/handler.ts'
 import { type Found, identityOf } from './engine/evaluate.ts'
 import type { Evidence } from './engine/snapshot.ts'
 import type { Check, Test } from './engine/types.ts'
@@ -35,7 +35,7 @@ export interface Explanation {
   /** Everything failed that is not in `begun` failed at this moment already; ms since the epoch. */
   readonly reach: number
   /** On both ends of what failed, in the minute before it did, the newest first. */
-  readonly changes: readonly Changed[]
+  readonly changes: readonly ParsedChange[]
   readonly notes: readonly Note[]
 }
 
@@ -50,7 +50,7 @@ export async function explain(
   check: Check,
   failed: readonly Found[],
   evidence: Evidence,
-  known: KnownSpan,
+  known: AvailableRange,
 ): Promise<Explanation> {
   const end = performance.now() + WITHIN_MS
   const begun = new Map<Found, Beginning>()
@@ -72,10 +72,12 @@ export async function explain(
     changes: await changesBefore(begun, evidence, known),
     notes: [
       // Of all that the past lacks, what lies in the time that was looked at.
-      ...known.notes.filter((note) =>
+      ...known.warnings.filter((note) =>
         note.code === 'changes-unknown' ? Date.parse(note.facts.until) >= oldest : first < known.from,
       ),
-      ...(begun.size > 0 ? notKept({ ...known, from: first }, shownTables, (host) => ends.has(host)) : []),
+      ...(begun.size > 0
+        ? buildRetentionWarnings({ ...known, from: first }, shownTables, (host) => ends.has(host))
+        : []),
       ...(isOpen ? [notes.of('failed-before', { time: new Date(reach).toISOString(), why })] : []),
     ],
   }
@@ -83,7 +85,7 @@ export async function explain(
 
 interface Where {
   readonly evidence: Evidence
-  readonly known: KnownSpan
+  readonly known: AvailableRange
   /** When to give up, as performance.now() has it. */
   readonly end: number
 }
@@ -130,7 +132,7 @@ async function lookBack(
       asked,
       { most, withinMs: end - performance.now(), counts: false },
       (transition) => {
-        const change = changedIn(transition)
+        const change = parseTransition(transition)
         return change && { at: transition.at, change }
       },
     )
@@ -155,7 +157,11 @@ async function lookBack(
 }
 
 /** Since when all of these rows are kept. */
-function keptSince({ file, from, to }: KnownSpan, hosts: ReadonlySet<string>, tables: ReadonlySet<string>) {
+function keptSince(
+  { file, from, to }: AvailableRange,
+  hosts: ReadonlySet<string>,
+  tables: ReadonlySet<string>,
+) {
   let latest = from
   for (const host of hosts) {
     const ofTable = file.wholeSince(host, to)
@@ -168,9 +174,9 @@ function keptSince({ file, from, to }: KnownSpan, hosts: ReadonlySet<string>, ta
 async function changesBefore(
   begun: ReadonlyMap<Found, Beginning>,
   evidence: Evidence,
-  { file, from, to }: KnownSpan,
-): Promise<Changed[]> {
-  const all = new Map<string, Changed>()
+  { file, from, to }: AvailableRange,
+): Promise<ParsedChange[]> {
+  const all = new Map<string, ParsedChange>()
   const end = performance.now() + WITHIN_MS
   for (const [at, group] of Map.groupBy(begun, ([, beginning]) => beginning.at)) {
     const changed = Math.max(...group.map(([, beginning]) => beginning.changed))
@@ -183,7 +189,7 @@ async function changesBefore(
     const limits = { most: MOST, withinMs: end - performance.now(), counts: false }
     const { found } = await newestOf(file, asked, limits, (transition) => {
       const ms = changed - transition.changed
-      const change = ms > -SLACK_MS && ms <= BEFORE_MS ? changedIn(transition) : undefined
+      const change = ms > -SLACK_MS && ms <= BEFORE_MS ? parseTransition(transition) : undefined
       return (
         change && { change, name: [transition.hostname, transition.table, transition.key, transition.at] }
       )

@@ -4,9 +4,22 @@ import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
-import { cellsOf, HEADS, summaryFields, summaryRecord } from '../changes/summary.ts'
-import type { Asked, Content, Question } from '../core/handler.ts'
-import { number, oneOf, type Records, seconds, secondsOrNull, text, textOrNull } from '../core/json-schema.ts'
+import {
+  CHANGE_SUMMARY_HEADERS,
+  changeSummaryFields,
+  formatChangeRows,
+  toChangeSummaryJson,
+} from '../changes/summary.ts'
+import type { QueryContent, QueryHandler, QueryParams } from '../core/handler.ts'
+import {
+  createEnumSchema,
+  nullableStringSchema,
+  nullableTimestampSchema,
+  numberSchema,
+  type ResultSchema,
+  stringSchema,
+  timestampSchema,
+} from '../core/json-schema.ts'
 import { against, type Comparison, comparedSchema } from './compare.ts'
 import type { Found, Result, SuppressedFailure } from './engine/evaluate.ts'
 import { judgement } from './engine/run.ts'
@@ -23,12 +36,12 @@ export const EXIT_OF: Readonly<Record<Verdict, number>> = {
 export const VERDICTS: readonly Verdict[] = ['passed', 'failed', 'unknown']
 
 /** The question that a check is. */
-export function questionOf(declared: Check): Question {
+export function questionOf(declared: Check): QueryHandler {
   return {
     name: declared.line.name,
     command: { line: declared.line, records: recordsOf(declared) },
-    judges: true,
-    async answer(asked, from, at) {
+    hasVerdict: true,
+    async execute(asked, from, at) {
       const { args } = asked
       if (args.numbered === true && (args.explain === true || args.against === true))
         throw new Declined(refusals.of('numbered-alone'))
@@ -40,7 +53,7 @@ export function questionOf(declared: Check): Question {
         asked.args.against === true ? await against([check], judged, asked, from, at) : undefined
       const explained =
         asked.args.explain === true && result.failed.length > 0
-          ? await explain(check, result.failed, evidence, from.past.between({ from: 0, to: at }, at))
+          ? await explain(check, result.failed, evidence, from.history.openRange({ from: 0, to: at }, at))
           : undefined
       const lacks = check.lacks ? [check.lacks] : []
       const all = [...notes, ...lacks, ...(explained?.notes ?? []), ...(compared?.notes ?? [])]
@@ -65,7 +78,7 @@ interface Checked {
   readonly at: number
 }
 
-function contentOf(checked: Checked, notes: readonly Note[], { args }: Asked): Content {
+function contentOf(checked: Checked, notes: readonly Note[], { args }: QueryParams): QueryContent {
   return args.json === true
     ? { json: checkJson(checked, notes) }
     : { text: checked.compared?.text ?? screenOf(checked) }
@@ -116,7 +129,7 @@ function failingFor({ begun, reach }: Explanation, at: number): Last {
 function whatChanged({ begun, changes }: Explanation, at: number): string {
   if (begun.size === 0) return 'When that began is not known, and so neither what changed before.\n'
   if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
-  return `What changed on both ends in the minute before:\n${formatTable(HEADS, cellsOf(changes, at))}`
+  return `What changed on both ends in the minute before:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`
 }
 
 function tableOf<One extends Found>({ columns }: Check, found: readonly One[], last: Last<One>): string {
@@ -141,7 +154,7 @@ function checkJson({ check, result, explained, compared }: Checked, notes: reado
     ...notesJson(notes),
     ...{ verdict: result.verdict, judged: result.counts.things },
     failedNodes: result.failed.map((found) => ({ ...foundRecord(check, found), ...failingSince(found) })),
-    ...(explained ? { changes: explained.changes.map(summaryRecord) } : {}),
+    ...(explained ? { changes: explained.changes.map(toChangeSummaryJson) } : {}),
     ...(compared ? { against: compared.records } : {}),
     ...(result.suppressed.length > 0
       ? {
@@ -163,22 +176,33 @@ function foundRecord({ columns }: Check, { hostname, about, reason, since, test 
   return { hostname, ...named, reason, test, lastChanged: since === undefined ? null : since / 1000 }
 }
 
-const verdict = oneOf(...VERDICTS)
+const verdict = createEnumSchema(...VERDICTS)
 
-function recordsOf(check: Check): Records {
-  const about = Object.fromEntries(check.columns.map(([, key]) => [key, textOrNull]))
-  const fields = { hostname: text, ...about, reason: text, test: text, lastChanged: secondsOrNull }
-  const counted = { judged: number, failed: number, unknown: number }
-  const tests = { number, name: text, verdict: oneOf(...VERDICTS, 'skipped'), ...counted }
+function recordsOf(check: Check): ResultSchema {
+  const about = Object.fromEntries(check.columns.map(([, key]) => [key, nullableStringSchema]))
+  const fields = {
+    hostname: stringSchema,
+    ...about,
+    reason: stringSchema,
+    test: stringSchema,
+    lastChanged: nullableTimestampSchema,
+  }
+  const counted = { judged: numberSchema, failed: numberSchema, unknown: numberSchema }
+  const tests = {
+    number: numberSchema,
+    name: stringSchema,
+    verdict: createEnumSchema(...VERDICTS, 'skipped'),
+    ...counted,
+  }
   const since = {
-    ...secondsOrNull,
+    ...nullableTimestampSchema,
     description: `only with explain: ${EPOCH_SECONDS}; null: before all that is known`,
   }
-  const changes = { ...summaryFields, lastChanged: seconds }
+  const changes = { ...changeSummaryFields, lastChanged: timestampSchema }
   return {
     name: 'failedNodes',
     fields: { ...fields, failingSince: since },
-    beside: {
+    extraFields: {
       changes: {
         type: 'array',
         items: { type: 'object', properties: changes },
@@ -186,16 +210,16 @@ function recordsOf(check: Check): Records {
       },
       against: comparedSchema,
       verdict,
-      judged: { ...number, description: 'how many things, such as sessions' },
+      judged: { ...numberSchema, description: 'how many things, such as sessions' },
       suppressedNodes: {
         type: 'array',
-        items: { type: 'object', properties: { ...fields, suppressedBy: text } },
+        items: { type: 'object', properties: { ...fields, suppressedBy: stringSchema } },
         description: 'only where a suppression has to do with it',
       },
       unknownNodes: { type: 'array', items: { type: 'object', properties: fields } },
       summary: {
         type: 'object',
-        properties: Object.fromEntries(check.summary.map(([, key]) => [key, number])),
+        properties: Object.fromEntries(check.summary.map(([, key]) => [key, numberSchema])),
       },
       tests: { type: 'array', items: { type: 'object', properties: tests } },
     },

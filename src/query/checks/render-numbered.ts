@@ -1,7 +1,7 @@
 import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { checkNameOf } from '../../model/queries/check-specs.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import type { Asked, Content } from '../core/handler.ts'
+import type { QueryContent, QueryParams } from '../core/handler.ts'
 import type { Found, Result } from './engine/evaluate.ts'
 import type { Evidence } from './engine/snapshot.ts'
 import type { Check, Counted } from './engine/types.ts'
@@ -23,9 +23,9 @@ const OF_NODES: readonly Counted[] = ['nodes', 'judgedNodes', 'failedNodes', 'un
 export function numbered(
   judged: Judged,
   notes: readonly Note[],
-  { args }: Asked,
+  { args }: QueryParams,
   tableOf: (found: readonly Found[]) => string,
-): Content {
+): QueryContent {
   return args.json === true ? { json: numberedJson(judged, notes) } : { text: screenOf(judged, tableOf) }
 }
 

@@ -6,10 +6,10 @@ import { formatAge } from '../../text/format/duration.ts'
 /** Who was heard within so many marks of the master, which come every second, is there. */
 const MARKS = 5
 
-export type Status = 'Fresh' | 'Waiting' | 'Rotten'
+export type LivenessStatus = 'Fresh' | 'Waiting' | 'Rotten'
 
-export interface Freshness {
-  readonly status: Status
+export interface AgentLiveness {
+  readonly status: LivenessStatus
   /** One sentence without a full stop. */
   readonly reason: string
 }
@@ -22,7 +22,7 @@ export interface Freshness {
  * A stale copy is judged as of its last sign of life from the master. Who was Fresh or Waiting then is
  * Waiting now; who was Rotten stays it.
  */
-export function statusOf(agent: AgentRecord, health: StoreHealth, now: number): Freshness {
+export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: number): AgentLiveness {
   if (!isReplicaStale(health, now)) return statusAt(agent, health, now)
   const then = statusAt(agent, health, health.markerTime)
   if (then.status === 'Rotten')
@@ -34,7 +34,7 @@ export function statusOf(agent: AgentRecord, health: StoreHealth, now: number): 
   }
 }
 
-function statusAt(agent: AgentRecord, health: StoreHealth, at: number): Freshness {
+function statusAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
   const { seen, info } = agent
   const { writableSince } = health
   const rottenAfter = silentAfter(info.heartbeatMs)

@@ -1,14 +1,14 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
-import { type Status, statusOf } from './agent-liveness.ts'
-import { isSkewed } from './clock-skew.ts'
+import { evaluateLiveness, type LivenessStatus } from './agent-liveness.ts'
+import { hasClockSkew } from './clock-skew.ts'
 
 /** Names in a note before the rest is only counted: a note must not push the table off the screen. */
 const NAMED = 5
 
 /** The first of many for a note, and how many more there are. */
-export function firstFew<T, F>(all: readonly T[], facts: (one: T) => F): { hosts: F[]; more: number } {
+export function summarizeHosts<T, F>(all: readonly T[], facts: (one: T) => F): { hosts: F[]; more: number } {
   return { hosts: all.slice(0, NAMED).map(facts), more: Math.max(0, all.length - NAMED) }
 }
 
@@ -16,27 +16,30 @@ export function firstFew<T, F>(all: readonly T[], facts: (one: T) => F): { hosts
  * What an operator has to know of the agents whose rows the answer is made of.
  * @param silent which of the statuses to speak of; `show agents` has a column for them
  */
-export function agentNotes(
+export function buildAgentWarnings(
   agents: readonly AgentRecord[],
   health: StoreHealth,
   now: number,
-  silent: readonly Status[],
+  silent: readonly LivenessStatus[],
 ): Note[] {
   const silence = ({ hostname, seen }: AgentRecord) => ({
     hostname,
     ...(seen > 0 ? { silentSeconds: (now - seen) / 1000 } : {}),
   })
   const found: Note[] = []
-  const of = (status: Status) =>
-    silent.includes(status) ? agents.filter((agent) => statusOf(agent, health, now).status === status) : []
+  const of = (status: LivenessStatus) =>
+    silent.includes(status)
+      ? agents.filter((agent) => evaluateLiveness(agent, health, now).status === status)
+      : []
   const rotten = of('Rotten')
-  if (rotten.length > 0) found.push(notes.of('rotten', firstFew(rotten, silence)))
+  if (rotten.length > 0) found.push(notes.of('rotten', summarizeHosts(rotten, silence)))
   // Of a stale copy the first note has said it, of every agent at once.
   const waiting = isReplicaStale(health, now) ? [] : of('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
-  if (waiting.length > 0) found.push(notes.of('waiting', { ...firstFew(waiting, silence), writableSeconds }))
-  const skewed = agents.filter(isSkewed)
+  if (waiting.length > 0)
+    found.push(notes.of('waiting', { ...summarizeHosts(waiting, silence), writableSeconds }))
+  const skewed = agents.filter(hasClockSkew)
   const skew = ({ hostname, skew }: AgentRecord) => ({ hostname, behindSeconds: skew / 1000 })
-  if (skewed.length > 0) found.push(notes.of('clocks-wrong', firstFew(skewed, skew)))
+  if (skewed.length > 0) found.push(notes.of('clocks-wrong', summarizeHosts(skewed, skew)))
   return found
 }

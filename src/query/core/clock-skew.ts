@@ -3,7 +3,7 @@ import type { AgentRecord } from '../../model/queries/store-reader.ts'
 /** A clock that differs by no more than this is taken to be right. */
 const SKEW_LIMIT_MS = 5_000
 
-export function isSkewed(agent: AgentRecord): boolean {
+export function hasClockSkew(agent: AgentRecord): boolean {
   return Math.abs(agent.skew) > SKEW_LIMIT_MS
 }
 
@@ -11,6 +11,6 @@ export function isSkewed(agent: AgentRecord): boolean {
  * A time of the agent's last heartbeat, by its clock of then, in the servers' time where that clock is known
  * to be wrong. Milliseconds.
  */
-export function corrected(time: number, agent: AgentRecord): number {
-  return isSkewed(agent) ? time + agent.skew : time
+export function correctClockSkew(time: number, agent: AgentRecord): number {
+  return hasClockSkew(agent) ? time + agent.skew : time
 }

@@ -1,10 +1,10 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord, OnMissing, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
-import { statusOf } from './agent-liveness.ts'
-import { firstFew } from './agent-warnings.ts'
-import { corrected } from './clock-skew.ts'
-import { type Schema, seconds, secondsOrNull, text } from './json-schema.ts'
+import { evaluateLiveness } from './agent-liveness.ts'
+import { summarizeHosts } from './agent-warnings.ts'
+import { correctClockSkew } from './clock-skew.ts'
+import { type JsonSchema, nullableTimestampSchema, stringSchema, timestampSchema } from './json-schema.ts'
 
 /** Notes before the rest is only counted: they must not push the table off the screen. */
 const NAMED = 5
@@ -25,14 +25,14 @@ export interface UnreadableTable {
 }
 
 /** What these agents cannot read, the longest first; of this table, or of all. */
-export function unreadableOf(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
+export function listUnreadableTables(agents: readonly AgentRecord[], table?: string): UnreadableTable[] {
   return agents
     .flatMap((agent) =>
       Object.entries(agent.info.unreadable ?? {}).map(([name, { since, read, why, forgotten = false }]) => ({
         hostname: agent.hostname,
         table: name,
-        since: corrected(since, agent),
-        ...(read === undefined ? {} : { read: corrected(read, agent) }),
+        since: correctClockSkew(since, agent),
+        ...(read === undefined ? {} : { read: correctClockSkew(read, agent) }),
         why: forgotten ? why : truncatePrintable(why),
         forgotten,
       })),
@@ -42,12 +42,14 @@ export function unreadableOf(agents: readonly AgentRecord[], table?: string): Un
 }
 
 /** Whether what the store has of this table of this agent is known to be so now. */
-export function isCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
-  return statusOf(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
+export function isTableCurrent(agent: AgentRecord, table: string, health: StoreHealth, now: number): boolean {
+  return (
+    evaluateLiveness(agent, health, now).status === 'Fresh' && agent.info.unreadable?.[table] === undefined
+  )
 }
 
 /** What cannot be read, where, for how long and why: a note for each table and reason. */
-export function unreadableNotes(all: readonly UnreadableTable[], now: number): Note[] {
+export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: number): Note[] {
   const unreadable = all.filter(({ forgotten }) => !forgotten)
   const groups = [...Map.groupBy(unreadable, ({ table, why }) => `${table}\t${why}`).values()]
   const named = groups.slice(0, NAMED).map((group) => {
@@ -55,15 +57,19 @@ export function unreadableNotes(all: readonly UnreadableTable[], now: number): N
     const facts = ({ hostname, since, read }: UnreadableTable) => ({
       ...{ hostname, seconds: (now - since) / 1000, read: read !== undefined },
     })
-    return notes.of('unreadable', { table, why, ...firstFew(group, facts) })
+    return notes.of('unreadable', { table, why, ...summarizeHosts(group, facts) })
   })
   const left = groups.slice(NAMED).flat().length
   const more = left > 0 ? [notes.of('more-unreadable', { tables: left })] : []
-  return [...forgottenNotes(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))), ...named, ...more]
+  return [
+    ...buildPrunedWarnings(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))),
+    ...named,
+    ...more,
+  ]
 }
 
 /** Of what less is kept than of the rest. @param why as `forgottenAt` says it */
-export function forgottenNotes(why: readonly string[]): Note[] {
+export function buildPrunedWarnings(why: readonly string[]): Note[] {
   const each = [...new Set(why)]
   const more = each.length - NAMED
   return [
@@ -73,7 +79,7 @@ export function forgottenNotes(why: readonly string[]): Note[] {
 }
 
 /** Whose agents do not collect all rows of this table, or of any. */
-export function leftOutNotes(agents: readonly AgentRecord[], table?: string): Note[] {
+export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Note[] {
   const left = agents.flatMap(({ hostname, info }) =>
     Object.entries(info.leftOut ?? {})
       .filter(([name]) => table === undefined || name === table)
@@ -84,29 +90,29 @@ export function leftOutNotes(agents: readonly AgentRecord[], table?: string): No
     : [
         notes.of(
           'left-out',
-          firstFew(left, (one) => one),
+          summarizeHosts(left, (one) => one),
         ),
       ]
 }
 
 /** What an answer lacks, by host: texts that are no rows, and rows for which there is no room. */
-export class Missing {
+export class MissingRowTracker {
   private readonly none = new Map<string, number>()
   private readonly large = new Set<string>()
 
-  readonly tell: OnMissing = (hostname, why) => {
+  readonly record: OnMissing = (hostname, why) => {
     if (why === 'no-room') this.large.add(hostname)
     else this.none.set(hostname, (this.none.get(hostname) ?? 0) + 1)
   }
 
   /** Whether rows are left out that are there. */
-  get isCut(): boolean {
+  get isTruncated(): boolean {
     return this.large.size > 0
   }
 
-  get notes(): Note[] {
-    const none = firstFew([...this.none], ([hostname, rows]) => ({ hostname, rows }))
-    const large = firstFew([...this.large], (hostname) => ({ hostname }))
+  get warnings(): Note[] {
+    const none = summarizeHosts([...this.none], ([hostname, rows]) => ({ hostname, rows }))
+    const large = summarizeHosts([...this.large], (hostname) => ({ hostname }))
     return [
       ...(this.none.size > 0 ? [notes.of('no-rows', none)] : []),
       ...(this.large.size > 0 ? [notes.of('no-room', large)] : []),
@@ -115,11 +121,16 @@ export class Missing {
 }
 
 /** As JSON has them: times in seconds since the epoch. */
-export function unreadableRecord({ table, since, read, why }: UnreadableTable): Record<string, unknown> {
+export function toUnreadableJson({ table, since, read, why }: UnreadableTable): Record<string, unknown> {
   return { table, since: since / 1000, lastRead: read === undefined ? null : read / 1000, reason: why }
 }
 
-export const unreadableSchema: Schema = {
+export const unreadableTableSchema: JsonSchema = {
   type: 'object',
-  properties: { table: text, since: seconds, lastRead: secondsOrNull, reason: text },
+  properties: {
+    table: stringSchema,
+    since: timestampSchema,
+    lastRead: nullableTimestampSchema,
+    reason: stringSchema,
+  },
 }

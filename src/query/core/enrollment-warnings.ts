@@ -2,7 +2,7 @@ import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { ASKS_NOW_MS, type Asking } from '../../model/settings/enrollment.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
-import { type Schema, seconds, textOrNull } from './json-schema.ts'
+import { type JsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
 /** Notes before the rest is only counted. */
 const NAMED = 5
@@ -11,7 +11,11 @@ const NAMED = 5
  * Which agents ask for names that they may not have: each of a host that is known, as it may be the same node
  * reinstalled; and how many hosts are new.
  */
-export function askingNotes(asking: readonly Asking[], agents: readonly AgentRecord[], now: number): Note[] {
+export function buildEnrollmentWarnings(
+  asking: readonly Asking[],
+  agents: readonly AgentRecord[],
+  now: number,
+): Note[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
   const here = asking.filter(({ asked }) => now - asked < ASKS_NOW_MS)
   const ofKnown = here.filter(({ hostname }) => known.has(hostname))
@@ -29,7 +33,7 @@ export function askingNotes(asking: readonly Asking[], agents: readonly AgentRec
 }
 
 /** As JSON has it: times in seconds since the epoch. */
-export function askingRecord({ since, asked, digest, address }: Asking): Record<string, unknown> {
+export function toPendingAgentJson({ since, asked, digest, address }: Asking): Record<string, unknown> {
   return {
     since: since / 1000,
     lastAsked: asked / 1000,
@@ -38,7 +42,12 @@ export function askingRecord({ since, asked, digest, address }: Asking): Record<
   }
 }
 
-export const askingSchema: Schema = {
+export const pendingAgentJsonSchema: JsonSchema = {
   type: ['object', 'null'],
-  properties: { since: seconds, lastAsked: seconds, address: textOrNull, fingerprint: textOrNull },
+  properties: {
+    since: timestampSchema,
+    lastAsked: timestampSchema,
+    address: nullableStringSchema,
+    fingerprint: nullableStringSchema,
+  },
 }

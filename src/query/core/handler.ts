@@ -12,68 +12,68 @@ import type { QuestionLine } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
-import { type UnreadableTable, unreadableRecord } from './collection-warnings.ts'
-import type { Records } from './json-schema.ts'
-import type { Listing } from './result-table.ts'
+import { toUnreadableJson, type UnreadableTable } from './collection-warnings.ts'
+import type { ResultSchema } from './json-schema.ts'
+import type { ResultTable } from './result-table.ts'
 
 /** One question: whatever asks it, and through whichever door, this is what answers. */
-export interface Question {
+export interface QueryHandler {
   readonly name: string
   /** How it is typed, and what it answers in JSON; undefined: it is no command. */
-  readonly command?: { readonly line: QuestionLine; readonly records: Records }
+  readonly command?: { readonly line: QuestionLine; readonly records: ResultSchema }
   /**
    * Its answer may be no, which is the exit status 1: what cannot be answered ends with another one than it
    * does elsewhere.
    */
-  readonly judges?: true
+  readonly hasVerdict?: true
   /**
    * Answers from this server's copy. Only the selected hosts' rows are read. Rejects with Declined if it
    * makes no sense as it was asked, and with the reader's error if that does not answer.
    * @param at the moment for which it is asked, milliseconds since the epoch by this server's clock
    */
-  answer(asked: Asked, from: Sources, at: number): Promise<AnswerValue>
+  execute(asked: QueryParams, from: QuerySources, at: number): Promise<QueryResult>
 }
 
 /** What is asked besides the question's name. */
-export type Asked = Omit<ShowRequest, 'question'>
+export type QueryParams = Omit<ShowRequest, 'question'>
 
 /** What answers are made of. */
-export interface Sources {
+export interface QuerySources {
   readonly store: StoreReader
-  readonly past: PastKept
+  readonly history: HistoryAccess
   readonly statistics: Database
   /** What the checks are not to count. Rejects while the store does not answer. */
   suppressions(): Promise<readonly Suppression[]>
   /** The moments that have a name. Rejects while the store does not answer. */
-  moments(): Promise<readonly Moment[]>
+  snapshots(): Promise<readonly Moment[]>
   /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
   /** The checks that operators have written. Rejects while the store does not answer. */
-  ownChecks(): Promise<readonly OwnCheck[]>
+  customChecks(): Promise<readonly OwnCheck[]>
   /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
   servers(): Promise<ClusterView>
 }
 
 /** The past as a whole: since when, for how many days at most, and bytes: taken, and at most. */
-export interface KeptFile {
+export interface HistoryUsage {
   readonly file: HistoryFile
   readonly begin: number
-  readonly days: number
+  readonly retentionDays: number
   readonly bytes: number
-  readonly most: number
+  readonly maxBytes: number
 }
 
-export interface PastKept {
+export interface HistoryAccess {
   /** Since when it is kept, and how much of it. Throws Declined if that is nothing. */
-  kept(now: number): KeptFile
+  readUsage(now: number): HistoryUsage
   /** The store as it was at a moment. Throws Declined if that is not known here. */
-  at(at: number, now: number): StoreReader
+  openAt(at: number, now: number): StoreReader
   /** What is known of a while. Throws Declined if that is nothing. */
-  between(span: Span, now: number): KnownSpan
+  openRange(span: Span, now: number): AvailableRange
 }
 
 /** As much of a while as is known here. */
-export interface KnownSpan extends Span {
+export interface AvailableRange extends Span {
   readonly file: HistoryFile
   /** Whose past it is: an address or a name. */
   readonly server: string
@@ -82,13 +82,13 @@ export interface KnownSpan extends Span {
   /** What there was in it at any time. */
   readonly hosts: readonly string[]
   /** What is not known of it. */
-  readonly notes: readonly Note[]
+  readonly warnings: readonly Note[]
 }
 
 /** A screen, which ends with a line end, or a value for programs. */
-export type Content = { readonly text: string } | { readonly json: object }
+export type QueryContent = { readonly text: string } | { readonly json: object }
 
-interface Besides {
+interface ResultMetadata {
   /** What the operator has to know before believing the answer. A value for programs carries it too. */
   readonly notes: readonly Note[]
   /** The exit status of the command (exit.ts), if it is not that of an answer. */
@@ -96,48 +96,51 @@ interface Besides {
 }
 
 /** An answer before it is sent: registry.ts makes a text of its value. */
-export type AnswerValue = Content & Besides
+export type QueryResult = QueryContent & ResultMetadata
 
-export interface Answer extends Besides {
+export interface QueryResponse extends ResultMetadata {
   readonly type: 'text' | 'json'
   /** Ends with a line end. */
   readonly body: string
 }
 
-export const fitting = (pattern: string | undefined) =>
+export const createHostFilter = (pattern: string | undefined) =>
   pattern === undefined ? () => true : createHostMatcher(pattern)
 
 /** Nothing found on a host and no such host are different answers. */
-export function unknownHost(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
+export function buildUnknownHostWarnings(
+  agents: readonly AgentRecord[],
+  pattern: string | undefined,
+): Note[] {
   return pattern === undefined || agents.length > 0 ? [] : [notes.of('unknown-host', { hostname: pattern })]
 }
 
 /** The same, and so is a server to which nobody reports. */
-export function hostNotes(
+export function buildHostWarnings(
   agents: readonly AgentRecord[],
   pattern: string | undefined,
   { markerTime }: Pick<StoreHealth, 'markerTime'>,
 ): Note[] {
   // Of a server that has no copy yet another note says more.
   if (pattern === undefined && agents.length === 0 && markerTime > 0) return [notes.of('no-agents')]
-  return unknownHost(agents, pattern)
+  return buildUnknownHostWarnings(agents, pattern)
 }
 
 /** A listing in the form that was asked for. */
-export function answerOf(
-  listing: Listing,
-  { args }: Asked,
+export function renderResultTable(
+  listing: ResultTable,
+  { args }: QueryParams,
   known: readonly Note[],
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[] = [],
-): AnswerValue {
+): QueryResult {
   return args.json === true
     ? { json: listingJson(listing, args, known, health, at, unreadable), notes: known }
     : { text: listingText(listing, args), notes: known }
 }
 
-function listingText(listing: Listing, args: Asked['args']): string {
+function listingText(listing: ResultTable, args: QueryParams['args']): string {
   if (args.count === true) return `Count of matching ${listing.name} records: ${listing.count}\n`
   if (listing.count === 0) return `No matching ${listing.name} records found\n`
   return `Matching ${listing.name} records:\n${formatTable(listing.heads, listing.cells())}`
@@ -148,8 +151,8 @@ function listingText(listing: Listing, args: Asked['args']): string {
  * read, are there only where they say something.
  */
 function listingJson(
-  listing: Listing,
-  args: Asked['args'],
+  listing: ResultTable,
+  args: QueryParams['args'],
   known: readonly Note[],
   health: StoreHealth,
   at: number,
@@ -163,7 +166,7 @@ function listingJson(
       ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
       : {}),
     ...(unreadable.length > 0
-      ? { unreadable: unreadable.map((one) => ({ hostname: one.hostname, ...unreadableRecord(one) })) }
+      ? { unreadable: unreadable.map((one) => ({ hostname: one.hostname, ...toUnreadableJson(one) })) }
       : {}),
   }
 }

@@ -1,36 +1,39 @@
 import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
 
 /** A part of a JSON Schema, as OpenAPI 3.1 has them. */
-export type Schema = Readonly<Record<string, unknown>>
+export type JsonSchema = Readonly<Record<string, unknown>>
 
 /** What the JSON of an answer has besides what all have. */
-export interface Records {
+export interface ResultSchema {
   /** The key of the list. */
   readonly name: string
   /** The fields of each. */
-  readonly fields: Readonly<Record<string, Schema>>
+  readonly fields: Readonly<Record<string, JsonSchema>>
   /** What stands beside the list. */
-  readonly beside?: Readonly<Record<string, Schema>>
+  readonly extraFields?: Readonly<Record<string, JsonSchema>>
 }
 
-export const text: Schema = { type: 'string' }
-export const textOrNull: Schema = { type: ['string', 'null'] }
-export const number: Schema = { type: 'number' }
-export const flag: Schema = { type: 'boolean' }
-export const numberOrNull: Schema = { type: ['number', 'null'] }
-export const seconds: Schema = { type: 'number', description: EPOCH_SECONDS }
-export const secondsOrNull: Schema = {
+export const stringSchema: JsonSchema = { type: 'string' }
+export const nullableStringSchema: JsonSchema = { type: ['string', 'null'] }
+export const numberSchema: JsonSchema = { type: 'number' }
+export const booleanSchema: JsonSchema = { type: 'boolean' }
+export const nullableNumberSchema: JsonSchema = { type: ['number', 'null'] }
+export const timestampSchema: JsonSchema = { type: 'number', description: EPOCH_SECONDS }
+export const nullableTimestampSchema: JsonSchema = {
   type: ['number', 'null'],
   description: `${EPOCH_SECONDS}; null: not known`,
 }
-export const oneOf = (...values: readonly string[]): Schema => ({ type: 'string', enum: values })
+export const createEnumSchema = (...values: readonly string[]): JsonSchema => ({
+  type: 'string',
+  enum: values,
+})
 /** A field of a row: what the agent found. */
-export const value: Schema = {
+export const fieldValueSchema: JsonSchema = {
   type: ['string', 'number', 'boolean', 'array', 'null'],
-  items: text,
+  items: stringSchema,
 }
 /** What can be said as a value (model/messages/catalog.ts): its code and facts, and how it reads. */
-export const said: Schema = {
+export const messageJsonSchema: JsonSchema = {
   type: 'object',
-  properties: { code: text, facts: { type: 'object' }, sentence: text },
+  properties: { code: stringSchema, facts: { type: 'object' }, sentence: stringSchema },
 }

@@ -14,7 +14,7 @@ const NAMED = 8
  * @param rows all of this table, of the hosts that were asked for
  * @param links those of the table of links, of the same hosts
  */
-export async function unknownNotes(
+export async function buildNotFoundWarnings(
   { table, show }: { readonly table: Table; readonly show: Show },
   args: Arguments,
   rows: readonly StoredRow[],
@@ -37,13 +37,13 @@ export async function unknownNotes(
     const fits = nameAsked(args, argument)
     if (rows.some(alone) || everywhere.some(({ row }) => fits(row[field]))) continue
     const known = everywhere.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])]))
-    found.push(unknownValue(what, value, new Set(known)))
+    found.push(buildUnknownValueWarning(what, value, new Set(known)))
   }
   return found
 }
 
 /** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
-export function unknownValue(what: string, value: string, known: ReadonlySet<string>): Note {
+export function buildUnknownValueWarning(what: string, value: string, known: ReadonlySet<string>): Note {
   const sorted = known.size > 10 * NAMED ? [] : [...known].sort(naturalCompare)
   const more = Math.max(0, sorted.length - NAMED)
   return notes.of('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })

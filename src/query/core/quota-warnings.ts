@@ -1,7 +1,7 @@
 import { limitations, REACHED_MS } from '../../model/messages/quota-reasons.ts'
 import { type Note, notes } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { type Schema, said, seconds } from './json-schema.ts'
+import { type JsonSchema, messageJsonSchema, timestampSchema } from './json-schema.ts'
 
 /** Notes before the rest is only counted. */
 const NAMED = 5
@@ -12,7 +12,11 @@ function limitedNow({ limited }: AgentRecord, now: number): AgentRecord['limited
 }
 
 /** Of which hosts the servers take nothing more, and that new hosts had to come later. */
-export function limitNotes(agents: readonly AgentRecord[], { late }: StoreHealth, now: number): Note[] {
+export function buildQuotaWarnings(
+  agents: readonly AgentRecord[],
+  { late }: StoreHealth,
+  now: number,
+): Note[] {
   const all = agents.flatMap((agent) => {
     const limited = limitedNow(agent, now)
     return limited ? [{ hostname: agent.hostname, ...limited }] : []
@@ -29,7 +33,7 @@ export function limitNotes(agents: readonly AgentRecord[], { late }: StoreHealth
 }
 
 /** As JSON has it: times in seconds since the epoch; null: no limit is reached. */
-export function limitRecord(agent: AgentRecord, now: number): Record<string, unknown> | null {
+export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unknown> | null {
   const limited = limitedNow(agent, now)
   if (!limited) return null
   const { limitation, since, last } = limited
@@ -39,7 +43,7 @@ export function limitRecord(agent: AgentRecord, now: number): Record<string, unk
   }
 }
 
-export const limitSchema: Schema = {
+export const quotaJsonSchema: JsonSchema = {
   type: ['object', 'null'],
-  properties: { ...(said.properties as object), since: seconds, last: seconds },
+  properties: { ...(messageJsonSchema.properties as object), since: timestampSchema, last: timestampSchema },
 }

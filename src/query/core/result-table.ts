@@ -3,11 +3,17 @@ import { hostname, lastChanged } from '../../tables/core/columns.ts'
 import { type Column, keyOf, type Show, type StoredRow, type Table } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { compareStrings, toNaturalSortKey } from '../../text/format/natural-sort.ts'
-import { isCurrent } from './collection-warnings.ts'
-import { flag, type Records, seconds, text, value } from './json-schema.ts'
+import { isTableCurrent } from './collection-warnings.ts'
+import {
+  booleanSchema,
+  fieldValueSchema,
+  type ResultSchema,
+  stringSchema,
+  timestampSchema,
+} from './json-schema.ts'
 
 /** What was asked for, before it is put into a form. */
-export interface Listing {
+export interface ResultTable {
   /** As in `Matching <name> records:`, and the key in JSON. */
   readonly name: string
   readonly count: number
@@ -22,17 +28,17 @@ export interface Listing {
  * Rows of one table that are of these agents: hosts in the order of `agents`, within a host in natural order.
  * A row that is not known to be so now ends with a `?`, and in JSON it says `current: false`.
  */
-export function tableListing(
+export function buildResultTable(
   table: Table,
   show: Show,
   agents: readonly AgentRecord[],
   rows: readonly StoredRow[],
   health: StoreHealth,
   now: number,
-): Listing {
+): ResultTable {
   const old = new Set(
     agents
-      .filter((agent) => !isCurrent(agent, shownAs(table.name), health, now))
+      .filter((agent) => !isTableCurrent(agent, shownAs(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
   const ordered = () => {
@@ -46,7 +52,7 @@ export function tableListing(
     heads: show.columns.map(({ head }) => head),
     cells: () =>
       ordered().map((stored) => {
-        const cells = show.columns.map((column) => cellOf(column, stored, now))
+        const cells = show.columns.map((column) => renderCell(column, stored, now))
         return old.has(stored.hostname) ? [...cells.slice(0, -1), `${cells.at(-1)} ?`] : cells
       }),
     records: () =>
@@ -69,7 +75,7 @@ function recordOf(
   extra: readonly (readonly [string, Column])[],
   now: number,
 ): Record<string, unknown> {
-  const texts = extra.map(([name, column]) => [name, cellOf(column, stored, now)])
+  const texts = extra.map(([name, column]) => [name, renderCell(column, stored, now)])
   const seconds = stored.agentTime / 1000
   return { hostname: stored.hostname, ...stored.row, ...Object.fromEntries(texts), lastChanged: seconds }
 }
@@ -83,22 +89,22 @@ const completingFields = (show: View) => [
 ]
 
 /** What a record has, as `recordOf` makes it. */
-export function recordsOf(table: Table, show: Show): Records {
-  const stored = [...completingFields(show), ...table.fields].map((field) => [field, value])
-  const extra = extraColumns(table, show).map(([name]) => [name, text])
+export function buildResultSchema(table: Table, show: Show): ResultSchema {
+  const stored = [...completingFields(show), ...table.fields].map((field) => [field, fieldValueSchema])
+  const extra = extraColumns(table, show).map(([name]) => [name, stringSchema])
   const inViews = Object.entries(show.views ?? {}).flatMap(([word, view]) => {
     const names = [...completingFields(view), ...extraColumns(table, view).map(([name]) => name)]
-    return names.map((name) => [name, { ...value, description: `only with ${word}` }])
+    return names.map((name) => [name, { ...fieldValueSchema, description: `only with ${word}` }])
   })
   return {
     name: table.title ?? table.name,
     fields: {
-      hostname: text,
+      hostname: stringSchema,
       ...Object.fromEntries(inViews),
       ...Object.fromEntries(stored),
       ...Object.fromEntries(extra),
-      lastChanged: seconds,
-      current: { ...flag, description: 'false: not known to be so now; else left out' },
+      lastChanged: timestampSchema,
+      current: { ...booleanSchema, description: 'false: not known to be so now; else left out' },
     },
   }
 }
@@ -107,7 +113,7 @@ export function recordsOf(table: Table, show: Show): Records {
  * A cell's text; `?` if the row has not what its table says. Anybody on the network can push such a row, and
  * one must not hide all the others.
  */
-export function cellOf(column: Column, stored: StoredRow, now: number): string {
+export function renderCell(column: Column, stored: StoredRow, now: number): string {
   try {
     return column.cell(stored, now)
   } catch {

@@ -11,16 +11,16 @@ import { limitsOf } from '../../model/settings/limits.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds, parseTime } from '../../text/parse/time.ts'
-import type { Asked, KeptFile, KnownSpan, PastKept } from './handler.ts'
+import type { AvailableRange, HistoryAccess, HistoryUsage, QueryParams } from './handler.ts'
 
 /** The moment of `around <text-time>`, ms since the epoch; undefined: it is asked of now. */
-export function momentAsked({ args }: Asked, now: number): number | undefined {
+export function parseAroundTime({ args }: QueryParams, now: number): number | undefined {
   if (args.around !== true) return undefined
   return timeOf(args['text-time'], now)
 }
 
 /** The earlier moment of `against <text-endtime>`, ms since the epoch. Throws Declined if it is none. */
-export function earlierAsked({ args }: Asked, at: number): number {
+export function parseAgainstTime({ args }: QueryParams, at: number): number {
   const then = timeOf(args['text-endtime'], at)
   if (then < at) return then
   throw new Declined(refusals.of('not-earlier', { time: formatIsoSeconds(then), at: formatIsoSeconds(at) }))
@@ -37,8 +37,8 @@ function timeOf(word: unknown, now: number): number {
  * none is asked for, as with `around <text-time>`. Throws Declined if it is none, or all of it is still to
  * come.
  */
-export function rangeAsked(
-  { args }: Pick<Asked, 'args'>,
+export function parseTimeRange(
+  { args }: Pick<QueryParams, 'args'>,
   now: number,
 ): { from: number; to: number } | undefined {
   const words = [args['text-time'], args['text-endtime']]
@@ -51,7 +51,7 @@ export function rangeAsked(
 }
 
 /** The past of this telemetry server, as its netq-history keeps it. */
-export class Past implements PastKept {
+export class LocalHistory implements HistoryAccess {
   private readonly path: string
   private readonly server: string
   private file: HistoryFile | undefined
@@ -64,19 +64,19 @@ export class Past implements PastKept {
     this.server = server
   }
 
-  at(at: number, now: number): StoreReader {
+  openAt(at: number, now: number): StoreReader {
     this.beginOf(at, now)
     return new PastReader(this.opened(), at, this.server)
   }
 
-  kept(now: number): KeptFile {
+  readUsage(now: number): HistoryUsage {
     const begin = this.beginOf(now, now)
     const file = this.opened()
     const days = limitsOf(file.limits())['past-days']
-    return { file, begin, days, bytes: usedBytes(file), most: roomFor(file, this.path) }
+    return { file, begin, retentionDays: days, bytes: usedBytes(file), maxBytes: roomFor(file, this.path) }
   }
 
-  between({ from, to }: Span, now: number): KnownSpan {
+  openRange({ from, to }: Span, now: number): AvailableRange {
     const begin = this.beginOf(to, now)
     const file = this.opened()
     const since = Math.max(from, begin)
@@ -88,7 +88,7 @@ export class Past implements PastKept {
       server: this.server,
       store: new PastReader(file, to, this.server),
       hosts: file.hostsBetween(since, to),
-      notes: [
+      warnings: [
         ...(from < begin ? [notes.of('past-begins', { time: isoOf(begin) })] : []),
         ...gaps.map((gap) =>
           notes.of('changes-unknown', { from: isoOf(gap.from), until: isoOf(gap.until), why: gap.why }),
@@ -107,7 +107,7 @@ export class Past implements PastKept {
   }
 
   /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
-  damages(): string {
+  getCorruptionSignature(): string {
     return JSON.stringify(this.file?.damages() ?? [])
   }
 

@@ -38,7 +38,7 @@ interface Question {
  * The servers are asked in order, the one that answered last first; one that cannot be reached, whose
  * certificate is not the known one, or that cannot answer (5xx) is passed over.
  */
-export class Relay {
+export class QueryRelay {
   private readonly servers: () => readonly string[]
   private readonly known: KnownServers
   private readonly log: Log

@@ -9,7 +9,7 @@ const said = z.object({ configured: z.array(z.string()), servers: z.array(z.stri
  * @param agentStatus where the agent says which it uses
  * @param configured those of netq.yml; the agent knows better only if it was started with the same
  */
-export function serversNow(agentStatus: string, configured: readonly string[]): readonly string[] {
+export function readUpstreamServers(agentStatus: string, configured: readonly string[]): readonly string[] {
   try {
     const found = said.parse(JSON.parse(readVersionedFile('agent-status', agentStatus) ?? 'null'))
     return found.configured.join() === configured.join() ? found.servers : configured

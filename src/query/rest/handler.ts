@@ -12,9 +12,9 @@ import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
-import { openApi, STREAM } from './openapi.ts'
-import { API, askedBy, restCommands } from './routes.ts'
-import type { Followed } from './watch.ts'
+import { buildOpenApiDocument, STREAM_ROUTE } from './openapi.ts'
+import { getRestRoutes, parseRestParams, REST_PATH_PREFIX } from './routes.ts'
+import type { WatchManager } from './watch.ts'
 
 /** Questions of one token: at once, and then a second. The answers are made one after the other anyway. */
 const BURST = 100
@@ -26,23 +26,23 @@ const QUESTIONS = { atWork: 4, waiting: 60, each: 32 }
 /** How often it is logged that somebody has no token that is known, in milliseconds. */
 const REFUSED_EVERY_MS = 60_000
 
-export interface RestParts {
+export interface RestDeps {
   /** What it rejects with is answered as 503, with its message as the sentence. */
   show(request: ShowRequest): Promise<HttpReply>
   /** Whose token this is, on this connection; undefined: nobody's. Rejects if that cannot be known now. */
   token(text: string, socket: Socket): Promise<Pick<ApiToken, 'name'> | undefined>
   readonly log: Log
   /** The same for all through whom this process is asked. */
-  readonly unread: ResponseBudget
+  readonly responseBudget: ResponseBudget
   /** Undefined: no answer is followed here. */
-  readonly followed?: Followed
+  readonly watches?: WatchManager
 }
 
 /**
  * The REST API: `GET /api/v1/<question>?<parameter>=...` has the answer of the command with `json`
  * (docs/rest.md).
  */
-export function restListener(parts: RestParts): RequestListener {
+export function createRestListener(parts: RestDeps): RequestListener {
   const door = new Door(parts)
   return (call, response) => {
     door.respond(call, response).catch((error: unknown) => {
@@ -63,14 +63,14 @@ class Refused extends Error {
 }
 
 class Door {
-  private readonly parts: RestParts
+  private readonly parts: RestDeps
   private readonly gates = new QueryQueues(QUESTIONS)
   private readonly rate = new TokenBucket(BURST, PER_SECOND)
   private refused = Number.NEGATIVE_INFINITY
   /** Asked for without a token: it is made once. */
   private document: HttpReply | undefined
 
-  constructor(parts: RestParts) {
+  constructor(parts: RestDeps) {
     this.parts = parts
   }
 
@@ -98,9 +98,9 @@ class Door {
     if (call.headers['transfer-encoding'] !== undefined || Number(call.headers['content-length'] ?? 0) > 0)
       throw new Refused(413, 'no-body', 'A question of the REST API has no body.', { connection: 'close' })
     const url = URL.canParse(call.url ?? '', HERE) ? new URL(call.url ?? '', HERE) : undefined
-    if (url?.pathname === `${API}openapi.json`) {
-      this.document ??= json(openApi())
-      return this.parts.unread.send(response, this.document)
+    if (url?.pathname === `${REST_PATH_PREFIX}openapi.json`) {
+      this.document ??= json(buildOpenApiDocument())
+      return this.parts.responseBudget.send(response, this.document)
     }
     const { name, token } = await this.allowed(call)
     if (!this.rate.tryTake(name, performance.now()))
@@ -110,7 +110,7 @@ class Door {
         `More than ${PER_SECOND} questions a second were asked with this token.`,
         { 'retry-after': '1' },
       )
-    const followed = url?.pathname === `${API}${STREAM}` ? this.parts.followed : undefined
+    const followed = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.parts.watches : undefined
     const request = requestOf(url, followed !== undefined)
     const ask = () => this.parts.show(request)
     const make = async () => {
@@ -119,9 +119,9 @@ class Door {
       return notKept(await ask())
     }
     return this.gates.of(request).run(name, make, async (reply) => {
-      if (!followed || reply.status !== 200) return this.parts.unread.send(response, reply)
+      if (!followed || reply.status !== 200) return this.parts.responseBudget.send(response, reply)
       const isAllowed = async () => (await this.parts.token(token, call.socket)) !== undefined
-      followed.begin({ who: name, response, ask, isAllowed }, reply)
+      followed.start({ clientId: name, response, runQuery: ask, isAllowed }, reply)
     })
   }
 
@@ -156,16 +156,16 @@ const HERE = 'https://netq'
 /** What is asked for: by its path, or as a parameter where the answer is to be followed. Throws why not. */
 function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
   const query = new URLSearchParams(url?.searchParams)
-  const path = url?.pathname.startsWith(API) ? url.pathname.slice(API.length) : ''
-  const command = restCommands().get(isFollowed ? (query.get('question') ?? '') : path)
+  const path = url?.pathname.startsWith(REST_PATH_PREFIX) ? url.pathname.slice(REST_PATH_PREFIX.length) : ''
+  const command = getRestRoutes().get(isFollowed ? (query.get('question') ?? '') : path)
   if (!command)
     throw new Refused(
       404,
       'unknown-question',
-      `There is no such question; ${API}openapi.json has all there are.`,
+      `There is no such question; ${REST_PATH_PREFIX}openapi.json has all there are.`,
     )
   if (isFollowed) query.delete('question')
-  const request = { question: command.line.name, ...askedBy(command, query) }
+  const request = { question: command.line.name, ...parseRestParams(command, query) }
   if (isFollowed && !['now', 'compared'].includes(laneOf(request)))
     throw new Declined(refusals.of('only-now'))
   return request

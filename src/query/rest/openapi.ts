@@ -2,9 +2,17 @@ import type { Parameter } from '../../grammar/parameters.ts'
 import { rangeOf } from '../../grammar/values.ts'
 import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
 import { VERSION } from '../../version.ts'
-import { unreadableSchema } from '../core/collection-warnings.ts'
-import { flag, number, numberOrNull, type Records, type Schema, said, text } from '../core/json-schema.ts'
-import { API, type RestCommand, restCommands } from './routes.ts'
+import { unreadableTableSchema } from '../core/collection-warnings.ts'
+import {
+  booleanSchema,
+  type JsonSchema,
+  messageJsonSchema,
+  nullableNumberSchema,
+  numberSchema,
+  type ResultSchema,
+  stringSchema,
+} from '../core/json-schema.ts'
+import { getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** What is the same of every question, by its status. */
 const PROBLEMS = {
@@ -21,8 +29,8 @@ const problems = Object.fromEntries(
 )
 
 /** The OpenAPI 3.1 document of the REST API. */
-export function openApi(): object {
-  const commands = [...restCommands().values()]
+export function buildOpenApiDocument(): object {
+  const commands = [...getRestRoutes().values()]
   return {
     openapi: '3.1.0',
     info: {
@@ -36,9 +44,9 @@ export function openApi(): object {
     security: [{ token: [] }],
     paths: {
       ...Object.fromEntries(
-        commands.map((command) => [API + command.line.name, { get: operation(command) }]),
+        commands.map((command) => [REST_PATH_PREFIX + command.line.name, { get: operation(command) }]),
       ),
-      [API + STREAM]: { get: stream(commands.map(({ line }) => line.name)) },
+      [REST_PATH_PREFIX + STREAM_ROUTE]: { get: stream(commands.map(({ line }) => line.name)) },
     },
     components: {
       securitySchemes: {
@@ -48,7 +56,7 @@ export function openApi(): object {
           description: 'Made on a telemetry server: netq config ts add api-token <name>',
         },
       },
-      schemas: { Note: said, Problem: problem, Unreadable: unreadable },
+      schemas: { Note: messageJsonSchema, Problem: problem, Unreadable: unreadable },
       responses: Object.fromEntries(
         Object.entries(PROBLEMS).map(([status, description]) => [
           `Problem${status}`,
@@ -60,23 +68,23 @@ export function openApi(): object {
 }
 
 /** Where answers are followed. */
-export const STREAM = 'stream'
+export const STREAM_ROUTE = 'stream'
 
 function stream(names: readonly string[]): object {
   return {
-    operationId: STREAM,
+    operationId: STREAM_ROUTE,
     summary: 'An answer, and then what changes in it',
     description:
       'Server-sent events: `answer`, `change` and `problem`. It takes the parameters of the question, too.',
-    parameters: [{ name: 'question', in: 'query', required: true, schema: { ...text, enum: names } }],
+    parameters: [{ name: 'question', in: 'query', required: true, schema: { ...stringSchema, enum: names } }],
     responses: {
-      200: { description: 'The events.', content: { 'text/event-stream': { schema: text } } },
+      200: { description: 'The events.', content: { 'text/event-stream': { schema: stringSchema } } },
       ...problems,
     },
   }
 }
 
-function operation({ line, records, parameters }: RestCommand): object {
+function operation({ line, records, parameters }: RestRoute): object {
   return {
     operationId: line.name,
     summary: line.summary,
@@ -94,14 +102,16 @@ function parameterOf(parameter: Parameter): object {
   return { name, in: 'query', required, description: about, schema: schemaOf(parameter) }
 }
 
-function schemaOf({ values, choices }: Parameter): Schema {
-  if (choices.length > 0 && values.length === 0) return { ...text, enum: choices }
-  if (values.length === 0) return { ...flag, default: false }
+function schemaOf({ values, choices }: Parameter): JsonSchema {
+  if (choices.length > 0 && values.length === 0) return { ...stringSchema, enum: choices }
+  if (values.length === 0) return { ...booleanSchema, default: false }
   const range = rangeOf(values[0]!)
-  return range ? { type: 'integer', minimum: range.low, maximum: range.high } : { ...text, minLength: 1 }
+  return range
+    ? { type: 'integer', minimum: range.low, maximum: range.high }
+    : { ...stringSchema, minLength: 1 }
 }
 
-function answerSchema({ name, fields, beside = {} }: Records): Schema {
+function answerSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSchema {
   return {
     type: 'object',
     properties: {
@@ -111,11 +121,11 @@ function answerSchema({ name, fields, beside = {} }: Records): Schema {
         description: 'what to know before believing the answer; left out where there is nothing',
       },
       [name]: { type: 'array', items: { type: 'object', properties: fields } },
-      count: { ...number, description: `in the place of ${name} with count=true` },
-      ...beside,
-      truncatedResult: flag,
+      count: { ...numberSchema, description: `in the place of ${name} with count=true` },
+      ...extraFields,
+      truncatedResult: booleanSchema,
       staleSeconds: {
-        ...numberOrNull,
+        ...nullableNumberSchema,
         description: "the age of this server's copy, where it is old; null: it has none yet",
       },
       unreadable: { type: 'array', items: { $ref: '#/components/schemas/Unreadable' } },
@@ -124,21 +134,21 @@ function answerSchema({ name, fields, beside = {} }: Records): Schema {
   }
 }
 
-const unreadable: Schema = {
+const unreadable: JsonSchema = {
   description: 'A table that the agent of a host cannot read: its rows are from before.',
-  ...unreadableSchema,
-  properties: { hostname: text, ...(unreadableSchema.properties as object) },
+  ...unreadableTableSchema,
+  properties: { hostname: stringSchema, ...(unreadableTableSchema.properties as object) },
 }
 
-const problem: Schema = {
+const problem: JsonSchema = {
   description: 'RFC 9457',
   type: 'object',
   properties: {
-    type: text,
-    title: text,
+    type: stringSchema,
+    title: stringSchema,
     status: { type: 'integer' },
-    code: text,
-    detail: text,
+    code: stringSchema,
+    detail: stringSchema,
     facts: { type: 'object' },
   },
   required: ['type', 'title', 'status', 'code', 'detail'],

@@ -1,24 +1,24 @@
 import { BadParameters, type Parameters, parametersOf } from '../../grammar/parameters.ts'
 import type { QuestionLine } from '../../tables/core/table.ts'
-import type { Asked } from '../core/handler.ts'
-import type { Records } from '../core/json-schema.ts'
-import { questions } from '../service/registry.ts'
+import type { QueryParams } from '../core/handler.ts'
+import type { ResultSchema } from '../core/json-schema.ts'
+import { queryHandlers } from '../service/registry.ts'
 
-export const API = '/api/v1/'
+export const REST_PATH_PREFIX = '/api/v1/'
 
 /** A question as it is asked over the REST API. */
-export interface RestCommand {
+export interface RestRoute {
   readonly line: QuestionLine
-  readonly records: Records
+  readonly records: ResultSchema
   readonly parameters: Parameters
 }
 
-let all: ReadonlyMap<string, RestCommand> | undefined
+let all: ReadonlyMap<string, RestRoute> | undefined
 
 /** Every question that is a command, by its name. Made when it is first asked for: nodes have no REST API. */
-export function restCommands(): ReadonlyMap<string, RestCommand> {
+export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   all ??= new Map(
-    [...questions.values()].flatMap(({ name, command }) =>
+    [...queryHandlers.values()].flatMap(({ name, command }) =>
       command
         ? [[name, { ...command, parameters: parametersOf(`[<hostname>] ${command.line.usage}`, ['json']) }]]
         : [],
@@ -28,7 +28,7 @@ export function restCommands(): ReadonlyMap<string, RestCommand> {
 }
 
 /** What the parameters of an address ask for. Throws BadParameters. */
-export function askedBy({ parameters }: RestCommand, query: URLSearchParams): Asked {
+export function parseRestParams({ parameters }: RestRoute, query: URLSearchParams): QueryParams {
   const given = new Map<string, string>()
   for (const [name, text] of query) {
     if (given.has(name)) throw new BadParameters(`The parameter ${JSON.stringify(name)} is given twice.`)

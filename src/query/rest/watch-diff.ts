@@ -6,7 +6,7 @@ type Answered = Readonly<Record<string, unknown>>
  * What became of an answer in JSON, by its members: of a list what is gone from it and what is new, of all
  * else how it is now (null: it is not there any more). A record that changed is gone as it was, and new.
  */
-export function changeOf(before: Answered, after: Answered): Answered {
+export function diffResults(before: Answered, after: Answered): Answered {
   const names = new Set([...Object.keys(before), ...Object.keys(after)])
   return Object.fromEntries(
     [...names].flatMap((name) => {

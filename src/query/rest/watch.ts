@@ -6,7 +6,7 @@ import { Declined, refusals } from '../../model/messages/errors.ts'
 import { problemOf } from '../../model/messages/problem.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
-import { changeOf } from './watch-diff.ts'
+import { diffResults } from './watch-diff.ts'
 
 /** Answers that are followed at a time: by all, and by one. */
 const MOST = { all: 16, each: 4 }
@@ -22,16 +22,16 @@ const [PAUSE_MS, REST] = [1000, 4]
 /** Where nothing changes, that is told: a connection on which nothing comes is closed, here after 60 s. */
 const SILENT_MS = 15_000
 
-export interface Follower {
-  readonly who: string
+export interface WatchRequest {
+  readonly clientId: string
   readonly response: ServerResponse
   /** The answer of now, in JSON. */
-  ask(): Promise<HttpReply>
+  runQuery(): Promise<HttpReply>
   /** Whether it may still be told. Rejects if that cannot be known now. */
   isAllowed(): Promise<boolean>
 }
 
-interface Following extends Follower {
+interface Following extends WatchRequest {
   /** The last answer that was told. */
   body: string
   /** Why there is no newer one, as it was told. */
@@ -45,15 +45,15 @@ interface Following extends Follower {
  * the other. Who reads slowly is told later, and of several changes as of one: so only the last answer is
  * kept for anybody.
  */
-export class Followed {
+export class WatchManager {
   private readonly all = new Set<Following>()
   private isLooking = false
 
   /** Throws TooMany or Declined. @param reply the first answer */
-  begin(follower: Follower, { body }: HttpReply): void {
-    const { who, response } = follower
+  start(follower: WatchRequest, { body }: HttpReply): void {
+    const { clientId, response } = follower
     if (typeof body !== 'string' || body.length > LONGEST) throw new Declined(refusals.of('long-to-follow'))
-    const its = [...this.all].filter((one) => one.who === who).length
+    const its = [...this.all].filter((one) => one.clientId === clientId).length
     if (its >= MOST.each) throw new OverloadedError(`You follow ${its} answers already.`, AGAIN_S)
     if (this.all.size >= MOST.all)
       throw new OverloadedError(`${MOST.all} answers are followed already.`, AGAIN_S)
@@ -90,7 +90,7 @@ async function news(one: Following): Promise<void> {
     one.problem = problem
   } else if (one.problem !== undefined || reply.body !== one.body) {
     const body = String(reply.body)
-    tell(one, 'change', changeOf(JSON.parse(one.body), JSON.parse(body)))
+    tell(one, 'change', diffResults(JSON.parse(one.body), JSON.parse(body)))
     Object.assign(one, { body, problem: undefined })
   } else if (performance.now() - one.told > SILENT_MS) tell(one)
 }
@@ -98,7 +98,7 @@ async function news(one: Following): Promise<void> {
 /** Undefined: it may not be told any more. */
 async function askedAgain(one: Following): Promise<HttpReply | undefined> {
   try {
-    return (await one.isAllowed()) ? await one.ask() : undefined
+    return (await one.isAllowed()) ? await one.runQuery() : undefined
   } catch (error) {
     return toProblemReply(problemOf(503, 'unavailable', errorMessage(error)))
   }

@@ -8,30 +8,30 @@ import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { Lane } from '../../tables/core/table.ts'
-import type { Answer } from '../core/handler.ts'
-import { momentAsked } from '../core/time-range.ts'
-import { type DatedQuestion, OwnSources } from './executor.ts'
-import { questions } from './registry.ts'
-import { Apart } from './worker-client.ts'
+import type { QueryResponse } from '../core/handler.ts'
+import { parseAroundTime } from '../core/time-range.ts'
+import { QueryExecutor, type TimedQuery } from './executor.ts'
+import { queryHandlers } from './registry.ts'
+import { QueryWorker } from './worker-client.ts'
 
 interface Answers {
-  answer(question: DatedQuestion): Promise<Answer>
+  answer(question: TimedQuery): Promise<QueryResponse>
   close(): void
 }
 
 /** Answers from the copy of this telemetry server. */
-export class LocalCopy {
-  private readonly own: OwnSources
+export class QueryDispatcher {
+  private readonly own: QueryExecutor
   private readonly lanes: Readonly<Record<Lane, Answers>>
 
   constructor(paths: Paths, address: string | undefined) {
     const place = { paths, address }
-    this.own = new OwnSources(place)
+    this.own = new QueryExecutor(place)
     this.lanes = {
       now: this.own,
-      past: new Apart(place),
-      compared: new Apart(place),
-      queried: new Apart(place),
+      past: new QueryWorker(place),
+      compared: new QueryWorker(place),
+      queried: new QueryWorker(place),
     }
   }
 
@@ -39,8 +39,8 @@ export class LocalCopy {
   async show(asked: ShowRequest): Promise<HttpReply> {
     const now = Date.now()
     try {
-      const request = await this.own.inTimes(asked)
-      const at = momentAsked(request, now) ?? now
+      const request = await this.own.resolveSnapshotNames(asked)
+      const at = parseAroundTime(request, now) ?? now
       const { type, body, notes, exit = 0 } = await this.lanes[laneOf(request)].answer({ request, at, now })
       return {
         status: 200,
@@ -51,7 +51,7 @@ export class LocalCopy {
       }
     } catch (error) {
       if (!(error instanceof Declined)) throw error
-      const judges = questions.get(asked.question)?.judges === true
+      const judges = queryHandlers.get(asked.question)?.hasVerdict === true
       return toProblemReply(problemFor(error), judges ? { exitStatus: EXIT.failed } : {})
     }
   }

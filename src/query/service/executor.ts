@@ -23,18 +23,18 @@ import { readNamedSnapshot, readNamedSnapshots } from '../../store/settings/name
 import { readSuppressions } from '../../store/settings/suppressions.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { isSnapshotName } from '../../text/parse/time.ts'
-import type { Answer, Sources } from '../core/handler.ts'
-import { Past } from '../core/time-range.ts'
-import { answer } from './registry.ts'
+import type { QueryResponse, QuerySources } from '../core/handler.ts'
+import { LocalHistory } from '../core/time-range.ts'
+import { executeQuery } from './registry.ts'
 
 /** A telemetry server: its files, and its address if it has one. */
-export interface Place {
+export interface ServerLocation {
   readonly paths: Paths
   readonly address: string | undefined
 }
 
 /** A question, the moment that it is about, and now; ms since the epoch. */
-export interface DatedQuestion {
+export interface TimedQuery {
   readonly request: ShowRequest
   readonly at: number
   readonly now: number
@@ -44,16 +44,16 @@ export interface DatedQuestion {
  * What a telemetry server answers from: its own copy of the store, its past and its statistics. All reject
  * with a sentence while the store does not answer.
  */
-export class OwnSources {
+export class QueryExecutor {
   private readonly own: LocalRedisConnection
-  private readonly past: Past
+  private readonly past: LocalHistory
   private readonly statistics: Database
-  private readonly servers: Sources['servers']
+  private readonly servers: QuerySources['servers']
   private readonly historySocket: string
 
-  constructor({ paths, address }: Place) {
+  constructor({ paths, address }: ServerLocation) {
     this.own = createReaderConnection({ paths, secrets: () => requireServiceSecrets(paths), commandMs: 5000 })
-    this.past = new Past(paths.history, address ?? hostname())
+    this.past = new LocalHistory(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
     this.statistics = new Database(influxOf(paths))
     this.servers = () =>
@@ -61,13 +61,13 @@ export class OwnSources {
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  async answer(question: DatedQuestion): Promise<Answer> {
+  async execute(question: TimedQuery): Promise<QueryResponse> {
     for (const told = new Set<number>(); ; ) {
       try {
-        const damages = this.past.damages()
+        const damages = this.past.getCorruptionSignature()
         const answered = await readable(retryOnDisconnect(() => this.answerOnce(question)))
         // A piece that was left out meanwhile is missing in it, and no note says so.
-        if (this.past.damages() === damages) return answered
+        if (this.past.getCorruptionSignature() === damages) return answered
       } catch (error) {
         // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
         if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
@@ -77,9 +77,9 @@ export class OwnSources {
     }
   }
 
-  private answerOnce({ request, at, now }: DatedQuestion): Promise<Answer> {
+  private answerOnce({ request, at, now }: TimedQuery): Promise<QueryResponse> {
     const isPast = at !== now || laneOf(request) === 'past'
-    const store = isPast ? this.past.at(at, now) : new LocalStoreReader(this.own)
+    const store = isPast ? this.past.openAt(at, now) : new LocalStoreReader(this.own)
     const { past, statistics, servers } = this
     const from = {
       ...{ store, past, statistics, servers },
@@ -89,11 +89,11 @@ export class OwnSources {
       ownChecks: () => this.read(readCustomChecks),
     }
     // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
-    return answer(request, from, isPast ? at : Date.now())
+    return executeQuery(request, from, isPast ? at : Date.now())
   }
 
   /** The question with times in the place of the names that moments have: nobody else has to know them. */
-  async inTimes({ args, ...asked }: ShowRequest): Promise<ShowRequest> {
+  async resolveSnapshotNames({ args, ...asked }: ShowRequest): Promise<ShowRequest> {
     const times: Record<string, string> = {}
     for (const name of ['text-time', 'text-endtime']) {
       const word = args[name]

@@ -3,7 +3,7 @@ import { HttpsServer, type HttpsServerOptions } from '../../http/https-server.ts
 import { SHOW_PORT } from '../../model/protocol/local-api.ts'
 
 /** A question of the REST API, also of a version that is not there, goes to `rest`; the others do not. */
-export const byPath =
+export const routeByPath =
   (listener: RequestListener, rest: RequestListener): RequestListener =>
   (call, response) =>
     (call.url?.startsWith('/api/') ? rest : listener)(call, response)
@@ -13,10 +13,10 @@ export const byPath =
  * @param listener of the nodes
  * @param rest of the REST API
  */
-export function networkDoor(
+export function createQueryHttpsServer(
   { paths, address, log }: Pick<HttpsServerOptions, 'paths' | 'address' | 'log'>,
   listener: RequestListener,
   rest: RequestListener,
 ): HttpsServer {
-  return new HttpsServer({ paths, address, log, port: SHOW_PORT, listener: byPath(listener, rest) })
+  return new HttpsServer({ paths, address, log, port: SHOW_PORT, listener: routeByPath(listener, rest) })
 }

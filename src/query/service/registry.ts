@@ -4,66 +4,70 @@ import type { ownLines } from '../../model/queries/specs.ts'
 import { tables } from '../../tables/index.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { addressHistoryQuestion, macHistoryQuestion } from '../changes/address-history.ts'
-import { changesQuestion } from '../changes/changes.ts'
-import { diffQuestion } from '../changes/diff.ts'
-import { eventsQuestion } from '../changes/events.ts'
+import { addressHistoryHandler, macHistoryHandler } from '../changes/address-history.ts'
+import { changesHandler } from '../changes/changes.ts'
+import { diffHandler } from '../changes/diff.ts'
+import { eventsHandler } from '../changes/events.ts'
 import { allQuestion } from '../checks/all-handler.ts'
 import { questionOf } from '../checks/handler.ts'
 import { checks } from '../checks/index.ts'
-import type { Answer, Question, Sources } from '../core/handler.ts'
-import { agentsQuestion } from '../show/agents.ts'
-import { namesQuestion } from '../show/completion.ts'
-import { interfaceStatsQuestion } from '../show/interface-stats.ts'
-import { notificationsQuestion } from '../show/notifications.ts'
-import { ownersQuestion } from '../show/resolve.ts'
-import { pastQuestion, retentionQuestion } from '../show/retention.ts'
-import { questionAbout } from '../show/table.ts'
-import { validationHistoryQuestion, validationQuestion } from '../show/validations.ts'
-import { queryFieldsQuestion, queryTablesQuestion } from '../sql/catalog.ts'
-import { queryQuestion } from '../sql/handler.ts'
+import type { QueryHandler, QueryResponse, QuerySources } from '../core/handler.ts'
+import { agentsHandler } from '../show/agents.ts'
+import { completionHandler } from '../show/completion.ts'
+import { interfaceStatsHandler } from '../show/interface-stats.ts'
+import { notificationsHandler } from '../show/notifications.ts'
+import { resolveHandler } from '../show/resolve.ts'
+import { retentionHandler, storageHandler } from '../show/retention.ts'
+import { createTableHandler } from '../show/table.ts'
+import { validationHandler, validationHistoryHandler } from '../show/validations.ts'
+import { sqlFieldsHandler, sqlTablesHandler } from '../sql/catalog.ts'
+import { sqlHandler } from '../sql/handler.ts'
 import { traceQuestion } from '../trace/handler.ts'
 
 /** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
-const own: Readonly<Record<keyof typeof ownLines, Question>> = {
-  agents: agentsQuestion,
-  notifications: notificationsQuestion,
-  validation: validationQuestion,
-  'validation-history': validationHistoryQuestion,
-  'interface-stats': interfaceStatsQuestion,
-  changes: changesQuestion,
-  events: eventsQuestion,
-  'mac-history': macHistoryQuestion,
-  'address-history': addressHistoryQuestion,
-  diff: diffQuestion,
-  past: pastQuestion,
-  retention: retentionQuestion,
+const own: Readonly<Record<keyof typeof ownLines, QueryHandler>> = {
+  agents: agentsHandler,
+  notifications: notificationsHandler,
+  validation: validationHandler,
+  'validation-history': validationHistoryHandler,
+  'interface-stats': interfaceStatsHandler,
+  changes: changesHandler,
+  events: eventsHandler,
+  'mac-history': macHistoryHandler,
+  'address-history': addressHistoryHandler,
+  diff: diffHandler,
+  past: storageHandler,
+  retention: retentionHandler,
   trace: traceQuestion,
-  resolve: ownersQuestion,
-  query: queryQuestion,
-  'query-tables': queryTablesQuestion,
-  'query-fields': queryFieldsQuestion,
+  resolve: resolveHandler,
+  query: sqlHandler,
+  'query-tables': sqlTablesHandler,
+  'query-fields': sqlFieldsHandler,
 }
 
 /** Every question there is, by its name. */
-export const questions: ReadonlyMap<string, Question> = new Map(
+export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
   [
-    ...tables.flatMap((table) => table.shows.map((show) => questionAbout(table, show))),
+    ...tables.flatMap((table) => table.shows.map((show) => createTableHandler(table, show))),
     ...Object.values(own),
     ...checks.map(questionOf),
     allQuestion,
-    namesQuestion,
+    completionHandler,
   ].map((question) => [question.name, question]),
 )
 
 /**
  * Answers a question as Question.answer does. Rejects with Declined if there is no such question here.
  */
-export async function answer(request: ShowRequest, from: Sources, at: number): Promise<Answer> {
-  const question = questions.get(request.question)
+export async function executeQuery(
+  request: ShowRequest,
+  from: QuerySources,
+  at: number,
+): Promise<QueryResponse> {
+  const question = queryHandlers.get(request.question)
   if (!question)
     throw new Declined(refusals.of('unknown-question', { question: toPrintable(request.question) }))
-  const value = await question.answer(request, from, at)
+  const value = await question.execute(request, from, at)
   if ('text' in value) {
     const { text, ...besides } = value
     return { type: 'text', body: text, ...besides }

@@ -22,7 +22,7 @@ const QUESTION_BYTES = 64 * 1024
  * netqd's side of HTTP: POST /v1/show, and POST /v1/alive, which answers `{}`. Two paths need no library: on
  * a node, where netqd should be small, fastify would be 13 MB of its 76 (measured).
  */
-export function showListener(parts: ShowParts): RequestListener {
+export function createQueryRpcListener(parts: QueryRpcDeps): RequestListener {
   const gates = new QueryQueues(QUESTIONS)
   return (call, response) => {
     respond(call, response, gates, parts).catch((error: unknown) => {
@@ -33,21 +33,21 @@ export function showListener(parts: ShowParts): RequestListener {
   }
 }
 
-export interface ShowParts {
+export interface QueryRpcDeps {
   /** What it rejects with is answered as 503, with its message as the sentence. */
   show(request: ShowRequest): Promise<HttpReply>
   readonly log: Log
   /** The same for all through whom this process is asked. */
-  readonly unread: ResponseBudget
+  readonly responseBudget: ResponseBudget
 }
 
 async function respond(
   call: IncomingMessage,
   response: ServerResponse,
   gates: QueryQueues,
-  parts: ShowParts,
+  parts: QueryRpcDeps,
 ): Promise<void> {
-  const tell = (reply: HttpReply) => parts.unread.send(response, negotiateReply(call, reply))
+  const tell = (reply: HttpReply) => parts.responseBudget.send(response, negotiateReply(call, reply))
   const asked = await questionIn(call)
   if ('status' in asked) return tell(asked)
   // A large answer takes seconds to make: who asked is to know that this is at work, and not to ask another

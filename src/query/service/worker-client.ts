@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import type { Answer } from '../core/handler.ts'
-import type { DatedQuestion, Place } from './executor.ts'
-import type { ApartReply } from './worker.ts'
+import type { QueryResponse } from '../core/handler.ts'
+import type { ServerLocation, TimedQuery } from './executor.ts'
+import type { WorkerReply } from './worker.ts'
 
 /** An answer takes so many seconds at most, and its thread so much memory, in MiB. */
 const LIMITS = { seconds: 30, memory: 1024 }
@@ -27,8 +27,8 @@ const IDLE_MS = 60_000
  * compare. Whoever asks how it is now must not wait for that. The first question starts the thread, which
  * takes 0.3 s of a core; from then on there is one.
  */
-export class Apart {
-  private readonly place: Place
+export class QueryWorker {
+  private readonly place: ServerLocation
   private readonly limits: typeof LIMITS
   private readonly program: string
   private thread: Worker | undefined
@@ -37,14 +37,14 @@ export class Apart {
   private closed = false
 
   /** @param program what the thread runs */
-  constructor(place: Place, limits = LIMITS, program = join(BUNDLE_DIR, 'netqd-worker.js')) {
+  constructor(place: ServerLocation, limits = LIMITS, program = join(BUNDLE_DIR, 'netqd-worker.js')) {
     this.place = place
     this.limits = limits
     this.program = program
   }
 
   /** Rejects with Declined if it cannot be answered as it was asked. */
-  answer(question: DatedQuestion): Promise<Answer> {
+  execute(question: TimedQuery): Promise<QueryResponse> {
     const answered = this.last.then(() => this.ask(question))
     this.last = answered.catch(() => {})
     return answered
@@ -55,7 +55,7 @@ export class Apart {
     this.end()
   }
 
-  private async ask(question: DatedQuestion): Promise<Answer> {
+  private async ask(question: TimedQuery): Promise<QueryResponse> {
     clearTimeout(this.idle)
     this.thread ??= this.started()
     this.thread.postMessage(question)
@@ -89,7 +89,7 @@ export class Apart {
     return thread
   }
 
-  private async reply(thread: Worker): Promise<ApartReply> {
+  private async reply(thread: Worker): Promise<WorkerReply> {
     const { seconds, memory } = this.limits
     const over = new AbortController()
     const giveUp = (limit: string) => over.abort(new Declined(refusals.of('takes-long', { limit })))
@@ -102,7 +102,7 @@ export class Apart {
     }, LOOK_MS).unref()
     try {
       const [reply] = await once(thread, 'message', { signal: over.signal })
-      return reply as ApartReply
+      return reply as WorkerReply
     } catch (error) {
       this.renew()
       throw over.signal.aborted ? over.signal.reason : error

@@ -4,21 +4,31 @@ import { type Asking, FORGOTTEN_MS } from '../../model/settings/enrollment.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { statusOf } from '../core/agent-liveness.ts'
-import { agentNotes } from '../core/agent-warnings.ts'
-import { corrected } from '../core/clock-skew.ts'
+import { evaluateLiveness } from '../core/agent-liveness.ts'
+import { buildAgentWarnings } from '../core/agent-warnings.ts'
+import { correctClockSkew } from '../core/clock-skew.ts'
 import {
-  leftOutNotes,
-  unreadableNotes,
-  unreadableOf,
-  unreadableRecord,
-  unreadableSchema,
+  buildExcludedRowWarnings,
+  buildUnreadableWarnings,
+  listUnreadableTables,
+  toUnreadableJson,
+  unreadableTableSchema,
 } from '../core/collection-warnings.ts'
-import { askingNotes, askingRecord, askingSchema } from '../core/enrollment-warnings.ts'
-import { answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
-import { number, numberOrNull, oneOf, secondsOrNull, text } from '../core/json-schema.ts'
-import { limitNotes, limitRecord, limitSchema } from '../core/quota-warnings.ts'
-import type { Listing } from '../core/result-table.ts'
+import {
+  buildEnrollmentWarnings,
+  pendingAgentJsonSchema,
+  toPendingAgentJson,
+} from '../core/enrollment-warnings.ts'
+import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
+import {
+  createEnumSchema,
+  nullableNumberSchema,
+  nullableTimestampSchema,
+  numberSchema,
+  stringSchema,
+} from '../core/json-schema.ts'
+import { buildQuotaWarnings, quotaJsonSchema, toQuotaJson } from '../core/quota-warnings.ts'
+import type { ResultTable } from '../core/result-table.ts'
 
 const heads = [
   'Hostname',
@@ -31,48 +41,48 @@ const heads = [
   'Last Changed',
 ]
 
-export const agentsQuestion: Question = {
+export const agentsHandler: QueryHandler = {
   name: ownLines.agents.name,
   command: {
     line: ownLines.agents,
     records: {
       name: 'agents',
       fields: {
-        hostname: text,
-        status: oneOf('Fresh', 'Waiting', 'Rotten'),
-        reason: text,
-        ntpSync: oneOf('yes', 'no', 'unknown'),
-        version: text,
-        protocol: numberOrNull,
-        sysUptime: secondsOrNull,
-        agentUptime: secondsOrNull,
-        reinitializeTime: secondsOrNull,
-        skewSeconds: number,
-        skew: { ...number, description: 'the same as skewSeconds' },
-        spooledBatches: number,
-        spooledBytes: number,
-        unreadable: { type: ['array', 'null'], items: unreadableSchema },
-        asking: askingSchema,
-        limit: limitSchema,
-        lastChanged: secondsOrNull,
+        hostname: stringSchema,
+        status: createEnumSchema('Fresh', 'Waiting', 'Rotten'),
+        reason: stringSchema,
+        ntpSync: createEnumSchema('yes', 'no', 'unknown'),
+        version: stringSchema,
+        protocol: nullableNumberSchema,
+        sysUptime: nullableTimestampSchema,
+        agentUptime: nullableTimestampSchema,
+        reinitializeTime: nullableTimestampSchema,
+        skewSeconds: numberSchema,
+        skew: { ...numberSchema, description: 'the same as skewSeconds' },
+        spooledBatches: numberSchema,
+        spooledBytes: numberSchema,
+        unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
+        asking: pendingAgentJsonSchema,
+        limit: quotaJsonSchema,
+        lastChanged: nullableTimestampSchema,
       },
     },
   },
-  async answer(asked, { store }, at) {
-    const fits = fitting(asked.hostname)
+  async execute(asked, { store }, at) {
+    const fits = createHostFilter(asked.hostname)
     const all = await Promise.all([store.agents(fits), store.asking(fits), store.health()])
     const [known, asking, health] = all
     const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
     const notes = [
       ...buildReplicaWarnings(health, at),
-      ...hostNotes(agents, asked.hostname, health),
-      ...agentNotes(agents, health, at, ['Waiting']),
-      ...unreadableNotes(unreadableOf(agents), at),
-      ...leftOutNotes(agents),
-      ...askingNotes(asking, agents, at),
-      ...limitNotes(agents, health, at),
+      ...buildHostWarnings(agents, asked.hostname, health),
+      ...buildAgentWarnings(agents, health, at, ['Waiting']),
+      ...buildUnreadableWarnings(listUnreadableTables(agents), at),
+      ...buildExcludedRowWarnings(agents),
+      ...buildEnrollmentWarnings(asking, agents, at),
+      ...buildQuotaWarnings(agents, health, at),
     ]
-    return answerOf(agentsListing(agents, asking, health, at), asked, notes, health, at)
+    return renderResultTable(agentsListing(agents, asking, health, at), asked, notes, health, at)
   },
 }
 
@@ -87,7 +97,7 @@ function agentsListing(
   asking: readonly Asking[],
   health: StoreHealth,
   now: number,
-): Listing {
+): ResultTable {
   const askers = new Map(asking.map((one) => [one.hostname, one]))
   return {
     name: 'agents',
@@ -99,7 +109,7 @@ function agentsListing(
 }
 
 function cellsOf(agent: AgentRecord, health: StoreHealth, now: number): string[] {
-  const { status } = statusOf(agent, health, now)
+  const { status } = evaluateLiveness(agent, health, now)
   const heard = status === 'Fresh' ? now : agent.seen
   const age = (time: number, at: number) => (time > 0 ? uptime(at - time) : '-')
   return [
@@ -123,7 +133,7 @@ function agentRecord(
   health: StoreHealth,
   now: number,
 ): Record<string, unknown> {
-  const { status, reason } = statusOf(agent, health, now)
+  const { status, reason } = evaluateLiveness(agent, health, now)
   const seconds = (time: number) => (time > 0 ? time / 1000 : null)
   return {
     hostname: agent.hostname,
@@ -141,17 +151,17 @@ function agentRecord(
     spooledBatches: agent.info.spooledBatches,
     spooledBytes: agent.info.spooledBytes,
     // null: the agent is of a version that does not say.
-    unreadable: agent.info.unreadable ? unreadableOf([agent]).map(unreadableRecord) : null,
+    unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableJson) : null,
     // Another agent that calls itself so; one that has not asked for ten minutes does no more.
-    asking: asker && now - asker.asked < FORGOTTEN_MS ? askingRecord(asker) : null,
-    limit: limitRecord(agent, now),
+    asking: asker && now - asker.asked < FORGOTTEN_MS ? toPendingAgentJson(asker) : null,
+    limit: toQuotaJson(agent, now),
     lastChanged: seconds(agent.seen),
   }
 }
 
 /** In the servers' time; 0, which says that the agent has not told yet, stays 0. */
 function start(time: number, agent: AgentRecord): number {
-  return time > 0 ? corrected(time, agent) : 0
+  return time > 0 ? correctClockSkew(time, agent) : 0
 }
 
 function ntpSync({ info }: AgentRecord): string {

@@ -5,9 +5,9 @@ import { mac } from '../../tables/l2/mac.ts'
 import { link } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
-import type { Asked, Question, Sources } from '../core/handler.ts'
-import { continuations } from '../sql/completion.ts'
-import { views } from '../sql/views.ts'
+import type { QueryHandler, QueryParams, QuerySources } from '../core/handler.ts'
+import { completeSql } from '../sql/completion.ts'
+import { sqlViews } from '../sql/views.ts'
 
 /** Names in an answer: more are no choice to make at a prompt. */
 const MOST = 200
@@ -17,15 +17,18 @@ const MOST = 200
  */
 const HOSTS = 20
 
-export const namesQuestion: Question = {
+export const completionHandler: QueryHandler = {
   name: NAMES,
-  async answer(asked, from) {
+  async execute(asked, from) {
     return { json: await names(asked, from), notes: [] }
   },
 }
 
 /** In natural order. */
-async function names({ args, hostname }: Asked, { store: reader, moments }: Sources): Promise<string[]> {
+async function names(
+  { args, hostname }: QueryParams,
+  { store: reader, snapshots }: QuerySources,
+): Promise<string[]> {
   const [prefix = '', argument] = [word(args, 'prefix'), word(args, 'argument')]
   const beginning = (name: string) => name.startsWith(prefix)
   const firstOf = (all: readonly string[]) => [...new Set(all)].sort(naturalCompare).slice(0, MOST)
@@ -33,11 +36,11 @@ async function names({ args, hostname }: Asked, { store: reader, moments }: Sour
     const agents = await reader.agents(beginning)
     return firstOf(agents.map((agent) => agent.hostname))
   }
-  if (argument === MOMENT) return firstOf((await moments()).map(({ name }) => name).filter(beginning))
+  if (argument === MOMENT) return firstOf((await snapshots()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
   const of = word(args, 'of') ?? ''
-  if (of === ownLines.query.name) return firstOf(continuations(prefix))
-  if (of === ownLines['query-fields'].name) return firstOf(views.map(({ name }) => name).filter(beginning))
+  if (of === ownLines.query.name) return firstOf(completeSql(prefix))
+  if (of === ownLines['query-fields'].name) return firstOf(sqlViews.map(({ name }) => name).filter(beginning))
   const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
   const named = namedBy(table, argument)
   if (!named) return []

@@ -16,10 +16,16 @@ import { formatTable } from '../../text/format/table.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
-import { type AnswerValue, type Asked, type Question, type Sources, unknownHost } from '../core/handler.ts'
-import { number, numberOrNull, seconds, text } from '../core/json-schema.ts'
-import { unknownNotes } from '../core/not-found-warnings.ts'
-import { rangeAsked } from '../core/time-range.ts'
+import {
+  buildUnknownHostWarnings,
+  type QueryHandler,
+  type QueryParams,
+  type QueryResult,
+  type QuerySources,
+} from '../core/handler.ts'
+import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
+import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
+import { parseTimeRange } from '../core/time-range.ts'
 
 /** The range where none is given, in milliseconds: 20 samples. */
 const RANGE_MS = 5 * 60 * 1000
@@ -65,33 +71,33 @@ const troubles: readonly Column[] = [
  * From the InfluxDB of this server: what each interface counted in a range, and the mean rate. Rejects with a
  * sentence if Redis or InfluxDB does not answer.
  */
-export const interfaceStatsQuestion: Question = {
+export const interfaceStatsHandler: QueryHandler = {
   name: ownLines['interface-stats'].name,
   command: {
     line: ownLines['interface-stats'],
     records: {
       name: 'interface-stats',
       fields: {
-        hostname: text,
-        interface: text,
-        rxBitsPerSecond: numberOrNull,
-        txBitsPerSecond: numberOrNull,
-        ...Object.fromEntries(COUNTERS.map((counter) => [counter, number])),
-        samples: number,
-        firstSample: seconds,
-        lastSample: seconds,
+        hostname: stringSchema,
+        interface: stringSchema,
+        rxBitsPerSecond: nullableNumberSchema,
+        txBitsPerSecond: nullableNumberSchema,
+        ...Object.fromEntries(COUNTERS.map((counter) => [counter, numberSchema])),
+        samples: numberSchema,
+        firstSample: timestampSchema,
+        lastSample: timestampSchema,
       },
-      beside: { from: seconds, to: seconds },
+      extraFields: { from: timestampSchema, to: timestampSchema },
     },
   },
-  answer: showInterfaceStats,
+  execute: showInterfaceStats,
 }
 
 async function showInterfaceStats(
-  { hostname, args }: Asked,
-  { store: reader, statistics }: Sources,
+  { hostname, args }: QueryParams,
+  { store: reader, statistics }: QuerySources,
   now: number,
-): Promise<AnswerValue> {
+): Promise<QueryResult> {
   const range = rangeOf(args, now)
   const fits = createHostMatcher(hostname ?? '*')
   const [agents, health, end] = await Promise.all([reader.agents(fits), reader.health(), reader.statsEnd()])
@@ -109,7 +115,9 @@ async function showInterfaceStats(
   // An interface is there without samples too, if the table of links has it.
   const links = async () => (await reader.rows([link.name], [...hostnames])).flat()
   const unknown =
-    usages.length > 0 ? [] : await unknownNotes({ table: link, show: link.shows[0]! }, args, [], links)
+    usages.length > 0
+      ? []
+      : await buildNotFoundWarnings({ table: link, show: link.shows[0]! }, args, [], links)
   const known = [
     ...buildReplicaWarnings(health, now),
     ...(isReplicaStale(health, now) ? [] : behind(end, upTo)),
@@ -124,16 +132,16 @@ async function showInterfaceStats(
   return { text: `Matching interface-stats records:\n${formatTable(heads, cells)}`, notes: known }
 }
 
-function rangeOf(args: Asked['args'], now: number): { from: number; to: number } {
-  const { from, to } = rangeAsked({ args }, now) ?? { from: now - RANGE_MS, to: now }
+function rangeOf(args: QueryParams['args'], now: number): { from: number; to: number } {
+  const { from, to } = parseTimeRange({ args }, now) ?? { from: now - RANGE_MS, to: now }
   // InfluxDB has no times before 1677.
   return { from: Math.max(0, from), to: Math.max(0, to) + 1 }
 }
 
 /** What all interfaces did in the range that is asked for. Rejects as the question does. */
-export async function usagesLately(
-  { args }: Asked,
-  { statistics }: Sources,
+export async function readInterfaceUsage(
+  { args }: QueryParams,
+  { statistics }: QuerySources,
   now: number,
 ): Promise<readonly Usage[]> {
   return (await read(statistics, rangeOf(args, now), {})).found
@@ -160,7 +168,7 @@ function behind(end: number | undefined, upTo: number): Note[] {
 }
 
 function aboutAgents(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
-  const unknown = unknownHost(agents, pattern)
+  const unknown = buildUnknownHostWarnings(agents, pattern)
   if (unknown.length > 0 || agents.some(({ info }) => info.stats === true)) return unknown
   return [notes.of('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }

@@ -2,40 +2,46 @@ import { SEVERITIES, type SentRecord } from '../../model/events/notifications.ts
 import { ownLines } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { answerOf, fitting, type Question } from '../core/handler.ts'
-import { flag, number, oneOf, seconds, text } from '../core/json-schema.ts'
-import type { Listing } from '../core/result-table.ts'
+import { createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
+import {
+  booleanSchema,
+  createEnumSchema,
+  numberSchema,
+  stringSchema,
+  timestampSchema,
+} from '../core/json-schema.ts'
+import type { ResultTable } from '../core/result-table.ts'
 
 const heads = ['When', 'Integration', 'Filter', 'Outcome', 'Tries', 'Severity', 'Message']
 
-export const notificationsQuestion: Question = {
+export const notificationsHandler: QueryHandler = {
   name: ownLines.notifications.name,
   command: {
     line: ownLines.notifications,
     records: {
       name: 'notifications',
       fields: {
-        time: seconds,
-        integration: text,
-        filter: text,
-        outcome: oneOf('sent', 'refused', 'silenced'),
-        tries: number,
-        problem: { ...text, description: 'why it was not sent; else left out' },
-        id: text,
-        hostname: text,
-        type: text,
-        severity: oneOf(...SEVERITIES),
-        message: text,
-        subject: text,
-        recovers: flag,
-        eventTime: seconds,
+        time: timestampSchema,
+        integration: stringSchema,
+        filter: stringSchema,
+        outcome: createEnumSchema('sent', 'refused', 'silenced'),
+        tries: numberSchema,
+        problem: { ...stringSchema, description: 'why it was not sent; else left out' },
+        id: stringSchema,
+        hostname: stringSchema,
+        type: stringSchema,
+        severity: createEnumSchema(...SEVERITIES),
+        message: stringSchema,
+        subject: stringSchema,
+        recovers: booleanSchema,
+        eventTime: timestampSchema,
       },
     },
   },
-  async answer(asked, { store }, at) {
+  async execute(asked, { store }, at) {
     const [records, health] = await Promise.all([store.notifications(), store.health()])
-    const listing = notificationsListing(records, fitting(asked.hostname), at)
-    return answerOf(listing, asked, buildReplicaWarnings(health, at), health, at)
+    const listing = notificationsListing(records, createHostFilter(asked.hostname), at)
+    return renderResultTable(listing, asked, buildReplicaWarnings(health, at), health, at)
   },
 }
 
@@ -44,7 +50,7 @@ function notificationsListing(
   records: readonly SentRecord[],
   fitsHost: (hostname: string) => boolean,
   now: number,
-): Listing {
+): ResultTable {
   const wanted = records.filter(({ event }) => fitsHost(event.hostname))
   return {
     name: 'notifications',

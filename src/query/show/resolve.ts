@@ -8,27 +8,34 @@ import { link } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { agentNotes } from '../core/agent-warnings.ts'
-import { Missing } from '../core/collection-warnings.ts'
-import { answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
-import { text } from '../core/json-schema.ts'
-import { unknownValue } from '../core/not-found-warnings.ts'
+import { buildAgentWarnings } from '../core/agent-warnings.ts'
+import { MissingRowTracker } from '../core/collection-warnings.ts'
+import { buildHostWarnings, createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { stringSchema } from '../core/json-schema.ts'
+import { buildUnknownValueWarning } from '../core/not-found-warnings.ts'
 
 const FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
 /** Who has these addresses. A gateway's may be on several nodes, a MAC address on several interfaces. */
-export const ownersQuestion: Question = {
+export const resolveHandler: QueryHandler = {
   name: ownLines.resolve.name,
   command: {
     line: ownLines.resolve,
-    records: { name: 'owners', fields: Object.fromEntries(FIELDS.map((field) => [field, text])) },
+    records: { name: 'owners', fields: Object.fromEntries(FIELDS.map((field) => [field, stringSchema])) },
   },
-  async answer(asked, { store }, at) {
-    const [agents, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
+  async execute(asked, { store }, at) {
+    const [agents, health] = await Promise.all([
+      store.agents(createHostFilter(asked.hostname)),
+      store.health(),
+    ])
     const hostnames = agents.map(({ hostname }) => hostname).sort(naturalCompare)
     const inVrf = nameAsked(asked.args, 'vrf')
-    const missing = new Missing()
-    const [addresses = [], links = []] = await store.rows([address.name, link.name], hostnames, missing.tell)
+    const missing = new MissingRowTracker()
+    const [addresses = [], links = []] = await store.rows(
+      [address.name, link.name],
+      hostnames,
+      missing.record,
+    )
     const rows = [...addresses, ...links]
     const ofVrf = rows.filter(({ row }) => inVrf(row.vrf))
     const vlan = vlanArgument(asked.args)
@@ -42,19 +49,19 @@ export const ownersQuestion: Question = {
     const listing = {
       name: 'owners',
       count: found.length,
-      isCut: missing.isCut,
+      isCut: missing.isTruncated,
       heads: ['Address', 'Hostname', 'Interface', 'VRF'],
       cells: () => found.map((owner) => FIELDS.map((field) => owner[field])),
       records: () => found,
     }
     const about = [
       ...buildReplicaWarnings(health, at),
-      ...hostNotes(agents, asked.hostname, health),
-      ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
-      ...missing.notes,
+      ...buildHostWarnings(agents, asked.hostname, health),
+      ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
+      ...missing.warnings,
       ...(owners.size > 0 ? [] : unknownVrf(word(asked.args, 'vrf'), rows)),
     ]
-    return answerOf(listing, asked, about, health, at)
+    return renderResultTable(listing, asked, about, health, at)
   },
 }
 
@@ -74,7 +81,7 @@ function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) 
 function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Note[] {
   const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
   if (value === undefined || vrfs.size === 0) return []
-  return [unknownValue('VRF', value, vrfs)]
+  return [buildUnknownValueWarning('VRF', value, vrfs)]
 }
 
 /** Of an interface its MAC address, of an address this itself, without the length of its prefix. */

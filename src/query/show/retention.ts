@@ -7,8 +7,13 @@ import { shownAs, shownNames } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { answerOf, fitting, type Question, unknownHost } from '../core/handler.ts'
-import { number, numberOrNull, seconds, text } from '../core/json-schema.ts'
+import {
+  buildUnknownHostWarnings,
+  createHostFilter,
+  type QueryHandler,
+  renderResultTable,
+} from '../core/handler.ts'
+import { nullableNumberSchema, numberSchema, stringSchema, timestampSchema } from '../core/json-schema.ts'
 
 const DAY_MS = 86_400_000
 const NOTHING = { markerTime: 0, writableSince: 0 }
@@ -16,20 +21,26 @@ const NOTHING = { markerTime: 0, writableSince: 0 }
 const SHORT_MS = 3_600_000
 
 /** How far back this server can be asked of each table, and what sets an end to that. */
-export const retentionQuestion: Question = {
+export const retentionHandler: QueryHandler = {
   name: ownLines.retention.name,
   command: {
     line: ownLines.retention,
     records: {
       name: 'retention',
       fields: {
-        ...{ table: text, days: number, gigabytes: numberOrNull, since: seconds, bytes: number },
-        bytesPerDay: numberOrNull,
+        ...{
+          table: stringSchema,
+          days: numberSchema,
+          gigabytes: nullableNumberSchema,
+          since: timestampSchema,
+          bytes: numberSchema,
+        },
+        bytesPerDay: nullableNumberSchema,
       },
     },
   },
-  async answer(asked, { past }, now) {
-    const { begin, file } = past.kept(now)
+  async execute(asked, { history }, now) {
+    const { begin, file } = history.readUsage(now)
     const limits = file.limits()
     const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
     const sizes = Map.groupBy(file.sizesOfTables(), ({ table }) => shownAs(table))
@@ -56,10 +67,10 @@ export const retentionQuestion: Question = {
         ]),
       records: () => tables,
     }
-    return answerOf(
+    return renderResultTable(
       listing,
       asked,
-      buildStalenessWarnings(await past.at(now, now).health(), now),
+      buildStalenessWarnings(await history.openAt(now, now).health(), now),
       { ...NOTHING, markerTime: now },
       now,
     )
@@ -67,16 +78,19 @@ export const retentionQuestion: Question = {
 }
 
 /** How far back this server can be asked, and which hosts take the room of it. */
-export const pastQuestion: Question = {
+export const storageHandler: QueryHandler = {
   name: ownLines.past.name,
   command: {
     line: ownLines.past,
-    records: { name: 'past', fields: { hostname: text, since: seconds, bytes: number } },
+    records: {
+      name: 'past',
+      fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
+    },
   },
-  async answer(asked, { past }, now) {
-    const { begin, days, bytes, most, file } = past.kept(now)
+  async execute(asked, { history }, now) {
+    const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
     const since = new Map(file.shortened().map((one) => [one.host, one.since]))
-    const fits = fitting(asked.hostname)
+    const fits = createHostFilter(asked.hostname)
     const hosts = [...sizesOf(file)]
       .filter(([host]) => host !== '' && fits(host))
       .map(([hostname, size]) => ({
@@ -88,18 +102,18 @@ export const pastQuestion: Question = {
     const known = [
       notes.of('past-kept', {
         time: formatIsoSeconds(begin),
-        days,
+        days: retentionDays,
         size: formatBytes(bytes),
         growth: now - begin < SHORT_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
-        most: formatBytes(most),
+        most: formatBytes(maxBytes),
       }),
       ...file
         .unknown()
         .map(({ from, until, why }) =>
           notes.of('changes-unknown', { from: formatIsoSeconds(from), until: formatIsoSeconds(until), why }),
         ),
-      ...buildStalenessWarnings(await past.at(now, now).health(), now),
-      ...(hosts.length > 0 ? [] : unknownHost([], asked.hostname)),
+      ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
+      ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], asked.hostname)),
     ]
     const listing = {
       name: 'past',
@@ -108,6 +122,6 @@ export const pastQuestion: Question = {
       cells: () => hosts.map((one) => [one.hostname, formatIsoSeconds(one.since), formatBytes(one.bytes)]),
       records: () => hosts.map((one) => ({ ...one, since: one.since / 1000 })),
     }
-    return answerOf(listing, asked, known, { ...NOTHING, markerTime: now }, now)
+    return renderResultTable(listing, asked, known, { ...NOTHING, markerTime: now }, now)
   },
 }

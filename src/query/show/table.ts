@@ -8,54 +8,71 @@ import { shownAs } from '../../tables/index.ts'
 import { link } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { type Asks, changeFields, changesAnswer } from '../changes/table-changes.ts'
-import { agentNotes } from '../core/agent-warnings.ts'
-import { leftOutNotes, Missing, unreadableNotes, unreadableOf } from '../core/collection-warnings.ts'
-import { type Asked, answerOf, fitting, hostNotes, type Question } from '../core/handler.ts'
-import { unknownNotes } from '../core/not-found-warnings.ts'
-import { recordsOf, tableListing } from '../core/result-table.ts'
+import { type ChangeFilter, changeJsonFields, queryTableChanges } from '../changes/table-changes.ts'
+import { buildAgentWarnings } from '../core/agent-warnings.ts'
+import {
+  buildExcludedRowWarnings,
+  buildUnreadableWarnings,
+  listUnreadableTables,
+  MissingRowTracker,
+} from '../core/collection-warnings.ts'
+import {
+  buildHostWarnings,
+  createHostFilter,
+  type QueryHandler,
+  type QueryParams,
+  renderResultTable,
+} from '../core/handler.ts'
+import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
+import { buildResultSchema, buildResultTable } from '../core/result-table.ts'
 
 /** The question that a show of a table is. */
-export function questionAbout(table: Table, show: Show): Question {
-  const { name, fields } = recordsOf(table, show)
-  const ofChanges = Object.entries(changeFields).map(([field, schema]) => [
+export function createTableHandler(table: Table, show: Show): QueryHandler {
+  const { name, fields } = buildResultSchema(table, show)
+  const ofChanges = Object.entries(changeJsonFields).map(([field, schema]) => [
     field,
     { ...schema, description: `only with changes${schema.description ? `: ${schema.description}` : ''}` },
   ])
   return {
     name: show.name,
     command: { line: show, records: { name, fields: { ...fields, ...Object.fromEntries(ofChanges) } } },
-    async answer(asked, from, at) {
+    async execute(asked, from, at) {
       const fits = filterOf(show, asked)
       const view = viewOf(show, asked.args)
       if (asked.args.changes === true) {
         // What other tables have of a row is not known of each of its changes.
         const about = { table, show: view.completedBy === show.completedBy ? view : show }
-        return changesAnswer(about, asksOf(show, fits, asked), asked, from, at)
+        return queryTableChanges(about, asksOf(show, fits, asked), asked, from, at)
       }
       const { store } = from
-      const [known, health] = await Promise.all([store.agents(fitting(asked.hostname)), store.health()])
+      const [known, health] = await Promise.all([
+        store.agents(createHostFilter(asked.hostname)),
+        store.health(),
+      ])
       const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-      const unreadable = unreadableOf(agents, shownAs(table.name))
+      const unreadable = listUnreadableTables(agents, shownAs(table.name))
       const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
       const notes = [
         ...buildReplicaWarnings(health, at),
-        ...hostNotes(agents, asked.hostname, health),
+        ...buildHostWarnings(agents, asked.hostname, health),
         ...unknown,
-        ...agentNotes(agents, health, at, ['Rotten', 'Waiting']),
-        ...unreadableNotes(unreadable, at),
-        ...leftOutNotes(agents, shownAs(table.name)),
-        ...missing.notes,
+        ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
+        ...buildUnreadableWarnings(unreadable, at),
+        ...buildExcludedRowWarnings(agents, shownAs(table.name)),
+        ...missing.warnings,
       ]
-      const listing = { ...tableListing(table, view, agents, rows, health, at), isCut: missing.isCut }
-      return answerOf(listing, asked, notes, health, at, unreadable)
+      const listing = {
+        ...buildResultTable(table, view, agents, rows, health, at),
+        isCut: missing.isTruncated,
+      }
+      return renderResultTable(listing, asked, notes, health, at, unreadable)
     },
   }
 }
 
 type Filter = ReturnType<NonNullable<Show['filter']>>
 
-function filterOf(show: Show, { args }: Asked): Filter {
+function filterOf(show: Show, { args }: QueryParams): Filter {
   try {
     return show.filter?.(args) ?? (() => true)
   } catch (error) {
@@ -64,7 +81,7 @@ function filterOf(show: Show, { args }: Asked): Filter {
 }
 
 /** A row that is a part of others is new where it comes to be in it. */
-function asksOf(show: Show, fits: Filter, { args }: Asked): Asks {
+function asksOf(show: Show, fits: Filter, { args }: QueryParams): ChangeFilter {
   const part = show.part?.(args)
   const isAsked = (stored: StoredRow | undefined) => {
     try {
@@ -86,17 +103,17 @@ function asksOf(show: Show, fits: Filter, { args }: Asked): Asks {
 async function matching(
   about: { readonly table: Table; readonly show: Show },
   fits: Filter,
-  { args }: Asked,
+  { args }: QueryParams,
   agents: readonly AgentRecord[],
   store: StoreReader,
-): Promise<{ rows: StoredRow[]; unknown: Note[]; missing: Missing }> {
+): Promise<{ rows: StoredRow[]; unknown: Note[]; missing: MissingRowTracker }> {
   const hostnames = agents.map(({ hostname }) => hostname)
   const { table, show } = about
-  const missing = new Missing()
+  const missing = new MissingRowTracker()
   const names = [table, ...(show.completedBy ?? [])].map(({ name }) => name)
   // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
   const read = show.relates ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
-  const [everyone = [], ...others] = await store.rows(names, read, missing.tell)
+  const [everyone = [], ...others] = await store.rows(names, read, missing.record)
   const isAsked = new Set(hostnames)
   const all = everyone.filter(({ hostname }) => isAsked.has(hostname))
   const part = show.part?.(args) ?? ((stored: StoredRow) => stored)
@@ -105,14 +122,14 @@ async function matching(
       return fits(stored) ? [part(stored)] : []
     } catch {
       // Anybody can send a row without what its table says: it is named, and hides no other.
-      missing.tell(stored.hostname, 'no-row')
+      missing.record(stored.hostname, 'no-row')
       return []
     }
   })
   const alone = others.reduce((so, other) => completed(table, so, other), rows)
   const complete = show.relates && rows.length > 0 ? related(show.relates, alone, everyone) : alone
   const links = async () => (await store.rows([link.name], hostnames)).flat()
-  const unknown = rows.length > 0 ? [] : await unknownNotes(about, args, all, links)
+  const unknown = rows.length > 0 ? [] : await buildNotFoundWarnings(about, args, all, links)
   return { rows: complete, unknown, missing }
 }
 

@@ -8,12 +8,24 @@ import { nameAsked, word } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import { MOST, notKept, sinceYesterday, timesOf, WITHIN_MS } from '../changes/range.ts'
+import {
+  buildRetentionWarnings,
+  CHANGE_SCAN_TIMEOUT_MS,
+  defaultToLastDay,
+  MAX_CHANGES_PER_RESULT,
+  toRangeDetails,
+} from '../changes/range.ts'
 import { VERDICTS } from '../checks/handler.ts'
-import { answerOf, type Question } from '../core/handler.ts'
-import { number, oneOf, secondsOrNull, text, textOrNull } from '../core/json-schema.ts'
-import type { Listing } from '../core/result-table.ts'
-import { rangeAsked } from '../core/time-range.ts'
+import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import {
+  createEnumSchema,
+  nullableStringSchema,
+  nullableTimestampSchema,
+  numberSchema,
+  stringSchema,
+} from '../core/json-schema.ts'
+import type { ResultTable } from '../core/result-table.ts'
+import { parseTimeRange } from '../core/time-range.ts'
 
 /** What the servers write of themselves: the table, and as whose it is kept. */
 const OF_SERVERS = 'cluster'
@@ -21,17 +33,23 @@ const OF_SERVERS = 'cluster'
 const heads = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
 
 const fields = {
-  ...{ name: text, check: text, every: { ...number, description: 'seconds' } },
-  verdict: oneOf(...VERDICTS),
-  time: secondsOrNull,
-  ...{ judged: number, failed: number, unknown: number, failingSince: secondsOrNull, first: textOrNull },
+  ...{ name: stringSchema, check: stringSchema, every: { ...numberSchema, description: 'seconds' } },
+  verdict: createEnumSchema(...VERDICTS),
+  time: nullableTimestampSchema,
+  ...{
+    judged: numberSchema,
+    failed: numberSchema,
+    unknown: numberSchema,
+    failingSince: nullableTimestampSchema,
+    first: nullableStringSchema,
+  },
 }
 
 /** What came of the scheduled checks the last time, now or at a moment of the past. */
-export const validationQuestion: Question = {
+export const validationHandler: QueryHandler = {
   name: ownLines.validation.name,
   command: { line: ownLines.validation, records: { name: 'validation', fields } },
-  async answer(asked, { store }, at) {
+  async execute(asked, { store }, at) {
     const [all, health] = await Promise.all([store.validations(), store.health()])
     const name = word(asked.args, 'name')
     const isWanted = nameAsked(asked.args, 'name')
@@ -39,20 +57,20 @@ export const validationQuestion: Question = {
     const sorted = [...wanted].sort((a, b) => naturalCompare(a.name, b.name))
     const unknown = wanted.length > 0 ? [] : unknownName(name, all)
     const listing = { name: 'validation', count: wanted.length, ...rowsOf(sorted, at) }
-    return answerOf(listing, asked, [...buildReplicaWarnings(health, at), ...unknown], health, at)
+    return renderResultTable(listing, asked, [...buildReplicaWarnings(health, at), ...unknown], health, at)
   },
 }
 
 /** The same of each time in a while: when a check began to fail, and how often it did. */
-export const validationHistoryQuestion: Question = {
+export const validationHistoryHandler: QueryHandler = {
   name: ownLines['validation-history'].name,
   command: {
     line: ownLines['validation-history'],
     records: { name: 'validation-history', fields },
   },
-  async answer(asked, { store, past }, now) {
-    const { from, to } = rangeAsked(sinceYesterday(asked), now)!
-    const known = past.between({ from, to: Math.min(to, now) }, now)
+  async execute(asked, { store, history }, now) {
+    const { from, to } = parseTimeRange(defaultToLastDay(asked), now)!
+    const known = history.openRange({ from, to: Math.min(to, now) }, now)
     const name = word(asked.args, 'name')
     const isWanted = nameAsked(asked.args, 'name')
     const take = ({ key, after }: Transition) => {
@@ -61,19 +79,23 @@ export const validationHistoryQuestion: Question = {
       return isWanted(one.name) ? one : undefined
     }
     const asking = { hosts: [OF_SERVERS], tables: [OF_SERVERS], from: known.from, to: known.to }
-    const limits = { most: MOST, withinMs: WITHIN_MS, counts: asked.args.count === true }
+    const limits = {
+      most: MAX_CHANGES_PER_RESULT,
+      withinMs: CHANGE_SCAN_TIMEOUT_MS,
+      counts: asked.args.count === true,
+    }
     const { found, count, since } = await newestOf(known.file, asking, limits, take)
     const isCut = since > known.from
     const told = [
-      notes.of('changes', timesOf(known)),
-      ...known.notes,
-      ...notKept(known, [], (host) => host === OF_SERVERS),
+      notes.of('changes', toRangeDetails(known)),
+      ...known.warnings,
+      ...buildRetentionWarnings(known, [], (host) => host === OF_SERVERS),
       ...buildStalenessWarnings(await known.store.health(), known.to),
       ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
       ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
     ]
     const listing = { name: 'validation-history', count, isCut, ...rowsOf(found, now) }
-    return answerOf(listing, asked, told, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listing, asked, told, { markerTime: now, writableSince: 0 }, now)
   },
 }
 
@@ -85,7 +107,7 @@ function unknownName(name: string | undefined, all: readonly Scheduled[]): Note[
     : [notes.of('no-validation', { name, instead })]
 }
 
-function rowsOf(all: readonly Scheduled[], at: number): Pick<Listing, 'heads' | 'cells' | 'records'> {
+function rowsOf(all: readonly Scheduled[], at: number): Pick<ResultTable, 'heads' | 'cells' | 'records'> {
   return {
     heads,
     cells: () =>

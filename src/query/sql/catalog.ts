@@ -4,17 +4,17 @@ import { cellOf } from '../../tables/core/columns.ts'
 import { word } from '../../tables/core/filters.ts'
 import type { Value } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { answerOf, type Question } from '../core/handler.ts'
-import { flag, type Schema, text } from '../core/json-schema.ts'
-import type { Listing } from '../core/result-table.ts'
-import { nameHere } from './netql.ts'
-import { views } from './views.ts'
+import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { booleanSchema, type JsonSchema, stringSchema } from '../core/json-schema.ts'
+import type { ResultTable } from '../core/result-table.ts'
+import { translateNetqlName } from './netql.ts'
+import { sqlViews } from './views.ts'
 
 /** Each is a record with these fields, which are its cells. */
 function listingOf(
   heads: Readonly<Record<string, string>>,
   all: readonly Record<string, unknown>[],
-): Listing {
+): ResultTable {
   return {
     name: 'query',
     count: all.length,
@@ -24,36 +24,43 @@ function listingOf(
   }
 }
 
-const recordsWith = (fields: Readonly<Record<string, Schema>>) => ({ name: 'query', fields })
+const recordsWith = (fields: Readonly<Record<string, JsonSchema>>) => ({ name: 'query', fields })
 
 /** What a query can name. */
-export const queryTablesQuestion: Question = {
+export const sqlTablesHandler: QueryHandler = {
   name: ownLines['query-tables'].name,
   command: {
     line: ownLines['query-tables'],
-    records: recordsWith({ table: text, keys: { type: 'array', items: text }, about: text }),
+    records: recordsWith({
+      table: stringSchema,
+      keys: { type: 'array', items: stringSchema },
+      about: stringSchema,
+    }),
   },
-  async answer(asked, _, now) {
-    const all = views.map(({ name, keys, about }) => ({ table: name, keys, about }))
+  async execute(asked, _, now) {
+    const all = sqlViews.map(({ name, keys, description }) => ({ table: name, keys, about: description }))
     const heads = { table: 'Table', keys: 'Key Fields', about: 'What' }
-    return answerOf(listingOf(heads, all), asked, [], { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listingOf(heads, all), asked, [], { markerTime: now, writableSince: 0 }, now)
   },
 }
 
 /** The fields of one of them. */
-export const queryFieldsQuestion: Question = {
+export const sqlFieldsHandler: QueryHandler = {
   name: ownLines['query-fields'].name,
-  command: { line: ownLines['query-fields'], records: recordsWith({ field: text, type: text, key: flag }) },
-  async answer(asked, _, now) {
+  command: {
+    line: ownLines['query-fields'],
+    records: recordsWith({ field: stringSchema, type: stringSchema, key: booleanSchema }),
+  },
+  async execute(asked, _, now) {
     const name = word(asked.args, 'table') ?? ''
-    const view = views.find((one) => one.name === nameHere(name))
+    const view = sqlViews.find((one) => one.name === translateNetqlName(name))
     if (!view) throw new Declined(refusals.of('no-table', { table: toPrintable(name) }))
     const all = Object.entries(view.fields).map(([field, type]) => ({
       field,
       type,
       key: view.keys.includes(field),
     }))
-    return answerOf(
+    return renderResultTable(
       listingOf({ field: 'Field', type: 'Type', key: 'Key' }, all),
       asked,
       [],

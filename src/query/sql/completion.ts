@@ -1,4 +1,4 @@
-import { views } from './views.ts'
+import { sqlViews } from './views.ts'
 
 /** Letters of a query that is completed: each of hundreds of choices has all of them, and anybody may ask. */
 const LONGEST = 1000
@@ -7,16 +7,16 @@ const LONGEST = 1000
  * What a query that is being typed may become: with a table after `from` and `join`, else with a field of the
  * tables that it names, or of any while it names none.
  */
-export function continuations(sql: string): string[] {
+export function completeSql(sql: string): string[] {
   if (!sql.includes(' ') || sql.length > LONGEST) return []
   const begun = sql.split(/\W/).at(-1)!
   const before = sql.slice(0, sql.length - begun.length)
   const words = before.toLowerCase().split(/\W+/).filter(Boolean)
   const isTable = (at: number) => ['from', 'join'].includes(words[at - 1] ?? '')
-  const named = views.filter(({ name }) => words.some((word, at) => word === name && isTable(at)))
+  const named = sqlViews.filter(({ name }) => words.some((word, at) => word === name && isTable(at)))
   const names = isTable(words.length)
-    ? views.map(({ name }) => name)
-    : (named.length > 0 ? named : views.filter(({ ofChanges }) => !ofChanges)).flatMap(({ fields }) =>
+    ? sqlViews.map(({ name }) => name)
+    : (named.length > 0 ? named : sqlViews.filter(({ isChangeLog }) => !isChangeLog)).flatMap(({ fields }) =>
         Object.keys(fields),
       )
   const all = [...new Set(names)].filter((name) => name.startsWith(begun)).map((name) => before + name)

@@ -4,19 +4,19 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
-import type { Loaded, Query, Said } from './engine.ts'
-import type { Value } from './types.ts'
+import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
+import type { SqlValue } from './types.ts'
 
 /** What a query may take, with all that is loaded for it; of memory in MiB. */
 const LIMITS = { seconds: 25, memory: 512 }
 /** Rows that are sent at a time. */
 const TOGETHER = 500
 
-export interface Found {
+export interface SqlResult {
   readonly columns: readonly string[]
   /** The type of each as SQLite has it; null of one that is computed. */
   readonly declared: readonly (string | null)[]
-  readonly rows: readonly (readonly Value[])[]
+  readonly rows: readonly (readonly SqlValue[])[]
   /** Whether there are more. */
   readonly isCut: boolean
   /** Whether one row may follow from those of several hosts. */
@@ -24,18 +24,18 @@ export interface Found {
 }
 
 /** Sends rows of a view. Rejects if nobody takes them any more. */
-export type Put = (view: string, rows: Loaded[1]) => Promise<void>
+export type SendRows = (view: string, rows: SqlRowBatch[1]) => Promise<void>
 
 /**
  * Has a query answered by a process of its own, which has no rights and ends with it. Rejects with Declined
  * if it is no query, or takes more than there is for it.
  * @param load puts the rows of these fields, in their order
  */
-export async function queried(
-  query: Query,
-  load: (reads: Readonly<Record<string, readonly string[]>>, put: Put) => Promise<void>,
+export async function runSqlInSandbox(
+  query: SqlRequest,
+  load: (reads: Readonly<Record<string, readonly string[]>>, put: SendRows) => Promise<void>,
   limits = LIMITS,
-): Promise<Found> {
+): Promise<SqlResult> {
   const { seconds, memory } = limits
   const program = join(BUNDLE_DIR, 'netq-query.js')
   // The limit of its processor is for one that nobody is left to end.
@@ -61,10 +61,10 @@ export async function queried(
     await closed
     return child.signalCode ? tooMuch() : new Error(`netq-query ended by itself, with ${child.exitCode}`)
   }
-  const heard = async (): Promise<Said> => {
+  const heard = async (): Promise<SqlEngineMessage> => {
     const { value, done } = await lines.next()
     if (done) throw await whyEnded()
-    const said = JSON.parse(value) as Said
+    const said = JSON.parse(value) as SqlEngineMessage
     const { problem, lacks } = said
     if (problem === undefined) return said
     if (lacks === 'memory') throw tooMuch()
@@ -81,11 +81,11 @@ export async function queried(
     const { reads = {}, compares = false } = await heard()
     await load(reads, async (view, rows) => {
       for (let at = 0; at < rows.length; at += TOGETHER)
-        await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies Loaded)}\n`)
+        await send(`${JSON.stringify([view, rows.slice(at, at + TOGETHER)] satisfies SqlRowBatch)}\n`)
     })
     await send('\n')
     const { columns = [], declared = [] } = await heard()
-    const rows: (readonly Value[])[] = []
+    const rows: (readonly SqlValue[])[] = []
     for (;;) {
       const { rows: more = [], isCut } = await heard()
       if (isCut !== undefined) return { columns, declared, rows, isCut, compares }

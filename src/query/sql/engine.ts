@@ -1,16 +1,16 @@
 import { constants, DatabaseSync, type StatementSync } from 'node:sqlite'
 import { toSafeJson } from '../../text/format/safe-json.ts'
-import { DECLARED, type Value } from './types.ts'
-import type { Fields } from './views.ts'
+import { SQLITE_COLUMN_TYPES, type SqlValue } from './types.ts'
+import type { SqlViewFields } from './views.ts'
 
 /** What the program netq-query is told first: the query, and what it may name with its fields. */
-export interface Query {
+export interface SqlRequest {
   readonly sql: string
-  readonly views: Readonly<Record<string, Fields>>
+  readonly views: Readonly<Record<string, SqlViewFields>>
 }
 
 /** What it says: one of these a line, in this order, or a problem in the place of the next. */
-export interface Said {
+export interface SqlEngineMessage {
   /**
    * The fields that the query reads. Rows of these are sent to it then: a Loaded a line, and an empty line.
    */
@@ -20,7 +20,7 @@ export interface Said {
   readonly columns?: readonly string[]
   /** With `columns`: the type of each as it was declared; null of one that is computed. */
   readonly declared?: readonly (string | null)[]
-  readonly rows?: readonly (readonly Value[])[]
+  readonly rows?: readonly (readonly SqlValue[])[]
   /** The end. Whether there are more rows. */
   readonly isCut?: boolean
   readonly problem?: string
@@ -29,7 +29,7 @@ export interface Said {
 }
 
 /** Rows of a view, with the fields that were asked for in their order. */
-export type Loaded = readonly [view: string, rows: readonly (readonly unknown[])[]]
+export type SqlRowBatch = readonly [view: string, rows: readonly (readonly unknown[])[]]
 
 /** Letters of an answer, at most. */
 const LETTERS = 32 * 2 ** 20
@@ -53,12 +53,12 @@ const ALLOWED: ReadonlySet<number> = new Set([
  * Answers one query from the rows that it is sent. Nothing in here waits for anything but `next`.
  * @param next the next line that is sent; undefined: there is none any more
  */
-export function answerQuery(next: () => string | undefined, tell: (line: string) => void): void {
-  const say = (said: Said) => tell(`${toSafeJson(said)}\n`)
+export function serveSqlRequest(next: () => string | undefined, tell: (line: string) => void): void {
+  const say = (said: SqlEngineMessage) => tell(`${toSafeJson(said)}\n`)
   const first = next()
   if (first === undefined) return
   try {
-    const { sql, views } = JSON.parse(first) as Query
+    const { sql, views } = JSON.parse(first) as SqlRequest
     const engine = new Engine(views)
     const statement = engine.prepared(sql)
     say({ reads: engine.reads, compares: engine.compares })
@@ -74,12 +74,12 @@ export function answerQuery(next: () => string | undefined, tell: (line: string)
 }
 
 /** The columns that a query would answer with. Throws what is wrong with it. */
-export function columnsSelected({ sql, views }: Query): string[] {
+export function columnsSelected({ sql, views }: SqlRequest): string[] {
   const columns = new Engine(views).prepared(sql).columns()
   return columns.map(({ name }) => name)
 }
 
-function problemOf(error: unknown): Said {
+function problemOf(error: unknown): SqlEngineMessage {
   const { message, errcode } = error as Error & { errcode?: number }
   const lacks = errcode === DENIED ? 'rights' : errcode === NO_MEMORY ? 'memory' : undefined
   return { problem: message, ...(lacks ? { lacks } : {}) }
@@ -90,17 +90,17 @@ class Engine {
   compares = false
   private readonly database: DatabaseSync
   private readonly inserts = new Map<string, StatementSync>()
-  private readonly views: Query['views']
+  private readonly views: SqlRequest['views']
   private isOwn = true
 
-  constructor(views: Query['views']) {
+  constructor(views: SqlRequest['views']) {
     this.views = views
     this.database = new DatabaseSync(':memory:', {
       limits: { length: LONGEST, exprDepth: 250, compoundSelect: 50 },
     })
     this.database.exec('pragma temp_store = memory')
     for (const [name, fields] of Object.entries(views)) {
-      const columns = Object.entries(fields).map(([field, type]) => `"${field}" ${DECLARED[type]}`)
+      const columns = Object.entries(fields).map(([field, type]) => `"${field}" ${SQLITE_COLUMN_TYPES[type]}`)
       this.database.exec(`create table "${name}" (${columns.join(', ')})`)
     }
     this.database.setAuthorizer((action) =>
@@ -166,11 +166,11 @@ class Engine {
   }
 }
 
-function tellRows(statement: StatementSync, say: (said: Said) => void): void {
+function tellRows(statement: StatementSync, say: (said: SqlEngineMessage) => void): void {
   const columns = statement.columns()
   say({ columns: columns.map(({ name }) => name), declared: columns.map(({ type }) => type) })
   let [letters, waiting] = [0, 0]
-  let rows: Value[][] = []
+  let rows: SqlValue[][] = []
   for (const found of statement.iterate() as Iterable<unknown>) {
     const row = (found as unknown[]).map(plainIn)
     const length = row.reduce<number>((sum, value) => sum + String(value).length + 1, 0)
@@ -188,8 +188,8 @@ function tellRows(statement: StatementSync, say: (said: Said) => void): void {
 }
 
 /** As JSON has it: a number that it cannot have is a text. */
-function plainIn(value: unknown): Value {
+function plainIn(value: unknown): SqlValue {
   if (typeof value === 'bigint') return Number.isSafeInteger(Number(value)) ? Number(value) : String(value)
   if (value instanceof Uint8Array) return Buffer.from(value).toString('hex')
-  return value as Value
+  return value as SqlValue
 }

@@ -5,42 +5,45 @@ import type { QueryColumn } from '../../model/queries/sql-column.ts'
 import { cellOf } from '../../tables/core/columns.ts'
 import { word } from '../../tables/core/filters.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
-import { answerOf, type Question } from '../core/handler.ts'
-import { oneOf, text } from '../core/json-schema.ts'
-import type { Listing } from '../core/result-table.ts'
-import { type Found, queried } from './engine-client.ts'
-import { type About, Loading } from './loader.ts'
-import { sqlOf } from './netql.ts'
-import { DECLARED, inJson, typeOfColumn } from './types.ts'
-import { viewFields } from './views.ts'
+import { type QueryHandler, renderResultTable } from '../core/handler.ts'
+import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
+import type { ResultTable } from '../core/result-table.ts'
+import { runSqlInSandbox, type SqlResult } from './engine-client.ts'
+import { SqlLoader, type SqlLoadSummary } from './loader.ts'
+import { translateNetql } from './netql.ts'
+import { inferColumnType, SQLITE_COLUMN_TYPES, sqlValueToJson } from './types.ts'
+import { sqlFieldsByView } from './views.ts'
 
 /** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
-export const queryQuestion: Question = {
+export const sqlHandler: QueryHandler = {
   name: ownLines.query.name,
   command: {
     line: ownLines.query,
     records: {
       name: 'query',
       fields: {},
-      beside: {
+      extraFields: {
         columns: {
           type: 'array',
-          items: { type: 'object', properties: { name: text, type: oneOf(...Object.keys(DECLARED)) } },
+          items: {
+            type: 'object',
+            properties: { name: stringSchema, type: createEnumSchema(...Object.keys(SQLITE_COLUMN_TYPES)) },
+          },
         },
       },
     },
   },
-  async answer(asked, from, at) {
-    let about: About | undefined
+  async execute(asked, from, at) {
+    let about: SqlLoadSummary | undefined
     const answered = (sql: string) =>
-      queried({ sql, views: viewFields }, async (reads, put) => {
-        about = await new Loading(asked, from, at).load(reads, put)
+      runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, put) => {
+        about = await new SqlLoader(asked, from, at).load(reads, put)
       })
     const typed = word(asked.args, 'sql') ?? ''
     const readAs: Note[] = []
     // What is SQL is taken as that.
     const found = await answered(typed).catch((error: unknown) => {
-      const sql = sqlOf(typed)
+      const sql = translateNetql(typed)
       if (!namesUnknown(error) || sql === typed) throw error
       readAs.push(
         allNotes.of('read-as-netql', { sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500) }),
@@ -52,7 +55,7 @@ export const queryQuestion: Question = {
     const notes = [...readAs, ...about!.notes, ...cut]
     if (asked.args.csv === true) return { text: csvOf(found), notes }
     const columns = columnsOf(found)
-    const answer = answerOf(listingOf(found, columns, isCut), asked, notes, health, at, unreadable)
+    const answer = renderResultTable(listingOf(found, columns, isCut), asked, notes, health, at, unreadable)
     return 'json' in answer ? { ...answer, json: { columns, ...answer.json } } : answer
   },
 }
@@ -63,10 +66,10 @@ const namesUnknown = (error: unknown) =>
   error.reason.code === 'bad-query' &&
   /^no such /.test(error.reason.facts.problem)
 
-function columnsOf({ columns, declared, rows }: Found): QueryColumn[] {
+function columnsOf({ columns, declared, rows }: SqlResult): QueryColumn[] {
   return distinctNames(columns).map((name, i) => ({
     name,
-    type: typeOfColumn(
+    type: inferColumnType(
       declared[i] ?? null,
       rows.map((row) => row[i] ?? null),
     ),
@@ -74,10 +77,10 @@ function columnsOf({ columns, declared, rows }: Found): QueryColumn[] {
 }
 
 function listingOf(
-  { columns: heads, rows, isCut }: Found,
+  { columns: heads, rows, isCut }: SqlResult,
   columns: readonly QueryColumn[],
   isMissing: boolean,
-): Listing {
+): ResultTable {
   return {
     name: 'query',
     count: rows.length,
@@ -86,7 +89,7 @@ function listingOf(
     cells: () => rows.map((row) => row.map(cellOf)),
     records: () =>
       rows.map((row) =>
-        Object.fromEntries(columns.map(({ name, type }, i) => [name, inJson(row[i] ?? null, type)])),
+        Object.fromEntries(columns.map(({ name, type }, i) => [name, sqlValueToJson(row[i] ?? null, type)])),
       ),
   }
 }
@@ -102,7 +105,7 @@ function distinctNames(columns: readonly string[]): string[] {
 }
 
 /** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
-function csvOf({ columns, rows }: Found): string {
+function csvOf({ columns, rows }: SqlResult): string {
   const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
   const lines = [columns, ...rows.map((row) => row.map(cellOf))]
   return lines.map((cells) => `${cells.map((cell) => cellIn(toPrintable(cell))).join(',')}\n`).join('')

@@ -6,24 +6,31 @@ import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { shownAs } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
-import { changedIn, knownLately } from '../changes/range.ts'
-import { dbState } from '../changes/table-changes.ts'
-import { statusOf } from '../core/agent-liveness.ts'
-import { agentNotes } from '../core/agent-warnings.ts'
+import { parseTransition, resolveChangeRange } from '../changes/range.ts'
+import { toDbState } from '../changes/table-changes.ts'
+import { evaluateLiveness } from '../core/agent-liveness.ts'
+import { buildAgentWarnings } from '../core/agent-warnings.ts'
 import {
-  leftOutNotes,
-  Missing,
+  buildExcludedRowWarnings,
+  buildUnreadableWarnings,
+  listUnreadableTables,
+  MissingRowTracker,
   type UnreadableTable,
-  unreadableNotes,
-  unreadableOf,
 } from '../core/collection-warnings.ts'
-import { type Asked, fitting, hostNotes, type Sources } from '../core/handler.ts'
-import { usagesLately } from '../show/interface-stats.ts'
-import type { Put } from './engine-client.ts'
-import { AFTER, AGENTS, BEFORE, STATISTICS, type View, views } from './views.ts'
+import { buildHostWarnings, createHostFilter, type QueryParams, type QuerySources } from '../core/handler.ts'
+import { readInterfaceUsage } from '../show/interface-stats.ts'
+import type { SendRows } from './engine-client.ts'
+import {
+  AFTER_SUFFIX,
+  AGENTS_VIEW,
+  BEFORE_SUFFIX,
+  INTERFACE_STATS_VIEW,
+  type SqlView,
+  sqlViews,
+} from './views.ts'
 
 /** What is to be known of the rows that a query was answered from. */
-export interface About {
+export interface SqlLoadSummary {
   readonly notes: readonly Note[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
@@ -34,36 +41,39 @@ export interface About {
 }
 
 /** Reads what a query needs, and nothing else. */
-export class Loading {
-  private readonly asked: Asked
-  private readonly from: Sources
+export class SqlLoader {
+  private readonly asked: QueryParams
+  private readonly from: QuerySources
   private readonly at: number
-  private readonly missing = new Missing()
+  private readonly missing = new MissingRowTracker()
   private readonly notes: Note[] = []
   private changed: readonly string[] = []
 
   /** @param at ms since the epoch */
-  constructor(asked: Asked, from: Sources, at: number) {
+  constructor(asked: QueryParams, from: QuerySources, at: number) {
     this.asked = asked
     this.from = from
     this.at = at
   }
 
   /** @param reads the fields of each view that are needed */
-  async load(reads: Readonly<Record<string, readonly string[]>>, put: Put): Promise<About> {
+  async load(reads: Readonly<Record<string, readonly string[]>>, put: SendRows): Promise<SqlLoadSummary> {
     const { store } = this.from
-    const [agents, health] = await Promise.all([store.agents(fitting(this.asked.hostname)), store.health()])
-    const needed = views.filter(({ name }) => Object.hasOwn(reads, name))
-    const ofRows = needed.filter(({ table, ofChanges }) => table && !ofChanges)
+    const [agents, health] = await Promise.all([
+      store.agents(createHostFilter(this.asked.hostname)),
+      store.health(),
+    ])
+    const needed = sqlViews.filter(({ name }) => Object.hasOwn(reads, name))
+    const ofRows = needed.filter(({ table, isChangeLog }) => table && !isChangeLog)
     const hostnames = agents.map(({ hostname }) => hostname)
     const names = ofRows.map(({ table }) => table!.name)
-    const rows = names.length > 0 ? await store.rows(names, hostnames, this.missing.tell) : []
+    const rows = names.length > 0 ? await store.rows(names, hostnames, this.missing.record) : []
     for (const [i, { name }] of ofRows.entries()) await put(name, rows[i]!.map(rowWith(reads[name]!)))
-    const ofChanges = needed.filter((view) => view.ofChanges)
+    const ofChanges = needed.filter((view) => view.isChangeLog)
     if (ofChanges.length > 0) await this.changes(ofChanges, reads, put)
     for (const view of needed) {
       const fields = reads[view.name]!
-      if (view === AGENTS)
+      if (view === AGENTS_VIEW)
         await put(
           view.name,
           objects(
@@ -71,51 +81,56 @@ export class Loading {
             fields,
           ),
         )
-      else if (view === STATISTICS) await put(view.name, objects(await this.statistics(hostnames), fields))
+      else if (view === INTERFACE_STATS_VIEW)
+        await put(view.name, objects(await this.statistics(hostnames), fields))
     }
     return this.about(agents, health, needed)
   }
 
-  private about(agents: readonly AgentRecord[], health: StoreHealth, needed: readonly View[]): About {
+  private about(
+    agents: readonly AgentRecord[],
+    health: StoreHealth,
+    needed: readonly SqlView[],
+  ): SqlLoadSummary {
     const tables = new Set(needed.flatMap(({ table }) => (table ? [shownAs(table.name)] : [])))
-    const unreadable = unreadableOf(agents).filter(({ table }) => tables.has(table))
+    const unreadable = listUnreadableTables(agents).filter(({ table }) => tables.has(table))
     const notes = [
       ...buildReplicaWarnings(health, this.at),
-      ...hostNotes(agents, this.asked.hostname, health),
-      ...agentNotes(agents, health, this.at, ['Rotten', 'Waiting']),
-      ...unreadableNotes(unreadable, this.at),
-      ...[...tables].flatMap((table) => leftOutNotes(agents, table)),
+      ...buildHostWarnings(agents, this.asked.hostname, health),
+      ...buildAgentWarnings(agents, health, this.at, ['Rotten', 'Waiting']),
+      ...buildUnreadableWarnings(unreadable, this.at),
+      ...[...tables].flatMap((table) => buildExcludedRowWarnings(agents, table)),
       ...this.notes,
-      ...this.missing.notes,
+      ...this.missing.warnings,
     ]
     const hosts = [...agents.map(({ hostname }) => hostname), ...this.changed]
-    return { notes, health, unreadable, isCut: this.missing.isCut, hosts }
+    return { notes, health, unreadable, isCut: this.missing.isTruncated, hosts }
   }
 
   /** They may be many: those of one host and table are in memory at a time. */
   private async changes(
-    all: readonly View[],
+    all: readonly SqlView[],
     reads: Readonly<Record<string, readonly string[]>>,
-    put: Put,
+    put: SendRows,
   ): Promise<void> {
     const tables = all.map(({ table }) => table!)
-    const { known, notes } = knownLately(this.asked, tables, this.from.past, this.at)
+    const { known, notes } = resolveChangeRange(this.asked, tables, this.from.history, this.at)
     // Where netq-history is behind, the rows of now may be fresh all the same.
     const health = await known.store.health()
     this.notes.push(
       ...notes,
       ...(this.asked.args.around === true ? [] : buildStalenessWarnings(health, known.to)),
     )
-    this.changed = known.hosts.filter(fitting(this.asked.hostname))
+    this.changed = known.hosts.filter(createHostFilter(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)
       for (const host of this.changed) {
         const rows: unknown[][] = []
         const read = readOnce()
         eachTransition(known.file, host, [table!.name], known, (transition) => {
-          const change = changedIn(transition, read)
+          const change = parseTransition(transition, read)
           if (change) rows.push(values(change))
-          else this.missing.tell(host, 'no-row')
+          else this.missing.record(host, 'no-row')
         })
         await put(name, rows)
       }
@@ -124,7 +139,7 @@ export class Loading {
 
   private async statistics(hostnames: readonly string[]): Promise<Record<string, unknown>[]> {
     const hosts = new Set(hostnames)
-    const found = await usagesLately(this.asked, this.from, this.at)
+    const found = await readInterfaceUsage(this.asked, this.from, this.at)
     return found
       .filter(({ hostname }) => hosts.has(hostname))
       .map(({ totals, from, to, ...usage }) => ({
@@ -164,16 +179,16 @@ function readOnce(): typeof parseStoredRow {
   }
 }
 
-type Change = NonNullable<ReturnType<typeof changedIn>>
+type Change = NonNullable<ReturnType<typeof parseTransition>>
 
 function changeWith(fields: readonly string[]): (change: Change) => unknown[] {
   const values = fields.map((field): ((change: Change) => unknown) => {
     if (field === 'hostname') return ({ hostname }) => hostname
     if (field === 'lastChanged') return ({ changed }) => timeOf(changed)
-    if (field === 'dbState') return dbState
-    const [was, is] = [field.slice(0, -BEFORE.length), field.slice(0, -AFTER.length)]
-    if (field.endsWith(BEFORE)) return ({ before }) => before?.row[was] ?? null
-    if (field.endsWith(AFTER)) return ({ after }) => after?.row[is] ?? null
+    if (field === 'dbState') return toDbState
+    const [was, is] = [field.slice(0, -BEFORE_SUFFIX.length), field.slice(0, -AFTER_SUFFIX.length)]
+    if (field.endsWith(BEFORE_SUFFIX)) return ({ before }) => before?.row[was] ?? null
+    if (field.endsWith(AFTER_SUFFIX)) return ({ after }) => after?.row[is] ?? null
     return ({ before, after }) => (after ?? before)!.row[field] ?? null
   })
   return (change) => values.map((value) => value(change))
@@ -184,6 +199,6 @@ const objects = (all: readonly Readonly<Record<string, unknown>>[], fields: read
 
 function agentIn(agent: AgentRecord, health: StoreHealth, at: number): Record<string, unknown> {
   const { hostname, info, seen } = agent
-  const { status } = statusOf(agent, health, at)
+  const { status } = evaluateLiveness(agent, health, at)
   return { hostname, status, version: info.version, lastHeard: timeOf(seen) }
 }

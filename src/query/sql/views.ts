@@ -4,44 +4,44 @@ import { type Table, typeOfField } from '../../tables/core/table.ts'
 import { shownAs, tables } from '../../tables/index.ts'
 
 /** In their order, with what their values are. */
-export type Fields = Readonly<Record<string, ColumnType>>
+export type SqlViewFields = Readonly<Record<string, ColumnType>>
 
 /** What a query can name. Its fields have the names that they have in JSON. */
-export interface View {
+export interface SqlView {
   readonly name: string
-  readonly fields: Fields
+  readonly fields: SqlViewFields
   /** Those of them that identify a row. */
   readonly keys: readonly string[]
-  readonly about: string
+  readonly description: string
   /** Of what the rows are; undefined: of no table that agents send. */
   readonly table?: Table
   /** What became of the rows, and not how they are. */
-  readonly ofChanges?: true
+  readonly isChangeLog?: true
 }
 
 /** How the fields of a row before and after a change end. */
-export const [BEFORE, AFTER] = ['Before', 'After']
+export const [BEFORE_SUFFIX, AFTER_SUFFIX] = ['Before', 'After']
 
 /** What identifies a row of a table among those of all hosts. */
 const keysOf = (table: Table) => ['hostname', ...table.keys]
 
 /** These fields of a table, with each of these endings. */
-const typed = (table: Table, fields: readonly string[], ends = ['']): Fields =>
+const typed = (table: Table, fields: readonly string[], ends = ['']): SqlViewFields =>
   Object.fromEntries(fields.flatMap((field) => ends.map((end) => [field + end, typeOfField(table, field)])))
 
 /** How the rows are. */
-function rowsOf(table: Table): View {
+function rowsOf(table: Table): SqlView {
   return {
     name: table.name.replaceAll('-', '_'),
     fields: { hostname: 'text', ...typed(table, table.fields), lastChanged: 'time' },
     keys: keysOf(table),
-    about: table.shows[0]?.summary ?? `what completes ${shownAs(table.name)}`,
+    description: table.shows[0]?.summary ?? `what completes ${shownAs(table.name)}`,
     table,
   }
 }
 
 /** The same with each change: `state` is `stateBefore` and `stateAfter`. */
-function changesOf(table: Table): View {
+function changesOf(table: Table): SqlView {
   const { name } = rowsOf(table)
   const others = table.fields.filter((field) => !table.keys.includes(field))
   return {
@@ -49,24 +49,24 @@ function changesOf(table: Table): View {
     fields: {
       ...typed(table, keysOf(table)),
       dbState: 'text',
-      ...typed(table, others, [BEFORE, AFTER]),
+      ...typed(table, others, [BEFORE_SUFFIX, AFTER_SUFFIX]),
       lastChanged: 'time',
     },
     keys: [...keysOf(table), 'lastChanged'],
-    about: `what became of the rows of ${name}`,
+    description: `what became of the rows of ${name}`,
     table,
-    ofChanges: true,
+    isChangeLog: true,
   }
 }
 
-export const AGENTS: View = {
+export const AGENTS_VIEW: SqlView = {
   name: 'agents',
   fields: { hostname: 'text', status: 'text', version: 'text', lastHeard: 'time' },
   keys: ['hostname'],
-  about: 'The agents, and whether each is heard of',
+  description: 'The agents, and whether each is heard of',
 }
 
-export const STATISTICS: View = {
+export const INTERFACE_STATS_VIEW: SqlView = {
   name: 'interface_stats',
   fields: {
     hostname: 'text',
@@ -76,20 +76,20 @@ export const STATISTICS: View = {
     lastSample: 'time',
   },
   keys: ['hostname', 'interface'],
-  about: 'What the interfaces counted; of the last 5 minutes',
+  description: 'What the interfaces counted; of the last 5 minutes',
 }
 
 /** In the order of `netq query show tables`. */
-export const views: readonly View[] = [
-  AGENTS,
+export const sqlViews: readonly SqlView[] = [
+  AGENTS_VIEW,
   ...tables.flatMap((table) => [rowsOf(table), changesOf(table)]),
-  STATISTICS,
+  INTERFACE_STATS_VIEW,
 ]
 
 /** What a query can name, with its fields. */
-export const viewFields = Object.fromEntries(views.map(({ name, fields }) => [name, fields]))
+export const sqlFieldsByView = Object.fromEntries(sqlViews.map(({ name, fields }) => [name, fields]))
 
 /** The same for a check: of a host without statistics it would say that nothing is wrong. */
-export const judgedFields = Object.fromEntries(
-  Object.entries(viewFields).filter(([name]) => name !== STATISTICS.name),
+export const customCheckFieldsByView = Object.fromEntries(
+  Object.entries(sqlFieldsByView).filter(([name]) => name !== INTERFACE_STATS_VIEW.name),
 )

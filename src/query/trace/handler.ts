@@ -6,17 +6,17 @@ import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { Evidence } from '../checks/engine/snapshot.ts'
-import { type Asked, fitting, hostNotes, type Question } from '../core/handler.ts'
+import { buildHostWarnings, createHostFilter, type QueryHandler, type QueryParams } from '../core/handler.ts'
 import {
-  number,
-  numberOrNull,
-  oneOf,
-  type Records,
-  type Schema,
-  said,
-  seconds,
-  text,
-  textOrNull,
+  createEnumSchema,
+  type JsonSchema,
+  messageJsonSchema,
+  nullableNumberSchema,
+  nullableStringSchema,
+  numberSchema,
+  type ResultSchema,
+  stringSchema,
+  timestampSchema,
 } from '../core/json-schema.ts'
 import { mtuOf, type Path } from './path.ts'
 import { screenOf, summaryOf } from './render.ts'
@@ -32,14 +32,14 @@ const EXIT_OF: Readonly<Record<Verdict, number>> = {
 }
 
 /** Where packets go, and where they end. A host before `trace` asks for the ways by it alone. */
-export const traceQuestion: Question = {
+export const traceQuestion: QueryHandler = {
   name: ownLines.trace.name,
   command: { line: ownLines.trace, records: records() },
-  judges: true,
-  async answer(asked, { store }, at) {
+  hasVerdict: true,
+  async execute(asked, { store }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
     const gathering = new Gathering(await Evidence.read([], store, agents, health, at), store)
-    const fits = fitting(asked.hostname)
+    const fits = createHostFilter(asked.hostname)
     const by = (traced: Traced): Traced => ({
       ...traced,
       paths: traced.paths.filter(({ hops }) => hops.some(({ hostname }) => fits(hostname))),
@@ -50,7 +50,7 @@ export const traceQuestion: Question = {
       return asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
     })
     const named = agents.filter(({ hostname }) => fits(hostname))
-    const notes = [...buildReplicaWarnings(health, at), ...hostNotes(named, asked.hostname, health)]
+    const notes = [...buildReplicaWarnings(health, at), ...buildHostWarnings(named, asked.hostname, health)]
     return {
       ...(asked.args.json === true ? { json: traceJson(both, notes, at) } : { text: screensOf(both, asked) }),
       notes,
@@ -59,7 +59,7 @@ export const traceQuestion: Question = {
   },
 }
 
-function wayOf({ args }: Asked): Way {
+function wayOf({ args }: QueryParams): Way {
   const [from, vrf, mac] = [word(args, 'source') ?? '', word(args, 'vrf'), macArgument(args)]
   const ip = normalizeIp(word(args, 'ip') ?? '')
   const address = parsePrefix(ip)
@@ -77,7 +77,7 @@ function verdictOf(traced: readonly Traced[]): Verdict {
   return isOpen ? 'unknown' : 'delivered'
 }
 
-function screensOf([there, back]: readonly Traced[], { args }: Asked): string {
+function screensOf([there, back]: readonly Traced[], { args }: QueryParams): string {
   const form = args.detail === true ? 'detail' : args.pretty === true ? 'pretty' : 'plain'
   if (!back) return screenOf(there!, form)
   return `${screenOf(there!, form)}\nAnd back to ${toOf(back)}:\n${screenOf(back, form)}`
@@ -118,35 +118,55 @@ function wayRecord(traced: Traced) {
   }
 }
 
-function records(): Records {
-  const reasons: Schema = { type: 'array', items: said }
+function records(): ResultSchema {
+  const reasons: JsonSchema = { type: 'array', items: messageJsonSchema }
   const hop = {
-    ...{ hostname: text, inPort: textOrNull, inVlan: numberOrNull, inTunnel: numberOrNull },
-    ...{ outTunnel: numberOrNull, inRouterIf: textOrNull, inVrf: textOrNull, route: textOrNull },
-    ...{ via: textOrNull, outRouterIf: textOrNull, outVrf: textOrNull, outPort: textOrNull },
-    ...{ outVlan: numberOrNull, mtu: numberOrNull },
+    ...{
+      hostname: stringSchema,
+      inPort: nullableStringSchema,
+      inVlan: nullableNumberSchema,
+      inTunnel: nullableNumberSchema,
+    },
+    ...{
+      outTunnel: nullableNumberSchema,
+      inRouterIf: nullableStringSchema,
+      inVrf: nullableStringSchema,
+      route: nullableStringSchema,
+    },
+    ...{
+      via: nullableStringSchema,
+      outRouterIf: nullableStringSchema,
+      outVrf: nullableStringSchema,
+      outPort: nullableStringSchema,
+    },
+    ...{ outVlan: nullableNumberSchema, mtu: nullableNumberSchema },
   }
   return {
     name: 'paths',
     fields: {
-      id: number,
-      verdict: oneOf(...VERDICTS),
-      mtu: numberOrNull,
-      interface: { ...textOrNull, description: 'which has the address; null: it was not reached' },
+      id: numberSchema,
+      verdict: createEnumSchema(...VERDICTS),
+      mtu: nullableNumberSchema,
+      interface: { ...nullableStringSchema, description: 'which has the address; null: it was not reached' },
       errors: reasons,
       unknown: { ...reasons, description: 'why it is not known how the way goes on' },
       warnings: reasons,
       hops: { type: 'array', items: { type: 'object', properties: hop } },
     },
-    beside: {
-      verdict: oneOf(...VERDICTS),
-      asOf: seconds,
-      from: text,
-      to: text,
-      vrf: textOrNull,
-      vlan: numberOrNull,
-      ...{ pathCount: number, errorCount: number, unknownCount: number, warningCount: number },
-      pathMtu: numberOrNull,
+    extraFields: {
+      verdict: createEnumSchema(...VERDICTS),
+      asOf: timestampSchema,
+      from: stringSchema,
+      to: stringSchema,
+      vrf: nullableStringSchema,
+      vlan: nullableNumberSchema,
+      ...{
+        pathCount: numberSchema,
+        errorCount: numberSchema,
+        unknownCount: numberSchema,
+        warningCount: numberSchema,
+      },
+      pathMtu: nullableNumberSchema,
       back: { type: 'object', description: 'with bidir: the same of the way back' },
     },
   }

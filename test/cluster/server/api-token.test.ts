@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { laneOf } from '../../../src/model/queries/specs.ts'
-import { restCommands } from '../../../src/query/rest/routes.ts'
+import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { needed } from '../../support/needed.ts'
 import { begun, got } from '../../support/rest.ts'
@@ -143,7 +143,7 @@ it('every question has the same answer over REST as the command has on the same 
   // 80 changes a second left no moment between two in which both were asked, on a busy machine.
   await cluster.quiet()
   const name = 'ts02'
-  for (const [question, { line }] of restCommands()) {
+  for (const [question, { line }] of getRestRoutes()) {
     const { query = '', words = '' } = needed[question] ?? {}
     const fixed = line.usage.replace(/ all\|.*/, '').replace(/ [[(<].*/, '')
     await until(`${name} says the same of ${question}`, async () => {

@@ -8,8 +8,8 @@ import { eventsOf } from '../../../src/notifier/dispatch/events.ts'
 import { Observer } from '../../../src/notifier/observer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { statusOf } from '../../../src/query/core/agent-liveness.ts'
-import { unreadableOf } from '../../../src/query/core/collection-warnings.ts'
+import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
+import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
 import { metricsOf } from '../../../src/server/health/metrics.ts'
 import { HealthStore } from '../../../src/server/health/store-stats.ts'
@@ -98,7 +98,7 @@ function node() {
     const notifier = await store.notifier()
     const agents = await reader.agents((name) => name === host)
     const view = { self: store.address!, formed: false, servers: [] }
-    const observer = new Observer(statusOf, unreadableOf)
+    const observer = new Observer(evaluateLiveness, listUnreadableTables)
     for (const now of [Date.now() + 30_000, Date.now() + 80_000]) {
       const look = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
       await notifier.observe(observer.differing(look, await notifier.observed()))
@@ -107,7 +107,7 @@ function node() {
     return told.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
   }
   const metric = async () => {
-    const health = new HealthStore({ paths: store.paths, secrets: () => store.secrets }, statusOf)
+    const health = new HealthStore({ paths: store.paths, secrets: () => store.secrets }, evaluateLiveness)
     try {
       // On a machine with other work a reading may be late, which it says; the next one is asked for then.
       let figures: Figures | undefined

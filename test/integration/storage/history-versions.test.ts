@@ -20,7 +20,7 @@ import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { probeFormatVersion } from '../../../src/history/storage/sqlite.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
-import { Past } from '../../../src/query/core/time-range.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import {
   createLog,
   createRoot,
@@ -50,8 +50,8 @@ function execute(path: string, sql: string): void {
   database.close()
 }
 
-function openPast(path: string): Past {
-  const past = new Past(path, 'ts01')
+function openPast(path: string): LocalHistory {
+  const past = new LocalHistory(path, 'ts01')
   onTestFinished(() => past.close())
   return past
 }
@@ -63,12 +63,12 @@ test('netq-history migrates version 1 when it starts, and queries are refused un
   const paths = createRoot()
   installHistory(paths.history, 1)
   const past = openPast(paths.history)
-  expect(() => past.at(END_MS, END_MS)).toThrow(refusal('history-not-migrated', 1))
+  expect(() => past.openAt(END_MS, END_MS)).toThrow(refusal('history-not-migrated', 1))
   const log = createLog()
   await createDaemon(paths, log).start()
   expect(log.lines).toContain(`migrated ${paths.history} to format version 2`)
   expect(existsSync(asideOf(paths.history))).toBe(false)
-  expect(past.kept(END_MS).days).toBe(7)
+  expect(past.readUsage(END_MS).retentionDays).toBe(7)
   expectScenarioHistory(paths.history)
 })
 
@@ -143,7 +143,7 @@ test.each([
   await expect(createDaemon(paths).start()).rejects.toThrow(
     `${paths.history} has format version 3, and this release of netq reads up to version 2. Nothing was changed`,
   )
-  expect(() => openPast(paths.history).at(END_MS, END_MS)).toThrow(refusal('history-format-newer', 3))
+  expect(() => openPast(paths.history).openAt(END_MS, END_MS)).toThrow(refusal('history-format-newer', 3))
   expect(readFileSync(paths.history).equals(before)).toBe(true)
   expect(existsSync(asideOf(paths.history))).toBe(false)
 })
@@ -166,7 +166,7 @@ test('a reader notices that a later release has migrated the database it has ope
   const { history } = createRoot()
   installHistory(history, 2)
   const past = openPast(history)
-  expect(past.kept(END_MS).days).toBe(7)
+  expect(past.readUsage(END_MS).retentionDays).toBe(7)
   execute(history, 'pragma user_version = 3')
-  expect(() => past.kept(END_MS)).toThrow(refusal('history-format-newer', 3))
+  expect(() => past.readUsage(END_MS)).toThrow(refusal('history-format-newer', 3))
 })

@@ -21,7 +21,7 @@ import { readStatus } from '../../../src/notifier/status.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
-import { serversNow } from '../../../src/query/relay/upstreams.ts'
+import { readUpstreamServers } from '../../../src/query/relay/upstreams.ts'
 import { observe } from '../../../src/server/control/observe/probe.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensurePassword } from '../../../src/stats/influx/credentials.ts'
@@ -107,7 +107,7 @@ test('a newer status file is not interpreted', () => {
     writeFileSync(path, JSON.stringify({ ...readJson(path), formatVersion: 2 }))
   const view = readAgent(paths, readJson(paths.agentStatus).pid)
   expect(serverStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
-  expect(serversNow(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
+  expect(readUpstreamServers(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
   expect(readStatus(paths)).toBeUndefined()
 })
 

@@ -24,9 +24,9 @@ import { readStatus } from '../../../src/notifier/status.ts'
 import { stepOf } from '../../../src/notifier/store/settings-sync.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/storage-format.ts'
-import { statusOf } from '../../../src/query/core/agent-liveness.ts'
-import { unreadableOf } from '../../../src/query/core/collection-warnings.ts'
-import { serversNow } from '../../../src/query/relay/upstreams.ts'
+import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
+import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
+import { readUpstreamServers } from '../../../src/query/relay/upstreams.ts'
 import { contentsOfBackup } from '../../../src/server/backup/inspect.ts'
 import { Scratch } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
@@ -180,8 +180,8 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const notifier = new Notifier({
       paths,
       log: createLog(),
-      statusOf,
-      unreadableOf,
+      statusOf: evaluateLiveness,
+      unreadableOf: listUnreadableTables,
       logLevel: ignore,
       looked: ignore,
     })
@@ -234,7 +234,11 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
       state: 'searching',
       inCluster: true,
     })
-    expect(serversNow(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1', '127.0.0.2', '127.0.0.3'])
+    expect(readUpstreamServers(paths.agentStatus, ['127.0.0.1'])).toEqual([
+      '127.0.0.1',
+      '127.0.0.2',
+      '127.0.0.3',
+    ])
   },
   'known-servers'(paths) {
     const before = readText(paths.knownServers)

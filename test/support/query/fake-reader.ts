@@ -10,9 +10,9 @@ import type {
 import type { Asking } from '../../../src/model/settings/enrollment.ts'
 import type { Suppression } from '../../../src/model/settings/suppression.ts'
 import type { Scheduled } from '../../../src/model/settings/validation.ts'
-import type { Answer, Sources } from '../../../src/query/core/handler.ts'
-import { Past } from '../../../src/query/core/time-range.ts'
-import { answer } from '../../../src/query/service/registry.ts'
+import type { QueryResponse, QuerySources } from '../../../src/query/core/handler.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import { executeQuery } from '../../../src/query/service/registry.ts'
 import { Database } from '../../../src/stats/influx/store.ts'
 import { keyOf, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
@@ -138,21 +138,21 @@ export function show(
   request: ShowRequest,
   store: StoreReader,
   at: number,
-  past = new Past('/nowhere', 'ts01'),
+  past = new LocalHistory('/nowhere', 'ts01'),
   suppressions: readonly Suppression[] = [],
-  servers: Sources['servers'] = async () => wellServers,
-  said: Partial<Pick<Sources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},
-): Promise<Answer> {
-  return answer(
+  servers: QuerySources['servers'] = async () => wellServers,
+  said: Partial<Pick<QuerySources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},
+): Promise<QueryResponse> {
+  return executeQuery(
     request,
     {
       store,
-      past,
+      history: past,
       suppressions: async () => suppressions,
       servers,
-      moments: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
+      snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
       blueprint: async () => undefined,
-      ownChecks: async () => [],
+      customChecks: async () => [],
       statistics: new Database({ socket: '/nowhere', passwordFile: '/nowhere' }),
       ...said,
     },

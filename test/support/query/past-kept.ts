@@ -6,8 +6,8 @@ import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { lineOf } from '../../../src/model/protocol/batch.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
-import type { Answer } from '../../../src/query/core/handler.ts'
-import { Past } from '../../../src/query/core/time-range.ts'
+import type { QueryResponse } from '../../../src/query/core/handler.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { keyOf, type Row } from '../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
 import { FakeReader, NOW, show } from './fake-reader.ts'
@@ -15,7 +15,7 @@ import { FakeReader, NOW, show } from './fake-reader.ts'
 /** A past in which a test says what happened, and of which it asks. */
 export class PastMade {
   readonly file: HistoryFile
-  readonly kept: Past
+  readonly kept: LocalHistory
   private readonly folder: string
   private entries = 0
 
@@ -23,7 +23,7 @@ export class PastMade {
   constructor(begin: number) {
     this.folder = mkdtempSync(join(tmpdir(), 'past-'))
     this.file = new HistoryFile(join(this.folder, 'history.db'))
-    this.kept = new Past(join(this.folder, 'history.db'), 'ts01')
+    this.kept = new LocalHistory(join(this.folder, 'history.db'), 'ts01')
     this.file.setBegin(begin)
     this.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
@@ -56,7 +56,7 @@ export class PastMade {
     hostsOf(this.file, [entry])
   }
 
-  ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<Answer> {
+  ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<QueryResponse> {
     return show(request, store, at, this.kept)
   }
 }

@@ -12,10 +12,10 @@ import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { momentAsked } from '../../../src/query/core/time-range.ts'
-import { restListener } from '../../../src/query/rest/handler.ts'
-import { byPath } from '../../../src/query/service/https-server.ts'
-import { showListener } from '../../../src/query/service/rpc-handler.ts'
+import { parseAroundTime } from '../../../src/query/core/time-range.ts'
+import { createRestListener } from '../../../src/query/rest/handler.ts'
+import { routeByPath } from '../../../src/query/service/https-server.ts'
+import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
 import { tableNamed } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -44,7 +44,10 @@ export class MadeUpConsole {
     const log = createLog('console', 'error')
     const parts = { log, unread: new ResponseBudget(), token: async () => ({ name: 'root' }) }
     const show = (request: ShowRequest) => this.show(request)
-    const netqd = byPath(showListener({ ...parts, show }), restListener({ ...parts, show }))
+    const netqd = routeByPath(
+      createQueryRpcListener({ ...parts, show }),
+      createRestListener({ ...parts, show }),
+    )
     const accounts = {
       personOf: async () => ({ user: 'root', administers: true }),
       logIn: async () => ({ ok: false, why: 'somebody is logged in already' }) as const,
@@ -81,9 +84,9 @@ export class MadeUpConsole {
 
   private async show(request: ShowRequest) {
     const { kept: past } = this.past
-    const at = momentAsked(request, NOW) ?? NOW
+    const at = parseAroundTime(request, NOW) ?? NOW
     const [suppressions, servers] = [undefined, undefined]
-    const store = (request.question === 'trace' && this.traced) || past.at(at, NOW)
+    const store = (request.question === 'trace' && this.traced) || past.openAt(at, NOW)
     const { body, exit } = await show(request, store, at, past, suppressions, servers, this.said)
     return { status: 200, type: 'application/json', body, ...(exit === undefined ? {} : { exit }) }
   }

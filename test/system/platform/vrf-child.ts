@@ -11,7 +11,7 @@ import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
 import { createLog, errorMessage } from '../../../src/platform/log.ts'
 import { toVrfDevice } from '../../../src/platform/native/vrf.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { Relay } from '../../../src/query/relay/relay.ts'
+import { QueryRelay } from '../../../src/query/relay/relay.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
@@ -34,7 +34,7 @@ async function ask(vrf: string, host: string, folder: string): Promise<void> {
     return said
   }
   const log = createLog('test', 'error')
-  const relay = new Relay(() => [host], new KnownServers(join(folder, `known-${vrf}`), log), log, way)
+  const relay = new QueryRelay(() => [host], new KnownServers(join(folder, `known-${vrf}`), log), log, way)
   const netqd = async () => {
     const { body } = await relay.show({ question: 'interfaces', args: {} })
     return typeof body === 'string' ? body : text(body)

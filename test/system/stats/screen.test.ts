@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { notes } from '../../../src/model/messages/warnings.ts'
-import { Past } from '../../../src/query/core/time-range.ts'
-import { answer } from '../../../src/query/service/registry.ts'
+import { LocalHistory } from '../../../src/query/core/time-range.ts'
+import { executeQuery } from '../../../src/query/service/registry.ts'
 import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
 import { Database } from '../../../src/stats/influx/store.ts'
 import { formatSiUnits } from '../../../src/text/format/units.ts'
@@ -30,16 +30,16 @@ async function shown(args: Record<string, string | true>, hostname?: string, end
   const health = { markerTime, writableSince: now - 1e9 }
   const reader = Object.assign(new FakeReader(agents, { link: links }, health), { statsEnd: async () => end })
   const request = { question: 'interface-stats', args, ...(hostname ? { hostname } : {}) }
-  const { body, notes: known } = await answer(
+  const { body, notes: known } = await executeQuery(
     request,
     {
       ...{
         store: reader,
-        past: new Past('/nowhere', 'ts01'),
+        history: new LocalHistory('/nowhere', 'ts01'),
         statistics: database,
         suppressions: async () => [],
       },
-      ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody },
+      ...{ servers: nobody, blueprint: nobody, customChecks: nobody, snapshots: nobody },
     },
     now,
   )
@@ -109,15 +109,21 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
   it('joins them to the rows of the tables in SQL', async () => {
     const sql = `select s.hostname, s.interface, rx_drop, samples from interface_stats s
       join link l on l.hostname = s.hostname and l.interface = s.interface where rx_bytes > 0`
-    const { body } = await answer(
+    const { body } = await executeQuery(
       { question: 'query', args: { sql, csv: true } },
       {
         ...{
           store: new FakeReader(agents, { link: links }),
-          past: new Past('/nowhere', 'ts01'),
+          history: new LocalHistory('/nowhere', 'ts01'),
           statistics: database,
         },
-        ...{ servers: nobody, blueprint: nobody, ownChecks: nobody, moments: nobody, suppressions: nobody },
+        ...{
+          servers: nobody,
+          blueprint: nobody,
+          customChecks: nobody,
+          snapshots: nobody,
+          suppressions: nobody,
+        },
       },
       now,
     )

@@ -1,8 +1,8 @@
 import { EPOCH_SECONDS } from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { checks } from '../../../src/query/checks/index.ts'
-import { openApi } from '../../../src/query/rest/openapi.ts'
-import { views } from '../../../src/query/sql/views.ts'
+import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
+import { sqlViews } from '../../../src/query/sql/views.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, stored } from '../../support/query/fake-reader.ts'
 import { PastMade } from '../../support/query/past-kept.ts'
@@ -29,13 +29,13 @@ interface OpenApi {
 
 /** Lists the REST parameters, JSON keys and column headers of the queries, and the SQL tables. */
 export async function listQueryFacts(): Promise<string[]> {
-  const { paths, components } = openApi() as OpenApi
+  const { paths, components } = buildOpenApiDocument() as OpenApi
   return [
     ...Object.entries(paths).flatMap(([path, { get }]) => describeOperation(path, get)),
     ...Object.entries(components.schemas).flatMap(([name, schema]) =>
       describeSchema(`schema ${name} `, schema),
     ),
-    ...views.flatMap(({ name, fields }) =>
+    ...sqlViews.flatMap(({ name, fields }) =>
       Object.entries(fields).map(([field, type]) => `sql ${name}.${field}: ${type}`),
     ),
     ...listDeclaredColumns(),

@@ -11,8 +11,8 @@ import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { restListener } from '../../../src/query/rest/handler.ts'
-import { showListener } from '../../../src/query/service/rpc-handler.ts'
+import { createRestListener } from '../../../src/query/rest/handler.ts'
+import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import { healthServer } from '../../../src/server/health/http.ts'
 import { peerServer } from '../../../src/server/peers/server.ts'
 import { INFLUX_PORT } from '../../../src/stats/influx/constants.ts'
@@ -54,8 +54,8 @@ export async function listRouteFacts(): Promise<string[]> {
     ...(await listFastifyRoutes('peer', () => peerServer(deps, deps, deps))),
     ...(await listFastifyRoutes('health', () => healthServer(deps))),
     ...[FIGURES, DAMAGED].map((path) => `route history POST ${path}`),
-    ...(await probeRoutes('netqd', showListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
-    ...(await probeRoutes('rest', restListener(deps), ['GET /api/v1/openapi.json'])),
+    ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
+    ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
     ...(await probeRoutes('influxdb', influxProxy.answer.bind(influxProxy), ['GET /ping', 'GET /query'])),
     ...(await probeRoutes('console', consoleListener(deps), CONSOLE_ROUTES)),
   ]

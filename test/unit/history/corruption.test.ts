@@ -121,7 +121,7 @@ test('every answer over a damaged while says so, and has the other hosts', async
   scrubbed(past.file)
   expect(said.at(-1)).toMatch(/^the past of the table link of leaf01 is damaged from 2026-11-23T12:00:00Z on/)
 
-  const then = past.kept.at(NOW - 2.5 * HOUR, NOW)
+  const then = past.kept.openAt(NOW - 2.5 * HOUR, NOW)
   const { body, notes } = await past.ask(
     { question: 'interfaces', args: { json: true } },
     then,

@@ -3,8 +3,8 @@ import { statusIn } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
 import { type Look, Observer } from '../../../src/notifier/observer.ts'
 import { Alarm, whyNoWrites } from '../../../src/notifier/write-outage.ts'
-import { statusOf } from '../../../src/query/core/agent-liveness.ts'
-import { unreadableOf } from '../../../src/query/core/collection-warnings.ts'
+import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
+import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
 
 const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
@@ -31,7 +31,7 @@ const look = (changed: Partial<Look> = {}): Look => ({
 
 /** An observer, and the store as it keeps what is observed. */
 function observing() {
-  const observer = new Observer(statusOf, unreadableOf)
+  const observer = new Observer(evaluateLiveness, listUnreadableTables)
   const observed: Record<string, string> = {}
   return (changed: Partial<Look> = {}) => {
     const rows = observer.differing(look(changed), observed)

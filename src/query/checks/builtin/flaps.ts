@@ -4,8 +4,8 @@ import { parseStoredRow } from '../../../store/read/stored-row.ts'
 import { link } from '../../../tables/link/link.ts'
 import { linkHappening } from '../../../tables/link/link-events.ts'
 import { formatAge } from '../../../text/format/duration.ts'
-import { changedIn } from '../../changes/range.ts'
-import type { KnownSpan, PastKept } from '../../core/handler.ts'
+import { parseTransition } from '../../changes/range.ts'
+import type { AvailableRange, HistoryAccess } from '../../core/handler.ts'
 import { isPort } from '../engine/link-pairs.ts'
 import type { Evidence, LostLinks } from '../engine/snapshot.ts'
 import type { Finding, Test } from '../engine/types.ts'
@@ -44,7 +44,10 @@ export const flaps: Test = {
  * How often links were lost in the last hour, by their hosts. A port that did not change in that while has
  * lost none: only where some did is the past asked.
  */
-export async function lostLinks(evidence: Evidence, past: PastKept): Promise<ReadonlyMap<string, LostLinks>> {
+export async function lostLinks(
+  evidence: Evidence,
+  past: HistoryAccess,
+): Promise<ReadonlyMap<string, LostLinks>> {
   const [from, to] = [evidence.at - WITHIN_MS, evidence.at]
   const changed = evidence.hostnames.filter((hostname) =>
     evidence.rows(link, hostname)?.some((stored) => isPort(stored) && stored.agentTime > from),
@@ -53,7 +56,7 @@ export async function lostLinks(evidence: Evidence, past: PastKept): Promise<Rea
   let why = 'too many changed'
   try {
     if (changed.length === 0) return found
-    const known = past.between({ from, to }, to)
+    const known = past.openRange({ from, to }, to)
     await eachHost(changed, performance.now() + LOOK_MS, (hostname) =>
       found.set(hostname, lostOn(hostname, from, known)),
     )
@@ -65,10 +68,10 @@ export async function lostLinks(evidence: Evidence, past: PastKept): Promise<Rea
   return found
 }
 
-function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
+function lostOn(hostname: string, from: number, known: AvailableRange): LostLinks {
   const losses: { readonly name: string; readonly at: number }[] = []
   eachTransition(known.file, hostname, [link.name], known, (transition) => {
-    const { before, after, changed } = changedIn(transition) ?? {}
+    const { before, after, changed } = parseTransition(transition) ?? {}
     if (!before || !after || !isPort(after)) return
     // As the notifier tells it: what an administrator shuts down is not lost.
     const happening = linkHappening({ hostname, before: before.row, after: after.row })
@@ -81,7 +84,7 @@ function lostOn(hostname: string, from: number, known: KnownSpan): LostLinks {
 }
 
 /** Why links may have been lost more often than is known; undefined: they were not. */
-function whyMore(hostname: string, from: number, { file, to, ...known }: KnownSpan): string | undefined {
+function whyMore(hostname: string, from: number, { file, to, ...known }: AvailableRange): string | undefined {
   const end = file.marks()?.until ?? 0
   if (end < to - SLACK_MS) return `the past ends ${formatAge(to - end)} ago`
   const gaps = file.gaps().filter((gap) => gap.from < to)

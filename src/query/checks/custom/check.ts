@@ -20,8 +20,8 @@ export const own: Check = {
   ],
   apart: true,
   tests: [],
-  async prepared({ ownChecks }) {
-    const known = (await ownChecks()).flatMap((one) => {
+  async prepared({ customChecks }) {
+    const known = (await customChecks()).flatMap((one) => {
       if ('query' in one) return { test: queryTest(one), reads: [] }
       // One of another version may judge a table that is not known here.
       const table = tableNamed(one.table)

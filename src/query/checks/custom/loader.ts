@@ -14,7 +14,7 @@ import type { OwnCheck } from '../../../model/settings/custom-check.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
 import { tableNamed, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
-import { judgedFields } from '../../sql/views.ts'
+import { customCheckFieldsByView } from '../../sql/views.ts'
 
 /** More checks than these nobody has written by hand. */
 const MOST = 100
@@ -146,7 +146,7 @@ async function ofSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   if (typeof sql !== 'string' || sql.length > LETTERS) return []
   const { columnsSelected } = await import('../../sql/engine.ts')
   try {
-    if (columnsSelected({ sql, views: judgedFields }).includes('hostname')) return []
+    if (columnsSelected({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
     return [
       createConfigIssue(file, ['query'], 'the query must select a column `hostname`: where it is wrong'),
     ]

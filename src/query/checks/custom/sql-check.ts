@@ -4,10 +4,10 @@ import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
-import type { Sources } from '../../core/handler.ts'
-import { type Found, queried } from '../../sql/engine-client.ts'
-import { type About, Loading } from '../../sql/loader.ts'
-import { judgedFields, views } from '../../sql/views.ts'
+import type { QuerySources } from '../../core/handler.ts'
+import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
+import { SqlLoader, type SqlLoadSummary } from '../../sql/loader.ts'
+import { customCheckFieldsByView, sqlViews } from '../../sql/views.ts'
 import type { Evidence, Selected } from '../engine/snapshot.ts'
 import type { Finding, Test } from '../engine/types.ts'
 
@@ -43,7 +43,7 @@ export function queryTest({ name, query, message }: QueryCheck): Test {
 export async function selectedBy(
   tests: readonly Test[],
   evidence: Evidence,
-  from: Sources,
+  from: QuerySources,
 ): Promise<ReadonlyMap<string, Selected>> {
   const all = new Map<string, Selected>()
   const end = performance.now() + 1000 * LIMITS.seconds
@@ -66,15 +66,15 @@ async function selectedOnce(
   sql: string,
   seconds: number,
   evidence: Evidence,
-  from: Sources,
+  from: QuerySources,
 ): Promise<Selected> {
   let tables: readonly Table[] = []
-  let about!: About
-  const load: Parameters<typeof queried>[1] = async (reads, put) => {
-    tables = views.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
-    about = await new Loading({ args: {} }, from, evidence.at).load(reads, put)
+  let about!: SqlLoadSummary
+  const load: Parameters<typeof runSqlInSandbox>[1] = async (reads, put) => {
+    tables = sqlViews.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
+    about = await new SqlLoader({ args: {} }, from, evidence.at).load(reads, put)
   }
-  const found = await queried({ sql, views: judgedFields }, load, { ...LIMITS, seconds })
+  const found = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
   if (found.isCut || about.isCut) return notSelected('its query has more rows than there is room for')
   const lacking = about.notes.find(({ code }) => LACKING.includes(code))
   const unknown = evidence.hostnames.find((one) => tables.some((table) => !evidence.rows(table, one)))
@@ -87,9 +87,9 @@ async function selectedOnce(
   return { tables, rows, why: `its query names ${truncatePrintable(stranger, LONGEST)}, which has no agent` }
 }
 
-function rowsByHost({ columns, rows }: Found): Selected['rows'] {
+function rowsByHost({ columns, rows }: SqlResult): Selected['rows'] {
   const at = columns.indexOf('hostname')
-  const what = (row: Found['rows'][number]) => truncatePrintable(row.toSpliced(at, 1).join(' '), LONGEST)
+  const what = (row: SqlResult['rows'][number]) => truncatePrintable(row.toSpliced(at, 1).join(' '), LONGEST)
   const byHost = Map.groupBy(rows, (row) => String(row[at]))
   return new Map([...byHost].map(([hostname, its]) => [hostname, its.map(what)]))
 }

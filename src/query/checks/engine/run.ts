@@ -4,8 +4,13 @@ import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import { nameAsked, word } from '../../../tables/core/filters.ts'
 import { link } from '../../../tables/link/link.ts'
 import { lldp } from '../../../tables/link/lldp.ts'
-import { type Asked, fitting, hostNotes, type Sources } from '../../core/handler.ts'
-import { unknownValue } from '../../core/not-found-warnings.ts'
+import {
+  buildHostWarnings,
+  createHostFilter,
+  type QueryParams,
+  type QuerySources,
+} from '../../core/handler.ts'
+import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
 import { flaps, lostLinks } from '../builtin/flaps.ts'
 import { selectedBy } from '../custom/sql-check.ts'
 import { judge, type Result } from './evaluate.ts'
@@ -27,11 +32,11 @@ export interface Judgement {
  */
 export async function judgement(
   checks: readonly Check[],
-  asked: Asked,
-  from: Sources,
+  asked: QueryParams,
+  from: QuerySources,
   at: number,
 ): Promise<Judgement> {
-  const { store, suppressions, servers, past } = from
+  const { store, suppressions, servers, history } = from
   const ofServers = checks.some(isOfServers)
   const unknown: Note[] = []
   const [agents, health, suppressed, view] = await Promise.all([
@@ -63,14 +68,14 @@ export async function judgement(
     return row.vrf === undefined || inVrf(row.vrf)
   })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
-    unknown.push(unknownValue('VRF', vrf, vrfs))
+    unknown.push(buildUnknownValueWarning('VRF', vrf, vrfs))
   const evidence = read.with({
     ...(view ? { servers: view } : {}),
-    ...(tests.includes(flaps) ? { flaps: await lostLinks(read, past) } : {}),
+    ...(tests.includes(flaps) ? { flaps: await lostLinks(read, history) } : {}),
     selected: await selectedBy(tests, read, from),
   })
   const { hostnames, strangers } = hostsAsked(agents, asked)
-  const fits = fitting(asked.hostname)
+  const fits = createHostFilter(asked.hostname)
   const nodes = [...hostnames, ...strangers]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(fits)
   const here = agents.filter(({ hostname }) => fits(hostname))
@@ -93,7 +98,7 @@ export async function judgement(
         ? []
         : [
             ...buildReplicaWarnings(health, at),
-            ...hostNotes(here, asked.hostname, health),
+            ...buildHostWarnings(here, asked.hostname, health),
             ...notAskedNotes(hostnames.length, agents.length),
           ]),
       ...unknown,
@@ -103,12 +108,12 @@ export async function judgement(
 }
 
 /** What a check judges besides the agents' nodes, unless some of these were asked for. */
-function nodesBesides({ nodes }: Check, { hostname, args }: Asked, evidence: Evidence): Set<string> {
+function nodesBesides({ nodes }: Check, { hostname, args }: QueryParams, evidence: Evidence): Set<string> {
   if (hostname !== undefined || args.hostnames !== undefined) return new Set()
   return new Set(nodes?.((name) => evidence.hostCalled(name) !== undefined))
 }
 
 const isOfServers = ({ of }: Check) => of === 'servers'
 /** Whether everything is asked for that a check can judge. */
-const isWhole = ({ hostname, args }: Asked) =>
+const isWhole = ({ hostname, args }: QueryParams) =>
   [hostname, args.hostnames, args.tests, args.vrf].every((one) => one === undefined)

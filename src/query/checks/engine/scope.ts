@@ -6,7 +6,7 @@ import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
-import { type Asked, fitting } from '../../core/handler.ts'
+import { createHostFilter, type QueryParams } from '../../core/handler.ts'
 import type { Check } from './types.ts'
 
 /** Whether a test of a check is asked for, by its number. */
@@ -16,7 +16,7 @@ export type AsksTest = (number: number) => boolean
  * The tests that `include` and `exclude` leave of a check. Throws Declined if one that is named does not
  * exist, or if none is left.
  */
-export function testsAsked({ tests }: Check, { args }: Asked): AsksTest {
+export function testsAsked({ tests }: Check, { args }: QueryParams): AsksTest {
   const named = word(args, 'tests')
   const isUsual = (number: number) => {
     const asking = tests[number]?.word
@@ -40,11 +40,11 @@ export function testsAsked({ tests }: Check, { args }: Asked): AsksTest {
 /** The hosts that are asked for, in natural order, and names in the list that are those of no agent. */
 export function hostsAsked(
   agents: readonly AgentRecord[],
-  { hostname, args }: Asked,
+  { hostname, args }: QueryParams,
 ): { readonly hostnames: readonly string[]; readonly strangers: readonly string[] } {
   const list = word(args, 'hostnames')?.split(',') ?? []
   const fits = list.map(createHostMatcher)
-  const names = agents.map((agent) => agent.hostname).filter(fitting(hostname))
+  const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
   return {
     hostnames: names
       .filter((name) => list.length === 0 || fits.some((one) => one(name)))

@@ -7,9 +7,9 @@ import { neighbor } from '../../../tables/l3/neighbor.ts'
 import { route } from '../../../tables/l3/route.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
-import type { Changed } from '../../changes/range.ts'
-import { type Freshness, statusOf } from '../../core/agent-liveness.ts'
-import { isCurrent, type UnreadableTable, unreadableOf } from '../../core/collection-warnings.ts'
+import type { ParsedChange } from '../../changes/range.ts'
+import { type AgentLiveness, evaluateLiveness } from '../../core/agent-liveness.ts'
+import { isTableCurrent, listUnreadableTables, type UnreadableTable } from '../../core/collection-warnings.ts'
 
 /** What the past says of the links of a host. */
 export interface LostLinks {
@@ -109,7 +109,7 @@ export class Evidence {
   }
 
   /** The same, with the rows as they were before these changes, the last of which comes first. */
-  before(changes: readonly Changed[]): Evidence {
+  before(changes: readonly ParsedChange[]): Evidence {
     const rows = new Map(this.known.rows)
     for (const { hostname, table, before, after } of changes) {
       const hosts = new Map(rows.get(table.name))
@@ -172,7 +172,7 @@ export class Evidence {
   private currentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     const { agents, rows, health, at } = this.known
     const agent = agents.get(hostname)
-    if (!agent || !isCurrent(agent, shownAs(table.name), health, at)) return undefined
+    if (!agent || !isTableCurrent(agent, shownAs(table.name), health, at)) return undefined
     if (health.past?.gap || this.leftOut(hostname)[shownAs(table.name)]) return undefined
     return this.isTooMany(table, hostname) ? undefined : (rows.get(table.name)?.get(hostname) ?? [])
   }
@@ -195,11 +195,11 @@ export class Evidence {
   }
 
   /** How an agent is heard; undefined: there is none of this name. */
-  heard(hostname: string): Freshness | undefined {
+  heard(hostname: string): AgentLiveness | undefined {
     const { agents, health, at } = this.known
     const agent = agents.get(hostname)
     if (agent && health.past?.gap) return { status: 'Waiting', reason: 'nothing is known of that time' }
-    return agent && statusOf(agent, health, at)
+    return agent && evaluateLiveness(agent, health, at)
   }
 
   /** When an agent was last heard, ms since the epoch. */
@@ -210,7 +210,7 @@ export class Evidence {
   /** The tables that the agent of a host cannot read. */
   unreadable(hostname: string): readonly UnreadableTable[] {
     const agent = this.known.agents.get(hostname)
-    return agent ? unreadableOf([agent]) : []
+    return agent ? listUnreadableTables([agent]) : []
   }
 
   /** How many rows of each table the agent of a host has no room for: any of them may be the wrong one. */

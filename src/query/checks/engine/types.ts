@@ -1,6 +1,6 @@
 import type { Note } from '../../../model/messages/warnings.ts'
 import type { QuestionLine, StoredRow, Table } from '../../../tables/core/table.ts'
-import type { Sources } from '../../core/handler.ts'
+import type { QuerySources } from '../../core/handler.ts'
 import type { Evidence } from './snapshot.ts'
 
 /**
@@ -72,7 +72,7 @@ export interface Check {
   /** Each test judges things of its own, such as sensors of one type; else all judge the same. */
   readonly apart?: true
   /** Whether it judges by what operators have said: the same with that. */
-  prepared?(from: Sources): Promise<Check>
+  prepared?(from: QuerySources): Promise<Check>
   /** Why it has nothing to judge by. */
   readonly lacks?: Note
   /** What is to be judged besides the nodes that have an agent. */

@@ -15,9 +15,9 @@ import { problemOf } from '../../../../src/model/messages/problem.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Log } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { Relay } from '../../../../src/query/relay/relay.ts'
-import { serversNow } from '../../../../src/query/relay/upstreams.ts'
-import { showListener } from '../../../../src/query/service/rpc-handler.ts'
+import { QueryRelay } from '../../../../src/query/relay/relay.ts'
+import { readUpstreamServers } from '../../../../src/query/relay/upstreams.ts'
+import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
 import { ensureDoorCertificate } from '../../../../src/server/pki/https-certificate.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -51,7 +51,7 @@ afterEach(async () => {
   rmSync(file, { force: true })
 })
 
-const relayTo = (...addresses: string[]) => new Relay(() => addresses, new KnownServers(file, log), log)
+const relayTo = (...addresses: string[]) => new QueryRelay(() => addresses, new KnownServers(file, log), log)
 
 async function listen(server: Server, address: string): Promise<() => Promise<void>> {
   const open = new Set<Socket>()
@@ -81,7 +81,7 @@ async function netqd(
     asked.push(request)
     return answer(request)
   }
-  const listener = showListener({ show, log, unread: new ResponseBudget() })
+  const listener = createQueryRpcListener({ show, log, responseBudget: new ResponseBudget() })
   const close = await listen(createServer({ key, cert: certificate }, listener), address)
   return { asked, close }
 }
@@ -179,7 +179,7 @@ describe('a node asks', () => {
   it('the servers that the cluster has named since: one that was replaced would show an empty network', async () => {
     const [replaced, ...others] = servers
     const status = join(folder, 'agent-status.json')
-    const relay = new Relay(() => serversNow(status, servers), new KnownServers(file, log), log)
+    const relay = new QueryRelay(() => readUpstreamServers(status, servers), new KnownServers(file, log), log)
     await netqd(replaced, says('nothing'))
     await netqd(others[0]!, says('everything'))
     const answer = async () => (await shown(await relay.show(question))).text
@@ -188,7 +188,7 @@ describe('a node asks', () => {
     expect(await answer()).toBe('everything')
     // The operator has configured others, and the agent does not know them yet.
     writeFileSync(status, JSON.stringify({ configured: others, servers: others }))
-    expect(serversNow(status, servers)).toEqual(servers)
+    expect(readUpstreamServers(status, servers)).toEqual(servers)
   })
 
   it('the next server when one takes the connection and says nothing', async () => {

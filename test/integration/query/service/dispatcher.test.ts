@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { ensureSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { LocalCopy } from '../../../../src/query/service/dispatcher.ts'
+import { QueryDispatcher } from '../../../../src/query/service/dispatcher.ts'
 import { ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { generateApiToken } from '../../../../src/store/settings/api-tokens.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -16,7 +16,7 @@ import { startStore } from '../../../support/redis.ts'
 test('what cannot be answered is told from a no, and a Redis that is not running is named', async () => {
   const root = mkdtempSync(join(tmpdir(), 'l-'))
   const [address] = freshAddresses()
-  const copy = new LocalCopy(resolvePaths(root), address)
+  const copy = new QueryDispatcher(resolvePaths(root), address)
   try {
     ensureSecrets(resolvePaths(root))
     // Of what judges, 1 would say that something is wrong with the network.
@@ -39,7 +39,7 @@ test('a question is answered though Redis hangs up on it, as it does when it get
   const paths = store.ownedBy(resolvePaths(root))
   mkdirSync(dirname(paths.secrets), { recursive: true })
   writeSecrets(paths, store.secrets.key)
-  const copy = new LocalCopy(paths, store.address)
+  const copy = new QueryDispatcher(paths, store.address)
   onTestFinished(async () => {
     copy.close()
     await store.stop()

@@ -5,14 +5,14 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import type { Place } from '../../../../src/query/service/executor.ts'
-import { Apart } from '../../../../src/query/service/worker-client.ts'
+import type { ServerLocation } from '../../../../src/query/service/executor.ts'
+import { QueryWorker } from '../../../../src/query/service/worker-client.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { show } from '../../../support/query/fake-reader.ts'
 import { startStore } from '../../../support/redis.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let place: Place
+let place: ServerLocation
 beforeAll(async () => {
   store = await startStore()
   const root = mkdtempSync(join(tmpdir(), 'ap-'))
@@ -28,21 +28,21 @@ const now = Date.now()
 const asked = (question: string, args = {}) => ({ request: { question, args }, at: now, now })
 
 test('a thread answers as its process would, and so that it cannot be answered as it was asked', async () => {
-  const apart = new Apart(place)
+  const apart = new QueryWorker(place)
   onTestFinished(() => apart.close())
   const question = asked('check-bgp')
-  expect(await apart.answer(question)).toEqual(await show(question.request, await store.reader(), now))
-  await expect(apart.answer(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(Declined)
+  expect(await apart.execute(question)).toEqual(await show(question.request, await store.reader(), now))
+  await expect(apart.execute(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(Declined)
 })
 
 test('a question that had to wait is answered as of when it is read', async () => {
-  const apart = new Apart(place)
+  const apart = new QueryWorker(place)
   onTestFinished(() => apart.close())
   const { cluster } = buildStoreKeys(store.secrets.prefix)
   await store.admin.hset(cluster, 'marker-time', Date.now())
   onTestFinished(async () => void (await store.admin.hdel(cluster, 'marker-time')))
   const came = Date.now() - 60_000
-  const { notes } = await apart.answer({ ...asked('check-bgp'), at: came, now: came })
+  const { notes } = await apart.execute({ ...asked('check-bgp'), at: came, now: came })
   // As of when it came, the clock here would be a minute behind that of who wrote the mark.
   expect(notes.map(({ code }) => code)).not.toContain('clock-behind')
 })
@@ -62,12 +62,12 @@ test.each([
       parentPort.postMessage({ answer: 'another' })
     })`,
     )
-    const apart = new Apart(place, limits, program)
+    const apart = new QueryWorker(place, limits, program)
     onTestFinished(() => apart.close())
-    await expect(apart.answer(asked('endless'))).rejects.toThrow(
+    await expect(apart.execute(asked('endless'))).rejects.toThrow(
       new Declined(refusals.of('takes-long', { limit })),
     )
     limits.seconds = 200
-    expect(await apart.answer(asked('short'))).toBe('another')
+    expect(await apart.execute(asked('short'))).toBe('another')
   },
 )

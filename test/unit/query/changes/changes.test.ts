@@ -3,7 +3,7 @@ import { seal } from '../../../../src/history/ingest/compactor.ts'
 import { PastReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { notesText } from '../../../../src/model/messages/warnings.ts'
 import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import { MOST } from '../../../../src/query/changes/range.ts'
+import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
@@ -167,18 +167,21 @@ describe('what is not known of a while', () => {
 
   it('is said: what there is no room for in one answer', async () => {
     const past = made()
-    const ports = Array.from({ length: MOST - 1 }, (_, i) => ({ ...port('up'), interface: `swp${i + 100}` }))
+    const ports = Array.from({ length: MAX_CHANGES_PER_RESULT - 1 }, (_, i) => ({
+      ...port('up'),
+      interface: `swp${i + 100}`,
+    }))
     const older = NOW - MINUTE
     past.add(older, 'leaf01', { link: ports })
     past.add(older + SECOND, 'leaf01', { link: port('up') })
     past.add(older + SECOND, 'leaf01', { link: port('down') })
     const { body, notes } = await past.ask({ question: 'interfaces', args: { ...changes, json: true } })
     const { link, truncatedResult } = JSON.parse(body)
-    expect([link.length, truncatedResult]).toEqual([MOST, true])
+    expect([link.length, truncatedResult]).toEqual([MAX_CHANGES_PER_RESULT, true])
     expect(link[0].after.state).toBe('down')
     expect(notesText(notes)).toContain(`only what changed since ${new Date(older).toISOString()} is here`)
     const { body: counted } = await past.ask({ question: 'interfaces', args: { ...changes, count: true } })
-    expect(counted).toBe(`Count of matching link records: ${MOST + 3}\n`)
+    expect(counted).toBe(`Count of matching link records: ${MAX_CHANGES_PER_RESULT + 3}\n`)
   })
 })
 

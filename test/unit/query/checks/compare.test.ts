@@ -21,7 +21,7 @@ function upgraded(): PastMade {
 const compare = (past: PastMade, name: string, args = {}, at = NOW) =>
   show(
     { question: `check-${name}`, args: { against: true, 'text-endtime': '1h', ...args } },
-    ...([past.kept.at(at, NOW), at, past.kept] as const),
+    ...([past.kept.openAt(at, NOW), at, past.kept] as const),
   )
 const onlySessions = { include: true, tests: '0' }
 
@@ -104,6 +104,6 @@ it.each([
   const { kept } = upgraded()
   const rule = { name: 'known', check: 'bgp', about: 'swp3', by: 'alice', ...when }
   const args = { against: true, 'text-endtime': '20m', include: true, tests: '0' } as const
-  const { body } = await show({ question: 'check-bgp', args }, kept.at(NOW, NOW), NOW, kept, [rule])
+  const { body } = await show({ question: 'check-bgp', args }, kept.openAt(NOW, NOW), NOW, kept, [rule])
   expect(body).toMatch(/ 0 new, .* 0 healed/)
 })

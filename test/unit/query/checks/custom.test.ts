@@ -26,7 +26,9 @@ async function check(rows: ReturnType<typeof link>[], silent: readonly string[] 
   const ownChecks = () => new ChecksFolder(folder).checks()
   const asked = { question: 'check-own', args: { json: true } } as const
   const reader = new FakeReader(hosts, { link: rows })
-  const { body, exit, notes } = await show(asked, reader, NOW, undefined, [], undefined, { ownChecks })
+  const { body, exit, notes } = await show(asked, reader, NOW, undefined, [], undefined, {
+    customChecks: ownChecks,
+  })
   return { ...JSON.parse(body), exit, codes: notes.map(({ code }) => code) }
 }
 
@@ -139,7 +141,9 @@ it('a query judges the changes of the last hour, and passes only where all of it
   past.add(NOW - HOUR / 2, 'leaf01', { link: link('leaf01', 'swp1', { state: 'down' }).row })
   const ownChecks = () => new ChecksFolder(folder).checks()
   const asked = (at: number, args = {}) =>
-    show({ question: 'check-own', args }, past.kept.at(at, NOW), at, past.kept, [], undefined, { ownChecks })
+    show({ question: 'check-own', args }, past.kept.openAt(at, NOW), at, past.kept, [], undefined, {
+      customChecks: ownChecks,
+    })
   expect((await asked(NOW - 2.5 * HOUR)).exit).toBe(2)
   expect((await asked(NOW - HOUR)).exit).toBe(0)
   expect((await asked(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)

@@ -13,7 +13,7 @@ function made(begin: number): PastMade {
 
 /** What a check says of a moment, by what is kept. */
 const check = (past: PastMade, name: string, args = {}, at = NOW) =>
-  show({ question: `check-${name}`, args }, past.kept.at(at, NOW), at, past.kept)
+  show({ question: `check-${name}`, args }, past.kept.openAt(at, NOW), at, past.kept)
 
 const session = (state: string, reason: string | null = null) => ({
   ...{ vrf: 'default', peerName: 'swp51', peerHostname: 'spine01', asn: 65011, peerAsn: 65020 },

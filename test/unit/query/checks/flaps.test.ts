@@ -12,7 +12,7 @@ const swp1 = (state: string, adminState = 'up') => ({
 /** What the test of flaps says of now. */
 async function flapsIn(past: PastMade, more = {}) {
   const args = { include: true, tests: '4', ...more } as const
-  return show({ question: 'check-interfaces', args }, past.kept.at(NOW, NOW), NOW, past.kept)
+  return show({ question: 'check-interfaces', args }, past.kept.openAt(NOW, NOW), NOW, past.kept)
 }
 
 /** A port goes down and up again, or is shut down and let up: the first times first. */

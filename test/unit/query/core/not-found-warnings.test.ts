@@ -23,7 +23,7 @@ it('a moment in a gap of the past is not judged by the rows of before', async ()
   past.add(NOW - 4 * HOUR, 'leaf01', { bgp: session })
   past.file.addGap({ from: NOW - 3 * HOUR, until: NOW - HOUR, why: 'it was away' })
   for (const question of ['check-bgp', 'check-agents']) {
-    const around = (at: number) => show({ question, args: {} }, past.kept.at(at, NOW), at, past.kept)
+    const around = (at: number) => show({ question, args: {} }, past.kept.openAt(at, NOW), at, past.kept)
     expect((await around(NOW - 3.5 * HOUR)).exit).toBe(0)
     expect(await around(NOW - 2 * HOUR)).toMatchObject({
       exit: 2,
@@ -50,7 +50,7 @@ it('a cable that is cut has failed, and what was wrong with it has not healed', 
     lldp: 'swp1 leaf01 swp1',
   })
   const args = { against: true, 'text-endtime': '3h' } as const
-  const { body } = await show({ question: 'check-all', args }, past.kept.at(NOW, NOW), NOW, past.kept)
+  const { body } = await show({ question: 'check-all', args }, past.kept.openAt(NOW, NOW), NOW, past.kept)
   expect(body).toContain('1 new, 2 not judged any more, 0 still failing, 0 healed')
   expect(body).toMatch(/^new +interfaces +leaf01 +swp1 +it has no link/m)
 })

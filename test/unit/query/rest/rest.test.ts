@@ -6,9 +6,9 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import type { SentRecord } from '../../../../src/model/events/notifications.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
-import { openApi } from '../../../../src/query/rest/openapi.ts'
-import { restCommands } from '../../../../src/query/rest/routes.ts'
-import { questions } from '../../../../src/query/service/registry.ts'
+import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
+import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
+import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { link } from '../../../../src/tables/link/link.ts'
 import { needed } from '../../../support/needed.ts'
@@ -120,7 +120,7 @@ const get = (path: string, token: string | undefined = `${GOOD}${tokens++}`) =>
   door.get(`/api/v1/${path}`, { token })
 
 /** All but the one that needs an InfluxDB. */
-const plain = [...restCommands().keys()].filter((name) => name !== 'interface-stats')
+const plain = [...getRestRoutes().keys()].filter((name) => name !== 'interface-stats')
 
 describe('every question is answered over REST as by its command with `json`', () => {
   it.each(plain)('%s', async (question) => {
@@ -155,7 +155,7 @@ describe('the OpenAPI document', () => {
     expect(status).toBe(200)
     const document = JSON.parse(body)
     expect(await new Validator().validate(structuredClone(document))).toMatchObject({ valid: true })
-    const commands = [...questions.values()].filter(({ command }) => command)
+    const commands = [...queryHandlers.values()].filter(({ command }) => command)
     expect(Object.keys(document.paths).sort()).toEqual(
       [...commands.map(({ name }) => name), 'stream'].map((name) => `/api/v1/${name}`).sort(),
     )
@@ -171,7 +171,7 @@ describe('the OpenAPI document', () => {
   })
 
   it.each(plain)('says what %s answers', async (question) => {
-    const document = openApi() as {
+    const document = buildOpenApiDocument() as {
       components: object
       paths: Record<
         string,
@@ -182,13 +182,13 @@ describe('the OpenAPI document', () => {
     const ajv = new Ajv2020({ strict: false })
     const valid = ajv.compile({ ...schema, components: document.components })
     const { query = '' } = needed[question] ?? {}
-    const { parameters } = restCommands().get(question)!
+    const { parameters } = getRestRoutes().get(question)!
     const counts = parameters.all.some(({ name }) => name === 'count')
     for (const more of counts ? ['', 'count=true'] : ['']) {
       const { body } = await get([question + query, more].filter(Boolean).join(query === '' ? '?' : '&'))
       const answer = JSON.parse(body)
       expect(valid(answer), JSON.stringify(valid.errors)).toBe(true)
-      const { name, fields } = restCommands().get(question)!.records
+      const { name, fields } = getRestRoutes().get(question)!.records
       // Each field is described, and each that is described is there, but for those that say when they are.
       const records = [...(answer[name] ?? []), ...(answer.unknownNodes ?? [])] as object[]
       // A check may have nothing to complain of.

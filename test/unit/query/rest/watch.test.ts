@@ -7,8 +7,8 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
 import { SHOW_PORT } from '../../../../src/model/protocol/local-api.ts'
-import { Followed } from '../../../../src/query/rest/watch.ts'
-import { changeOf } from '../../../../src/query/rest/watch-diff.ts'
+import { WatchManager } from '../../../../src/query/rest/watch.ts'
+import { diffResults } from '../../../../src/query/rest/watch-diff.ts'
 import { TestDoor } from '../../../support/rest.ts'
 import { until } from '../../../support/until.ts'
 
@@ -26,7 +26,7 @@ beforeAll(async () => {
       return { status: 200, type: 'application/json', body: `${JSON.stringify(now, null, 4)}\n` }
     },
     token: async (text) => (tokens.has(text) ? { name: text } : undefined),
-    followed: new Followed(),
+    watches: new WatchManager(),
   })
   await door.open()
 })
@@ -139,15 +139,18 @@ it('who does not read is told of all changes as of one', async () => {
     const body = JSON.stringify(long(++asked))
     return { status: 200, type: 'application/json', body }
   }
-  const [followed, quick] = [new Followed(), new Set<number>()]
-  followed.begin({ who: 'slow', response, ask, isAllowed: async () => true }, await ask())
+  const [followed, quick] = [new WatchManager(), new Set<number>()]
+  followed.start({ clientId: 'slow', response, runQuery: ask, isAllowed: async () => true }, await ask())
   const reading = new ServerResponse(new IncomingMessage(new Socket()))
   reading.assignSocket(new PassThrough().resume() as unknown as Socket)
   const count = async (): Promise<HttpReply> => {
     quick.add(quick.size)
     return { status: 200, type: 'application/json', body: `{"n":${quick.size}}` }
   }
-  followed.begin({ who: 'quick', response: reading, ask: count, isAllowed: async () => true }, await count())
+  followed.start(
+    { clientId: 'quick', response: reading, runQuery: count, isAllowed: async () => true },
+    await count(),
+  )
   await until('others are told three times', () => quick.size > 3)
   expect(asked).toBe(1)
   const socket = new PassThrough({ highWaterMark: 2 ** 20 })
@@ -186,7 +189,7 @@ it('a change makes of one answer the next', () => {
       .sort()
   fc.assert(
     fc.property(answers, answers, (before, after) => {
-      expect(sorted(applied(before, changeOf(before, after)))).toEqual(sorted(after))
+      expect(sorted(applied(before, diffResults(before, after)))).toEqual(sorted(after))
     }),
   )
 })

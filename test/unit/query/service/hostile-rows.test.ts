@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
-import type { Asked } from '../../../../src/query/core/handler.ts'
-import { questions } from '../../../../src/query/service/registry.ts'
+import type { QueryParams } from '../../../../src/query/core/handler.ts'
+import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
@@ -45,10 +45,10 @@ function reader(rogue: (fields: readonly string[]) => readonly Row[]): FakeReade
 }
 
 /** Those that need neither the past nor the statistics. */
-const asked = [...questions.keys()].filter(
+const asked = [...queryHandlers.keys()].filter(
   (name) => !/^(changes|events|.*-history|diff|past|retention|interface-stats|notifications)$/.test(name),
 )
-const args: Readonly<Record<string, Asked['args']>> = {
+const args: Readonly<Record<string, QueryParams['args']>> = {
   trace: { ip: '10.0.0.1', source: 'leaf1', '1-4096': '10' },
   query: { sql: 'select hostname, state from bgp' },
   'query-fields': { table: 'bgp' },

@@ -9,8 +9,8 @@ import { inBothForms } from '../../../../src/model/protocol/legacy-queries.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { questionLines } from '../../../../src/model/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
-import { questions } from '../../../../src/query/service/registry.ts'
-import { type ShowParts, showListener } from '../../../../src/query/service/rpc-handler.ts'
+import { queryHandlers } from '../../../../src/query/service/registry.ts'
+import { createQueryRpcListener, type QueryRpcDeps } from '../../../../src/query/service/rpc-handler.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 it('every line that can be typed has its question, under a name of its own', () => {
@@ -18,14 +18,18 @@ it('every line that can be typed has its question, under a name of its own', () 
   expect(new Set(lines.map(({ name }) => name)).size).toBe(lines.length)
   for (const line of lines) {
     expect(line.name).toMatch(/^[a-z][a-z0-9-]*$/)
-    expect(questions.get(line.name)?.command?.line).toBe(line)
+    expect(queryHandlers.get(line.name)?.command?.line).toBe(line)
   }
-  expect(questions.size).toBe(lines.length + 1)
+  expect(queryHandlers.size).toBe(lines.length + 1)
 })
 
 /** Asks a netqd that answers so. */
-async function asks(show: ShowParts['show'], body: object, headers = {}): Promise<Response> {
-  const listener = showListener({ show, log: createLog('netqd', 'error'), unread: new ResponseBudget() })
+async function asks(show: QueryRpcDeps['show'], body: object, headers = {}): Promise<Response> {
+  const listener = createQueryRpcListener({
+    show,
+    log: createLog('netqd', 'error'),
+    responseBudget: new ResponseBudget(),
+  })
   const server = createServer(listener).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')
@@ -83,7 +87,7 @@ it('a node of build f0105f5 has its names completed', async () => {
 
 it('a server of build f0105f5 is asked as it knows the question, and so is one of today', async () => {
   const known = []
-  for (const question of questions.keys()) {
+  for (const question of queryHandlers.keys()) {
     const request = { question, args: {} }
     const { question: _, ...former } = inBothForms(request) as unknown as Record<string, unknown>
     expect(await takenFor(inBothForms(request))).toEqual(request)

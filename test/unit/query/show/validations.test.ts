@@ -60,7 +60,7 @@ it('what came of them is known of the past, and is an event where it changed', a
   made(NOW - HOUR, { verdict: 'failed', failed: 1, since: NOW - HOUR, what: 'leaf01 swp51: not established' })
   made(NOW - 60 * SECOND, {})
   const at = async (time: number) => {
-    const { body } = await show({ question: 'validation', args: {} }, past.kept.at(time, NOW), time)
+    const { body } = await show({ question: 'validation', args: {} }, past.kept.openAt(time, NOW), time)
     return body.split('\n').filter((line) => line.startsWith('peering'))
   }
   expect(await at(NOW - 90 * 60 * SECOND)).toEqual([expect.stringMatching(/ passed +30m:0s ago +8 /)])

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterAll, expect, it } from 'vitest'
 import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
-import { answerQuery, type Said } from '../../../../src/query/sql/engine.ts'
-import { queried } from '../../../../src/query/sql/engine-client.ts'
-import { viewFields, views } from '../../../../src/query/sql/views.ts'
+import { type SqlEngineMessage, serveSqlRequest } from '../../../../src/query/sql/engine.ts'
+import { runSqlInSandbox } from '../../../../src/query/sql/engine-client.ts'
+import { sqlFieldsByView, sqlViews } from '../../../../src/query/sql/views.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
 
@@ -49,8 +49,8 @@ const rows = async (...asked: Parameters<typeof ask>) => {
 /** What the engine says, in this process: its own takes a second on a busy machine. */
 function said(sql: string, loaded: readonly string[] = []): object[] {
   const told: object[] = []
-  const lines = [JSON.stringify({ sql, views: viewFields }), ...loaded, '']
-  answerQuery(
+  const lines = [JSON.stringify({ sql, views: sqlFieldsByView }), ...loaded, '']
+  serveSqlRequest(
     () => lines.shift(),
     (line) => void told.push(JSON.parse(line)),
   )
@@ -100,13 +100,13 @@ it.each([
 ])('is the same from the fields that are loaded as from all: %s', (sql) => {
   const rowsWith = (fields: readonly string[]) => [1, 2, 2].map((n) => fields.map(() => `v${n}`))
   const whole = new DatabaseSync(':memory:', { returnArrays: true })
-  for (const { name, fields: typed } of views) {
+  for (const { name, fields: typed } of sqlViews) {
     const fields = Object.keys(typed)
     whole.exec(`create table ${name} (${fields})`)
     const insert = whole.prepare(`insert into ${name} values (${fields.map(() => '?')})`)
     for (const row of rowsWith(fields)) insert.run(...row)
   }
-  const { reads = {} }: Said = said(sql)[0]!
+  const { reads = {} }: SqlEngineMessage = said(sql)[0]!
   const loaded = Object.entries(reads).map(([name, fields]) => JSON.stringify([name, rowsWith(fields)]))
   const expected = whole.prepare(sql).all()
   expect(expected).not.toEqual([])
@@ -183,7 +183,7 @@ it('names what there is to ask of', async () => {
 })
 
 it('every field can be named without quotes, and each table answers', async () => {
-  for (const [name, fields] of views.map((view) => [view.name, Object.keys(view.fields)] as const))
+  for (const [name, fields] of sqlViews.map((view) => [view.name, Object.keys(view.fields)] as const))
     expect(said(`select ${fields.join(', ')} from ${name}`)).toMatchObject([
       { reads: { [name]: fields } },
       { columns: fields },
@@ -270,14 +270,14 @@ it.each([
       )
   }
   const query = { sql, views: { link: { hostname: 'text' } } } as const
-  const answered = queried(query, put, { seconds: 1, memory: 100 })
+  const answered = runSqlInSandbox(query, put, { seconds: 1, memory: 100 })
   await expect(answered).rejects.toThrow(Declined)
   if (limit === '1 s') await expect(answered).rejects.toThrow('more than 1 s')
 })
 
 it('cuts an answer that is too long, and says so', async () => {
   const sql = `${endless} select printf('%100000d', i) as text from n`
-  const { rows, isCut } = await queried({ sql, views: {} }, async () => {})
+  const { rows, isCut } = await runSqlInSandbox({ sql, views: {} }, async () => {})
   expect(isCut).toBe(true)
   expect(rows.length).toBeGreaterThan(300)
 })

@@ -420,7 +420,7 @@ it('goes where it went at a moment of the past', async () => {
   past.add(NOW - HOUR / 2, 'leaf01', { route: `default 10.1.2.0/24 unicast 0` })
   const at = async (time: number) => {
     const args = { ip: FAR, source: 'server01', json: true } as const
-    const { body } = await show({ question: 'trace', args }, past.kept.at(time, NOW), time)
+    const { body } = await show({ question: 'trace', args }, past.kept.openAt(time, NOW), time)
     return JSON.parse(body)
   }
   expect(await at(NOW - 40 * 60 * SECOND)).toMatchObject({ verdict: 'delivered', pathCount: 2 })
