@@ -7,7 +7,7 @@ import { logIn, openBrowser, visit } from '../lab/util/browser.ts'
 import { until } from '../lab/util/until.ts'
 import { CONSOLE_PORT } from '../src/model/protocol/console.ts'
 import type { Row } from '../src/tables/core/table.ts'
-import { mac } from '../src/tables/l2/mac.ts'
+import { macTable } from '../src/tables/l2/mac.ts'
 import { Clos, type Told } from './clos.ts'
 import { settled, withCluster } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
@@ -123,9 +123,9 @@ function* macs(): Generator<readonly [hostname: string, told: Told]> {
         ...{ macAddress: macAddress.join(':'), vlan: 10 + (i % 20), bridge: 'bridge' },
         ...{ egressPort: `swp${1 + (i % 48)}`, origin: false, remote: false },
       }
-      return Object.fromEntries(mac.fields.map((field) => [field, row[field] ?? null]))
+      return Object.fromEntries(macTable.fields.map((field) => [field, row[field] ?? null]))
     })
-    yield [`leaf${String(host).padStart(2, '0')}`, [[mac.name, all]]]
+    yield [`leaf${String(host).padStart(2, '0')}`, [[macTable.name, all]]]
   }
 }
 

@@ -1,6 +1,6 @@
 import type { RowSource } from '../src/agent/agent.ts'
 import type { Row, Table } from '../src/tables/core/table.ts'
-import { tableNamed } from '../src/tables/index.ts'
+import { findTable } from '../src/tables/index.ts'
 
 /** How one made-up node looks to its agent, and how it changes. */
 export type MadeUp =
@@ -34,7 +34,7 @@ class Flood implements RowSource {
   private readonly size: number
   private readonly onRows: OnRows
   private readonly onTheWay: () => number
-  private readonly table = tableNamed('route')!
+  private readonly table = findTable('route')!
   private timer: NodeJS.Timeout | undefined
   private round = 0
 
@@ -102,14 +102,14 @@ class Node implements RowSource {
     const rows = Array.from({ length: OBJECTS[name] }, (_, i) =>
       objectRow(name, i, name === 'link' ? this.mtus[i]! : 0),
     )
-    this.onRows(tableNamed(name)!, rows)
+    this.onRows(findTable(name)!, rows)
   }
 }
 
 /** An object of a made-up node, as it is after so many changes; of a link that is its MTU. */
 export function objectRow(name: Objects, i: number, round: number): Row {
   const values = ROWS[name](i, round)
-  return Object.fromEntries(tableNamed(name)!.fields.map((field) => [field, values[field] ?? null]))
+  return Object.fromEntries(findTable(name)!.fields.map((field) => [field, values[field] ?? null]))
 }
 
 const ROWS: Readonly<Record<Objects, (i: number, round: number) => Row>> = {

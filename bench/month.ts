@@ -5,8 +5,8 @@ import type { PastAgent } from '../src/history/ingest/agent-snapshots.ts'
 import { seal, TABLES } from '../src/history/ingest/compactor.ts'
 import { HistoryFile } from '../src/history/storage/history-db.ts'
 import { changeIn, lineOf } from '../src/model/protocol/batch.ts'
-import { keyOf } from '../src/tables/core/table.ts'
-import { tableNamed } from '../src/tables/index.ts'
+import { formatRowKey } from '../src/tables/core/table.ts'
+import { findTable } from '../src/tables/index.ts'
 import { OBJECTS, type Objects, objectRow } from './made-up.ts'
 
 const DAY_MS = 86_400_000
@@ -114,5 +114,5 @@ export function somethingNew(): string {
 
 function put(name: Objects, i: number, round: number): string {
   const row = objectRow(name, i, round)
-  return lineOf.put(name, keyOf(tableNamed(name)!, row), JSON.stringify(row))
+  return lineOf.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
 }

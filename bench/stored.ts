@@ -1,8 +1,8 @@
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
-import { keyOf } from '../src/tables/core/table.ts'
-import { tableNamed } from '../src/tables/index.ts'
+import { formatRowKey } from '../src/tables/core/table.ts'
+import { findTable } from '../src/tables/index.ts'
 import type { Told } from './clos.ts'
 import { adminOf } from './clusters.ts'
 
@@ -37,9 +37,9 @@ export async function pushed(
         ...{ mark: 1, seen: now, skew: 0, initialized: now, heartbeat: HEARTBEAT_MS, info },
       })
       for (const [name, all] of told) {
-        const table = tableNamed(name)!
+        const table = findTable(name)!
         const fields = all.flatMap((row) => [
-          keyOf(table, row),
+          formatRowKey(table, row),
           `${now} ${now - SINCE_MS} ${JSON.stringify(row)}`,
         ])
         pipeline.hset(keys.state(name, host), ...fields)

@@ -4,7 +4,7 @@ import { createLog, type LogLevel } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
-import { tableNamed } from '../../src/tables/index.ts'
+import { findTable } from '../../src/tables/index.ts'
 
 export interface Load {
   readonly host: string
@@ -97,7 +97,7 @@ class MadeUpInterfaces implements RowSource {
   private readonly everyMs: number
   private readonly flapping: boolean
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
-  private readonly table = tableNamed('link')!
+  private readonly table = findTable('link')!
   private readonly blank: Row = Object.fromEntries(this.table.fields.map((field) => [field, null]))
   private readonly mtus: number[]
   private next: number

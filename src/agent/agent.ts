@@ -10,7 +10,7 @@ import type { Paths } from '../platform/paths.ts'
 import { parseJsonObject } from '../platform/versioned-files.ts'
 import type { ClusterInfo } from '../store/ingest/cluster-info.ts'
 import type { Row, Table } from '../tables/core/table.ts'
-import { shownAs } from '../tables/index.ts'
+import { getTableTitle } from '../tables/index.ts'
 import { formatAge } from '../text/format/duration.ts'
 import { VERSION } from '../version.ts'
 import { Backlog } from './collect/backlog.ts'
@@ -224,11 +224,11 @@ export class Agent {
     }
   }
 
-  private send({ name, followed }: Table, payloads: readonly string[]): void {
+  private send({ name, incremental }: Table, payloads: readonly string[]): void {
     if (payloads.length === 0) return
-    const before = this.readings?.unreadable?.[shownAs(name)]
+    const before = this.readings?.unreadable?.[getTableTitle(name)]
     if (before) this.unreadableBefore.set(name, { was: before })
-    if (followed) this.backlog.add(name, payloads)
+    if (incremental) this.backlog.add(name, payloads)
     else for (const payload of payloads) this.append(payload)
   }
 
@@ -277,7 +277,9 @@ export class Agent {
   private info(): AgentInfo {
     const { isSynchronized } = this.clock
     const { unreadable, leftOut = {} } = this.readings ?? {}
-    const onTheirWay = [...this.unreadableBefore].map(([name, { was }]) => [shownAs(name), was] as const)
+    const onTheirWay = [...this.unreadableBefore].map(
+      ([name, { was }]) => [getTableTitle(name), was] as const,
+    )
     return {
       version: VERSION,
       protocol: PROTOCOL_VERSION,

@@ -14,12 +14,16 @@ import { reasons } from '../model/messages/controller-reasons.ts'
 import { FIGURES, pastFigures } from '../model/protocol/history-stats.ts'
 import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
 import { PAST_BYTES, PEER_PORT } from '../model/protocol/peer.ts'
-import { notifierApi } from '../notifier/api.ts'
-import { masterAddress } from '../notifier/notifier.ts'
-import { silenceOf } from '../notifier/status.ts'
-import { LocalStore } from '../notifier/store/connection.ts'
-import { answerNotifier, otherMasterStore, ownMasterStore } from '../notifier/store/master-proxy.ts'
-import { SettingsKeeper } from '../notifier/store/settings-sync.ts'
+import { registerNotifierRoutes } from '../notifier/api.ts'
+import { requireMasterAddress } from '../notifier/notifier.ts'
+import { readNotifierSilenceSeconds } from '../notifier/status.ts'
+import { NotifierConnections } from '../notifier/store/connection.ts'
+import {
+  createLocalMasterStore,
+  createRemoteMasterStore,
+  handleNotifierRequest,
+} from '../notifier/store/master-proxy.ts'
+import { NotifierSettingsSync } from '../notifier/store/settings-sync.ts'
 import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
@@ -158,7 +162,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     actor,
     log,
     besides: () => {
-      const silent = silenceOf(paths)
+      const silent = readNotifierSilenceSeconds(paths)
       return {
         ...(crowd.refuses ? { refuses: crowd.refuses } : {}),
         ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
@@ -190,16 +194,24 @@ async function start(parts: CtsAuthParts): Promise<void> {
     check: () => checkOf(situation()),
   })
   const situation = () => situationOf(watch, controller, crowd.figures)
-  const notifierStore = new LocalStore(paths)
+  const notifierStore = new NotifierConnections(paths)
   shutdownHooks.add("the notifier's connections to Redis", () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
-  const keeper = new SettingsKeeper(paths, log)
-  const own = async () => ownMasterStore(await notifierStore.store())
+  const keeper = new NotifierSettingsSync(paths, log)
+  const own = async () => createLocalMasterStore(await notifierStore.store())
   const master = async (seen: ClusterView) => {
-    const ip = masterAddress(seen)
-    return ip === self || !peers ? own() : otherMasterStore((question) => peers.notifier(ip, question))
+    const ip = requireMasterAddress(seen)
+    return ip === self || !peers ? own() : createRemoteMasterStore((question) => peers.notifier(ip, question))
   }
-  notifierApi(api, { paths, local: notifierStore, services, log, keeper, view, master })
+  registerNotifierRoutes(api, {
+    paths,
+    local: notifierStore,
+    services,
+    log,
+    settingsSync: keeper,
+    view,
+    master,
+  })
   logInApi(api, paths, sessions)
   const callers = new Callers({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
   const userOf = callers.userOf.bind(callers)
@@ -243,7 +255,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
     },
     notifier: async (question) => {
       state.member()
-      return answerNotifier(question, await own())
+      return handleNotifierRequest(question, await own())
     },
     decommission: async (removal) => {
       state.member()
@@ -277,7 +289,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   const keeping = new BackgroundLoop('the settings of the notifier', log, async () => {
     // While Redis does not answer there is nothing to compare, and the control loop says so.
     const store = await notifierStore.store().catch(() => undefined)
-    if (store) await keeper.look(store, async () => master(await view()))
+    if (store) await keeper.sync(store, async () => master(await view()))
     return KEEP_SETTINGS_MS
   })
   shutdownHooks.add('the look at the settings of the notifier', () => keeping.stop())

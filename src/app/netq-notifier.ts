@@ -20,9 +20,9 @@ export class NotifierDaemon extends Daemon<NotifierDaemonParts> {
     const notifier = new Notifier({
       ...parts,
       log,
-      statusOf: evaluateLiveness,
-      unreadableOf: listUnreadableTables,
-      looked,
+      getAgentStatus: evaluateLiveness,
+      listUnreadableTables: listUnreadableTables,
+      onPollEnd: looked,
     })
     shutdownHooks.add('the notifier', () => notifier.stop())
     notifier.start()

@@ -1,6 +1,6 @@
 import { EXIT, Refusal } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
-import type { Arguments } from '../tables/core/table.ts'
+import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { VERSION } from '../version.ts'
@@ -27,7 +27,7 @@ const commands = commandsAfar(tables)
  * Whatever goes wrong is told on `io.err` in words; rejects only where `io` does.
  */
 export async function runAfar(words: readonly string[], visitor: Visitor, io: Io): Promise<number> {
-  let asked: Arguments = meantForProgram(words)
+  let asked: QueryArguments = meantForProgram(words)
   try {
     const { rest, on, help, version, watch } = readOptions(words)
     if (help) return await helpAfter(rest, { io, commands })

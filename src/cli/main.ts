@@ -1,6 +1,6 @@
 import { EXIT, Refusal } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
-import type { Arguments } from '../tables/core/table.ts'
+import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { VERSION } from '../version.ts'
@@ -23,7 +23,7 @@ import { meantForProgram, understand } from './parse/parse.ts'
  */
 export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: Io): Promise<number> {
   const commands = commandsFor(tables)
-  let asked: Arguments = meantForProgram(words)
+  let asked: QueryArguments = meantForProgram(words)
   try {
     if (words[0] === completionWord) {
       const candidates = await complete(commands, words.slice(1), readPlaces(env))

@@ -1,10 +1,10 @@
-import type { Arguments } from '../tables/core/table.ts'
+import type { QueryArguments } from '../tables/core/table.ts'
 import type { Grammar, Node } from './grammar.ts'
 import { isPlainWord, kindOf } from './values.ts'
 
 /** One way to read the words as this line. */
 export interface Reading {
-  readonly args: Arguments
+  readonly args: QueryArguments
   /** The words with abbreviations written out. */
   readonly words: readonly string[]
   readonly abbreviated: number
@@ -24,7 +24,7 @@ export interface Outcome {
 
 interface State {
   readonly at: number
-  readonly args: Arguments
+  readonly args: QueryArguments
   readonly words: readonly string[]
   readonly abbreviated: number
 }

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { STATES } from '../tables/link/link.ts'
+import { LINK_STATES } from '../tables/link/link.ts'
 import { parseFingerprintPrefix } from '../text/net/fingerprint.ts'
 import { parsePrefix } from '../text/net/ip.ts'
 import {
@@ -135,7 +135,7 @@ const values: Readonly<Record<string, Value>> = {
   'remote-physical-interface': anInterface,
   'physical-port': anInterface,
   interface: anInterface,
-  state: { about: STATES.join(', '), choices: STATES },
+  state: { about: LINK_STATES.join(', '), choices: LINK_STATES },
   'text-vni': { about: 'the number of a VXLAN: 104001' },
   'egress-port': { about: 'an interface, or a pattern: macs that are reached by it' },
   kind: { about: "the kernel's name of a kind: ipip, tun, ipvlan" },

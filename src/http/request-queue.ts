@@ -1,6 +1,6 @@
 import type { ShowRequest } from '../model/protocol/local-api.ts'
 import { laneOf } from '../model/queries/specs.ts'
-import type { Lane } from '../tables/core/table.ts'
+import type { QueryClass } from '../tables/core/table.ts'
 
 /** Too much is asked; whoever asks may do so again after this many seconds. */
 export class OverloadedError extends Error {
@@ -28,7 +28,7 @@ const PAST = { waiting: 20, each: 4 }
  * (query/service/worker-client.ts): a second one at work there would only be in the way of who has the next turn.
  */
 export class QueryQueues {
-  private readonly gates: Readonly<Record<Lane, RequestQueue>>
+  private readonly gates: Readonly<Record<QueryClass, RequestQueue>>
 
   constructor(now: QueueLimits) {
     this.gates = {

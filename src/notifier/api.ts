@@ -20,23 +20,23 @@ import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { EVENT_TYPES } from '../tables/core/table.ts'
-import { makeChannel, receiversOf } from './channels/index.ts'
+import { createChannel, listReceivers } from './channels/index.ts'
 import { type Event, SEVERITIES } from './channels/types.ts'
-import { applyEdit, type Sections } from './config/edits.ts'
-import { type NotifierSections, readNotifierSections } from './config/parse.ts'
-import { explain } from './dispatch/routing.ts'
-import { settingsText, withoutSecrets } from './render.ts'
-import { readStatus } from './status.ts'
-import type { LocalStore } from './store/connection.ts'
-import { type SettingsKeeper, sectionsText, settingsIn } from './store/settings-sync.ts'
-import { type MasterStore, Stale } from './store/store.ts'
+import { applyNotifierEdit, type EditableSections } from './config/edits.ts'
+import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
+import { explainRouting } from './dispatch/routing.ts'
+import { formatNotifierOverview, toRedactedOverview } from './render.ts'
+import { readNotifierStatus } from './status.ts'
+import type { NotifierConnections } from './store/connection.ts'
+import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
+import { type MasterStore, VersionConflictError } from './store/store.ts'
 
-export interface NotifierApiParts {
+export interface NotifierApiDeps {
   readonly paths: Paths
-  readonly local: LocalStore
+  readonly local: NotifierConnections
   readonly services: ServiceSupervisor
   readonly log: Log
-  readonly keeper: SettingsKeeper
+  readonly settingsSync: NotifierSettingsSync
   view(): Promise<ClusterView>
   /** That of the master by this view. Rejects with a sentence. */
   master(view: ClusterView): Promise<MasterStore>
@@ -46,7 +46,7 @@ export interface NotifierApiParts {
 const TEST_MS = 10_000
 
 /** What `netq config ts ... notifier ...` asks of cts-auth. */
-export function notifierApi(server: FastifyInstance, parts: NotifierApiParts): void {
+export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierApiDeps): void {
   const { paths, services, local, log } = parts
   const text = 'text/plain'
   server.post<{ Body: NotifierEdit & JsonRequest }>('/v1/notifier/edit', async (call, reply) => {
@@ -54,26 +54,26 @@ export function notifierApi(server: FastifyInstance, parts: NotifierApiParts): v
   })
   server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (call, reply) => {
     const store = await local.store()
-    const settings = await settingsIn(store)
+    const settings = await readNotifierSettings(store)
     const running = await services.running('netq-notifier')
-    const status = running ? readStatus(paths) : undefined
-    const { mistakes } = parts.keeper
-    const names = receiversOf(settings).map(({ name }) => name)
+    const status = running ? readNotifierStatus(paths) : undefined
+    const { errors } = parts.settingsSync
+    const names = listReceivers(settings).map(({ name }) => name)
     const told = await Promise.all(names.map(async (name) => ({ behindMs: await store.behindMs(name) })))
     const behind = Object.fromEntries(names.map((name, index) => [name, told[index]!]))
     const master = await store.isMaster()
     const other = master ? undefined : (await parts.view()).servers.find(({ role }) => role === 'master')
     const shown = {
       ...{ running: running !== undefined, master, masterSilentSeconds: other?.notifierSilentSeconds },
-      ...{ status, settings, behind, mistakes },
+      ...{ status, settings, behind, mistakes: errors },
     }
     return call.body?.json
-      ? withoutSecrets(shown)
-      : reply.type(text).send(settingsText(shown, paths.notifierLog, Date.now()))
+      ? toRedactedOverview(shown)
+      : reply.type(text).send(formatNotifierOverview(shown, paths.notifierLog, Date.now()))
   })
   // For the completion at a prompt.
   server.post('/v1/notifier/names', async (): Promise<Names> => {
-    const { integrations, filters, silences } = await settingsIn(await local.store())
+    const { integrations, filters, silences } = await readNotifierSettings(await local.store())
     const ofType = Object.groupBy(integrations, ({ type }) => type)
     const namesOf = (all: readonly { readonly name: string }[] = []) => all.map(({ name }) => name)
     return {
@@ -87,8 +87,8 @@ export function notifierApi(server: FastifyInstance, parts: NotifierApiParts): v
     return reply.type(text).send(doneText(call.body, [await test(parts, call.body.integration)]))
   })
   server.post<{ Body: NotifierExplain & JsonRequest }>('/v1/notifier/explain', async (call, reply) => {
-    const settings = await settingsIn(await local.store())
-    const explained = explain(exampleEvent(call.body?.event ?? {}), settings)
+    const settings = await readNotifierSettings(await local.store())
+    const explained = explainRouting(exampleEvent(call.body?.event ?? {}), settings)
     if (call.body?.json) return explained
     return reply.type(text).send(explained.lines.map((line) => `${line}\n`).join(''))
   })
@@ -122,24 +122,25 @@ export function notifierApi(server: FastifyInstance, parts: NotifierApiParts): v
  * Changes the settings of all servers, from those of now; what was edited by hand on this server is taken in
  * first.
  */
-async function edit(parts: NotifierApiParts, wanted: NotifierEdit): Promise<Done[]> {
-  const { keeper } = parts
+async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<Done[]> {
+  const { settingsSync } = parts
   for (;;) {
     const store = await parts.local.store()
     const view = await parts.view()
-    await keeper.look(store, () => parts.master(view))
-    if (keeper.mistakes.length > 0) throw new Declined(refusals.of('mistakes', { mistakes: keeper.mistakes }))
+    await settingsSync.sync(store, () => parts.master(view))
+    if (settingsSync.errors.length > 0)
+      throw new Declined(refusals.of('mistakes', { mistakes: settingsSync.errors }))
     try {
       const master = await parts.master(view)
       const { version, text } = await master.settings()
-      const sections = (text === '' ? {} : JSON.parse(text)) as Sections
-      const said = applyEdit(sections, wanted, Date.now())
+      const sections = (text === '' ? {} : JSON.parse(text)) as EditableSections
+      const said = applyNotifierEdit(sections, wanted, Date.now())
       const published = await checked(sections)
       await master.publish(version, published)
       return [said, ...(view.formed ? [done.of('used-by-all', { servers: view.servers.length })] : [])]
     } catch (error) {
       // Somebody else was faster: the same again, from theirs.
-      if (!(error instanceof Stale)) throw error
+      if (!(error instanceof VersionConflictError)) throw error
     }
   }
 }
@@ -147,10 +148,10 @@ async function edit(parts: NotifierApiParts, wanted: NotifierEdit): Promise<Done
 /**
  * The sections as they are kept. Throws Declined if they make no sense; there is no file and line to name.
  */
-async function checked(sections: Sections): Promise<string> {
+async function checked(sections: EditableSections): Promise<string> {
   try {
-    return sectionsText(
-      (await readNotifierSections(sectionsText(sections as NotifierSections), 'command')).sections,
+    return serializeSections(
+      (await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')).sections,
     )
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
@@ -158,15 +159,15 @@ async function checked(sections: Sections): Promise<string> {
   }
 }
 
-async function test({ paths, local, log }: NotifierApiParts, name: string): Promise<Done> {
-  const settings = await settingsIn(await local.store())
-  const receivers = receiversOf(settings)
+async function test({ paths, local, log }: NotifierApiDeps, name: string): Promise<Done> {
+  const settings = await readNotifierSettings(await local.store())
+  const receivers = listReceivers(settings)
   const receiver = receivers.find((one) => one.name === name)
   if (!receiver) {
     const known = receivers.map((one) => one.name)
     throw new Declined(refusals.of('no-integration', { name, known }))
   }
-  const channel = makeChannel(receiver, {
+  const channel = createChannel(receiver, {
     server: hostname(),
     logFile: paths.notifierLog,
     log,
@@ -178,7 +179,7 @@ async function test({ paths, local, log }: NotifierApiParts, name: string): Prom
       severity: 'INFO',
     })
     const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_MS))
-    if (sent.taken === 1) return done.of('test-taken', { name })
+    if (sent.accepted === 1) return done.of('test-taken', { name })
     throw new Declined(refusals.of('test-not-taken', { name, problem: sent.problem ?? '' }))
   } finally {
     await channel.close()

@@ -11,8 +11,8 @@ import { errorMessage } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/validations.ts'
-import { CLUSTER } from './observer.ts'
-import type { LocalStore } from './store/connection.ts'
+import { CLUSTER_PSEUDO_HOST } from './observer.ts'
+import type { NotifierConnections } from './store/connection.ts'
 import type { Observation } from './store/store.ts'
 
 /** How often it looks whether one is due, in milliseconds. */
@@ -41,23 +41,23 @@ type Made = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'unknown' |
  * Makes the scheduled checks, on the master. What comes of them is written down as what the servers observe
  * is: so it is in the log, which the notifier tells of, in the past, and in the copy of the next master.
  */
-export class Validations {
+export class CheckScheduler {
   private readonly paths: Paths
-  private readonly local: LocalStore
+  private readonly local: NotifierConnections
 
-  constructor(paths: Paths, local: LocalStore) {
+  constructor(paths: Paths, local: NotifierConnections) {
     this.paths = paths
     this.local = local
   }
 
   /** Makes those that are due, one after the other. @returns the milliseconds until the next look */
-  async step(): Promise<number> {
+  async runDueChecks(): Promise<number> {
     const store = await this.local.store()
     if (!(await store.isMaster())) return LOOK_MS
     const all = withBuiltIn(await store.validations())
-    const results = resultsIn(await store.observed())
+    const results = resultsIn(await store.readObservations())
     const gone = [...results.keys()].filter((name) => all.every((one) => one.name !== name))
-    await store.observe(gone.map((name) => observationOf(name, undefined)))
+    await store.writeObservations(gone.map((name) => observationOf(name, undefined)))
     const { writableSince } = await this.local.reader().health()
     for (const one of all) {
       const last = results.get(one.name)
@@ -69,7 +69,7 @@ export class Validations {
       if (!isDue(one, since, now) || (one.created === 0 && !isSettled)) continue
       const made = await this.made(one)
       if (made.verdict === 'unknown' && !isSettled) continue
-      await store.observe([observationOf(one.name, resultOf(one, made, last, now))])
+      await store.writeObservations([observationOf(one.name, resultOf(one, made, last, now))])
     }
     return LOOK_MS
   }
@@ -117,7 +117,7 @@ function resultOf(
 }
 
 const observationOf = (name: string, row: ValidationResult | undefined): Observation => ({
-  ...{ table: 'cluster', host: CLUSTER, key: `${VALIDATION}${name}`, row },
+  ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION}${name}`, row },
 })
 
 /** `leaf01 default swp51: not established`: the columns of a check stand between the host and the reason. */

@@ -5,27 +5,32 @@ import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import type { Log, LogLevel } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
-import { Validations } from './check-scheduler.ts'
-import { Lanes } from './dispatch/dispatcher.ts'
-import { Unrecorded } from './dispatch/pending-records.ts'
-import { Observer, type StatusOf, type UnreadableOf } from './observer.ts'
+import { CheckScheduler } from './check-scheduler.ts'
+import { NotificationDispatcher } from './dispatch/dispatcher.ts'
+import { PendingRecords } from './dispatch/pending-records.ts'
+import { type AgentStatusResolver, ClusterObserver, type UnreadableTableLister } from './observer.ts'
 import type { NotifierStatus } from './status.ts'
-import { LocalStore } from './store/connection.ts'
-import { settingsIn } from './store/settings-sync.ts'
-import { Alarm, answeringMaster, type Stop, whyNoWrites } from './write-outage.ts'
+import { NotifierConnections } from './store/connection.ts'
+import { readNotifierSettings } from './store/settings-sync.ts'
+import {
+  findResponsiveMaster,
+  getWriteOutageReason,
+  type WriteOutage,
+  WriteOutageAlarm,
+} from './write-outage.ts'
 
 /** How often it looks at the servers, the agents and its settings, in milliseconds. */
 const LOOK_MS = 2000
 
-export interface NotifierParts {
+export interface NotifierDeps {
   readonly paths: Paths
   readonly log: Log
-  readonly statusOf: StatusOf
-  readonly unreadableOf: UnreadableOf
+  readonly getAgentStatus: AgentStatusResolver
+  readonly listUnreadableTables: UnreadableTableLister
   /** Told how much is to be logged. */
-  logLevel(level: LogLevel): void
+  setLogLevel(level: LogLevel): void
   /** Told when a look at the servers has ended, well or not. */
-  looked(): void
+  onPollEnd(): void
 }
 
 /**
@@ -34,15 +39,15 @@ export interface NotifierParts {
  * On any server it tells of the one trouble that cannot go through the log: that nothing can be written.
  */
 export class Notifier {
-  private readonly parts: NotifierParts
+  private readonly parts: NotifierDeps
   private readonly paths: Paths
-  private readonly local: LocalStore
-  private readonly observer: Observer
-  private alarm = new Alarm(undefined)
-  private readonly lanes: Lanes
-  private readonly unrecorded: Unrecorded
+  private readonly local: NotifierConnections
+  private readonly observer: ClusterObserver
+  private alarm = new WriteOutageAlarm(undefined)
+  private readonly lanes: NotificationDispatcher
+  private readonly unrecorded: PendingRecords
   private readonly log: Log
-  private readonly validations: Validations
+  private readonly validations: CheckScheduler
   private loop: BackgroundLoop | undefined
   private validating: BackgroundLoop | undefined
   /**
@@ -50,28 +55,30 @@ export class Notifier {
    */
   private lastMark = 0
 
-  constructor(parts: NotifierParts) {
+  constructor(parts: NotifierDeps) {
     this.parts = parts
     this.paths = parts.paths
     this.log = parts.log
-    this.local = new LocalStore(parts.paths)
-    this.validations = new Validations(parts.paths, this.local)
-    this.observer = new Observer(parts.statusOf, parts.unreadableOf)
-    this.unrecorded = new Unrecorded(parts.paths.notifierUnrecorded, parts.log)
-    this.lanes = new Lanes(this.local, parts.log, parts.paths.notifierLog, (records) =>
+    this.local = new NotifierConnections(parts.paths)
+    this.validations = new CheckScheduler(parts.paths, this.local)
+    this.observer = new ClusterObserver(parts.getAgentStatus, parts.listUnreadableTables)
+    this.unrecorded = new PendingRecords(parts.paths.notifierUnrecorded, parts.log)
+    this.lanes = new NotificationDispatcher(this.local, parts.log, parts.paths.notifierLog, (records) =>
       this.unrecorded.add(records),
     )
   }
 
   start(): void {
-    this.alarm = new Alarm(this.toldStop())
+    this.alarm = new WriteOutageAlarm(this.toldStop())
     this.unrecorded.load()
     const look = async () => {
       await this.look()
       return LOOK_MS
     }
-    this.loop = new BackgroundLoop('the look at the servers', this.log, look, () => this.parts.looked())
-    this.validating = new BackgroundLoop('the scheduled checks', this.log, () => this.validations.step())
+    this.loop = new BackgroundLoop('the look at the servers', this.log, look, () => this.parts.onPollEnd())
+    this.validating = new BackgroundLoop('the scheduled checks', this.log, () =>
+      this.validations.runDueChecks(),
+    )
   }
 
   async stop(): Promise<void> {
@@ -93,19 +100,19 @@ export class Notifier {
     })
     this.lastMark = health.markerTime
     this.say(master)
-    const settings = await settingsIn(store)
-    this.parts.logLevel(settings.logLevel)
-    await this.lanes.use(settings)
+    const settings = await readNotifierSettings(store)
+    this.parts.setLogLevel(settings.logLevel)
+    await this.lanes.applySettings(settings)
     this.judge(view, master)
-    if (whyNoWrites(view) !== undefined) return
-    await this.unrecorded.settle((records) =>
+    if (getWriteOutageReason(view) !== undefined) return
+    await this.unrecorded.flush((records) =>
       callDaemon(this.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
     if (!master) return
-    const observed = await store.observed()
+    const observed = await store.readObservations()
     const [agents, asking] = await Promise.all([reader.agents(), reader.asking()])
     const look = { agents, asking, health, view, now: Date.now() }
-    await store.observe(this.observer.differing(look, observed))
+    await store.writeObservations(this.observer.findChanges(look, observed))
   }
 
   private async ownStore() {
@@ -119,11 +126,11 @@ export class Notifier {
    * whoever is left.
    */
   private judge(view: ClusterView, master: boolean): void {
-    const reason = master || !answeringMaster(view) ? whyNoWrites(view) : undefined
-    const event = this.alarm.judge(reason, this.lastMark, Date.now())
+    const reason = master || !findResponsiveMaster(view) ? getWriteOutageReason(view) : undefined
+    const event = this.alarm.evaluate(reason, this.lastMark, Date.now())
     if (!event) return
-    this.lanes.tell(event)
-    replaceFile(this.paths.notifierAlarm, JSON.stringify(this.alarm.told ?? null))
+    this.lanes.sendDirect(event)
+    replaceFile(this.paths.notifierAlarm, JSON.stringify(this.alarm.reported ?? null))
   }
 
   private say(sends: boolean): void {
@@ -136,9 +143,11 @@ export class Notifier {
     replaceFile(this.paths.notifierStatus, JSON.stringify(status))
   }
 
-  private toldStop(): Stop | undefined {
+  private toldStop(): WriteOutage | undefined {
     try {
-      return (JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') as Stop | null) ?? undefined
+      return (
+        (JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') as WriteOutage | null) ?? undefined
+      )
     } catch {
       return undefined
     }
@@ -146,7 +155,7 @@ export class Notifier {
 }
 
 /** The address of the server that takes writes. Throws a sentence if there is none. */
-export function masterAddress({ servers, formed, self }: ClusterView): string {
+export function requireMasterAddress({ servers, formed, self }: ClusterView): string {
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined)
     throw new Error('no server is the master, so the settings of the notifier cannot be shared now')

@@ -5,17 +5,21 @@ import { statuses, steady } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { ASKS_NOW_MS, type Asking } from '../model/settings/enrollment.ts'
-import { tableNamed } from '../tables/index.ts'
+import { findTable } from '../tables/index.ts'
 import type { Observation } from './store/store.ts'
 
 /** What to call an agent: see query/core/agent-liveness.ts. */
-export type StatusOf = (agent: AgentRecord, health: StoreHealth, now: number) => { readonly status: string }
+export type AgentStatusResolver = (
+  agent: AgentRecord,
+  health: StoreHealth,
+  now: number,
+) => { readonly status: string }
 
 /**
  * The tables that agents cannot read, and since when, ms since the epoch by the servers' clock: see
  * query/core/collection-warnings.ts.
  */
-export type UnreadableOf = (agents: readonly AgentRecord[]) => readonly {
+export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly {
   readonly hostname: string
   readonly table: string
   readonly since: number
@@ -23,7 +27,7 @@ export type UnreadableOf = (agents: readonly AgentRecord[]) => readonly {
 }[]
 
 /** What the master's notifier looks at. Times are milliseconds since the epoch. */
-export interface Look {
+export interface ObserverSnapshot {
   readonly agents: readonly AgentRecord[]
   readonly asking: readonly Asking[]
   readonly health: StoreHealth
@@ -42,16 +46,16 @@ const LASTING_MS = 45_000
 /** So many hosts are named in one row. */
 const NAMED = 5
 /** The host name under which what concerns the whole cluster is kept. */
-export const CLUSTER = 'cluster'
+export const CLUSTER_PSEUDO_HOST = 'cluster'
 
 /**
  * Compares what is with what was observed last, and gives the rows that differ. A server's status must be the
  * same in two looks in a row: servers that start or hand over pass through states that nobody needs to be
  * told of.
  */
-export class Observer {
-  private readonly statusOf: StatusOf
-  private readonly unreadableOf: UnreadableOf
+export class ClusterObserver {
+  private readonly statusOf: AgentStatusResolver
+  private readonly unreadableOf: UnreadableTableLister
   private lastLook = new Map<string, string>()
   /**
    * Since when tables that were told to be unreadable have been read, "<host> <key>" (tab between) -> ms
@@ -59,13 +63,13 @@ export class Observer {
    */
   private readonly mending = new Map<string, number>()
 
-  constructor(statusOf: StatusOf, unreadableOf: UnreadableOf) {
+  constructor(statusOf: AgentStatusResolver, unreadableOf: UnreadableTableLister) {
     this.statusOf = statusOf
     this.unreadableOf = unreadableOf
   }
 
   /** @param observed "<table> <host> <key>" (tabs between) -> row, as the store has it */
-  differing(look: Look, observed: Readonly<Record<string, string>>): Observation[] {
+  findChanges(look: ObserverSnapshot, observed: Readonly<Record<string, string>>): Observation[] {
     const wanted = new Map<string, Observation>()
     const want = (table: string, host: string, key: string, row: object | undefined) =>
       wanted.set(`${table}\t${host}\t${key}`, { table, host, key, row })
@@ -93,14 +97,14 @@ export class Observer {
         want('cluster', server, `held ${server}`, crowdRow('held', held, before))
     }
     for (const { key, hosts } of asked(look))
-      want('cluster', CLUSTER, key, crowdRow('asked', hosts, known(CLUSTER, key)))
+      want('cluster', CLUSTER_PSEUDO_HOST, key, crowdRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
     const { lastChange } = look.view
     // The gap of an old change is no longer exact once the log has forgotten it: a known change stays as it
     // was told.
-    if (lastChange && known(CLUSTER, 'master')?.at !== lastChange.time) {
+    if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
       const { time, to, why, gap, exact, stopped } = lastChange
       const known = gap === undefined ? {} : { gapMs: gap, exact, stopped }
-      want('cluster', CLUSTER, 'master', { master: to, why, gapMs: null, ...known, at: time })
+      want('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...known, at: time })
     }
     return [...this.gone(look, observed), ...wanted.values()].filter(({ table, host, key, row }) => {
       return (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
@@ -108,7 +112,10 @@ export class Observer {
   }
 
   /** What is new of the tables that agents cannot read, or could not. */
-  private readability(look: Look, observed: Readonly<Record<string, string>>): Omit<Observation, 'table'>[] {
+  private readability(
+    look: ObserverSnapshot,
+    observed: Readonly<Record<string, string>>,
+  ): Omit<Observation, 'table'>[] {
     const unreadable = this.unreadableOf(look.agents)
     const keyOf = (table: string) => `${UNREADABLE}${table}`
     const isTold = (host: string, key: string) =>
@@ -120,7 +127,7 @@ export class Observer {
     )
     // Of a host that is not heard nothing is known, and that is told already.
     const news = unreadable
-      .filter(({ table, hostname }) => tableNamed(table) && fresh.has(hostname))
+      .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
       .filter(({ since }) => look.now - since >= LASTING_MS)
       .map(({ hostname, table, why }) => {
         return { host: hostname, key: keyOf(table), row: { state: 'unreadable', why } }
@@ -161,19 +168,26 @@ export class Observer {
   }
 
   /** Rows of agents that were removed and of servers that were replaced. */
-  private gone({ agents, view }: Look, observed: Readonly<Record<string, string>>): Observation[] {
+  private gone(
+    { agents, view }: ObserverSnapshot,
+    observed: Readonly<Record<string, string>>,
+  ): Observation[] {
     const hosts = new Set(agents.map(({ hostname }) => hostname))
     const servers = new Set(view.servers.map(({ server }) => server))
     return Object.keys(observed).flatMap((field) => {
       const [table = '', host = '', key = ''] = field.split('\t')
-      const there = table === 'agent' ? hosts.has(host) : host === CLUSTER || servers.has(host)
+      const there = table === 'agent' ? hosts.has(host) : host === CLUSTER_PSEUDO_HOST || servers.has(host)
       return there ? [] : [{ table, host, key, row: undefined }]
     })
   }
 }
 
 /** Of which hosts agents ask for the names: of those that are known, and of new ones. */
-function asked({ asking, agents, now }: Look): { readonly key: string; readonly hosts: string[] }[] {
+function asked({
+  asking,
+  agents,
+  now,
+}: ObserverSnapshot): { readonly key: string; readonly hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
   const here = asking.filter((one) => now - one.asked < ASKS_NOW_MS).map(({ hostname }) => hostname)
   return [

@@ -1,10 +1,10 @@
 import { formatAge } from '../text/format/duration.ts'
 import { convertTimesToSeconds } from '../text/format/json-times.ts'
 import { formatTable } from '../text/format/table.ts'
-import { receiversOf, shownOf } from './channels/index.ts'
-import { syslogUrl } from './channels/syslog/target.ts'
-import type { NotifierSettings, Rule } from './config/parse.ts'
-import type { LaneStatus } from './dispatch/receiver-queue.ts'
+import { listReceivers, redactIntegration } from './channels/index.ts'
+import { formatSyslogUrl } from './channels/syslog/target.ts'
+import type { FilterRule, NotifierSettings } from './config/parse.ts'
+import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status.ts'
 
 /** It says how it is every 2 s; what is older than this, in milliseconds, is told with its age. */
@@ -13,7 +13,7 @@ const BELIEVED_MS = 10_000
 /** A receiver is behind by so much now and then although all is well, in milliseconds. */
 const BEHIND_MS = 30_000
 
-export interface NotifierShown {
+export interface NotifierOverview {
   readonly running: boolean
   /** Whether this server is the master, whose notifier is the one that sends. */
   readonly master: boolean
@@ -28,28 +28,28 @@ export interface NotifierShown {
 }
 
 /** `netq config ts show notifier json`: what may be shown to everybody. */
-export function withoutSecrets({ settings, ...rest }: NotifierShown): object {
+export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
   const shown = {
     ...rest,
     // Build f0105f5 has `mistakes` inside `status`.
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
-    settings: { ...settings, integrations: settings.integrations.map(shownOf) },
+    settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
   return convertTimesToSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
 }
 
 /** `netq config ts show notifier`. */
-export function settingsText(shown: NotifierShown, logFile: string, now: number): string {
+export function formatNotifierOverview(shown: NotifierOverview, logFile: string, now: number): string {
   const { running, master, masterSilentSeconds, status, settings, behind, mistakes } = shown
   const sends = !master && masterSilentSeconds === undefined
   const { filters, silences, logLevel } = settings
-  const receivers = receiversOf(settings).map((receiver) => {
+  const receivers = listReceivers(settings).map((receiver) => {
     const shown: Record<string, string> =
       receiver.type === 'syslog'
         ? { file: logFile }
         : receiver.type === 'syslog-server'
-          ? { server: syslogUrl(receiver.server) }
-          : shownOf(receiver)
+          ? { server: formatSyslogUrl(receiver.server) }
+          : redactIntegration(receiver)
     const { name, type, severity, ...rest } = shown
     const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
     const lane = status?.sends
@@ -81,7 +81,7 @@ export function settingsText(shown: NotifierShown, logFile: string, now: number)
   return parts.join('')
 }
 
-function doing({ running, master, masterSilentSeconds: silent, status }: NotifierShown): string {
+function doing({ running, master, masterSilentSeconds: silent, status }: NotifierOverview): string {
   if (!running) {
     const matters = master ? ', which is the master: nobody is told of anything' : ''
     return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
@@ -94,7 +94,7 @@ function doing({ running, master, masterSilentSeconds: silent, status }: Notifie
     : 'netq-notifier is running; the master sends, this server would if it became the master.'
 }
 
-function laneText(lane: LaneStatus | undefined, now: number): string {
+function laneText(lane: ReceiverStatus | undefined, now: number): string {
   if (!lane) return '-'
   if (lane.trouble) return `not taken for ${formatAge(now - lane.trouble.since)}: ${lane.trouble.problem}`
   const { refused } = lane
@@ -112,7 +112,7 @@ function toldText(behindMs: number | undefined, sends: boolean): string {
   return `not told of the last ${formatAge(behindMs)}${sends ? ": see the master's" : ''}`
 }
 
-function ruleText(rule: Rule): string {
+function ruleText(rule: FilterRule): string {
   const parts = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
   return parts.join(', ') || '(everything)'
 }

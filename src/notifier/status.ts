@@ -1,6 +1,6 @@
 import type { Paths } from '../platform/paths.ts'
 import { readVersionedFile } from '../platform/versioned-files.ts'
-import type { LaneStatus } from './dispatch/receiver-queue.ts'
+import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 
 /**
  * What the running notifier says of itself in `run/netq/netq-notifier.json`. Times are milliseconds since the
@@ -12,7 +12,7 @@ export interface NotifierStatus {
   /** Whether it is the master's, which sends. */
   readonly sends: boolean
   /** By the name of the receiver. */
-  readonly lanes: Readonly<Record<string, LaneStatus>>
+  readonly lanes: Readonly<Record<string, ReceiverStatus>>
 }
 
 /**
@@ -25,13 +25,13 @@ const SILENT_MS = 30_000
  * For how long the notifier of this server has said nothing, in seconds; undefined while it speaks, and where
  * it has not run since the machine was started: there it is not wanted.
  */
-export function silenceOf(paths: Paths, now = Date.now()): number | undefined {
-  const { updated = now } = readStatus(paths) ?? {}
+export function readNotifierSilenceSeconds(paths: Paths, now = Date.now()): number | undefined {
+  const { updated = now } = readNotifierStatus(paths) ?? {}
   return now - updated > SILENT_MS ? Math.round((now - updated) / 1000) : undefined
 }
 
 /** Undefined if the file is missing, corrupt or of a newer format. */
-export function readStatus(paths: Paths): NotifierStatus | undefined {
+export function readNotifierStatus(paths: Paths): NotifierStatus | undefined {
   try {
     return JSON.parse(readVersionedFile('notifier-status', paths.notifierStatus) ?? 'null') ?? undefined
   } catch {

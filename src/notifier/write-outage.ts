@@ -3,10 +3,10 @@ import { happeningOfCluster } from '../model/events/system-events.ts'
 import { isSilent, statuses, takesNoWrites } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { Event } from './channels/types.ts'
-import { CLUSTER } from './observer.ts'
+import { CLUSTER_PSEUDO_HOST } from './observer.ts'
 
 /** Since when nothing could be written, ms since the epoch, and why. */
-export interface Stop {
+export interface WriteOutage {
   readonly since: number
   readonly reason: string
 }
@@ -21,16 +21,16 @@ const PATIENCE_MS = 8000
  * the same stop under the same id, and those of several servers lie within seconds of each other (netq_record
  * reckons with that).
  */
-export class Alarm {
+export class WriteOutageAlarm {
   /** The stop that was told, and whose end is to be told. */
-  told: Stop | undefined
+  reported: WriteOutage | undefined
   private since: number | undefined
   /** The last mark when the trouble was first seen: a later look may have one of after its end already. */
   private mark = 0
 
   /** @param told by an earlier life of this process */
-  constructor(told?: Stop) {
-    this.told = told
+  constructor(told?: WriteOutage) {
+    this.reported = told
   }
 
   /**
@@ -38,28 +38,33 @@ export class Alarm {
    * @param lastMark when the master last proved that it can be written to, ms since the epoch
    * @returns an event to be told at once, if there is one
    */
-  judge(reason: string | undefined, lastMark: number, now: number): Event | undefined {
+  evaluate(reason: string | undefined, lastMark: number, now: number): Event | undefined {
     if (reason === undefined) {
-      const { told } = this
+      const { reported } = this
       this.since = undefined
       this.mark = 0
-      this.told = undefined
+      this.reported = undefined
       return (
-        told &&
-        writesEvent({ taken: false, ...told }, { taken: true, reason: null, since: now }, told.since, now)
+        reported &&
+        writesEvent(
+          { taken: false, ...reported },
+          { taken: true, reason: null, since: now },
+          reported.since,
+          now,
+        )
       )
     }
     this.since ??= now
     this.mark ||= lastMark
-    if (this.told || now - this.since < PATIENCE_MS) return undefined
+    if (this.reported || now - this.since < PATIENCE_MS) return undefined
     const since = this.mark || this.since
-    this.told = { since, reason }
+    this.reported = { since, reason }
     return writesEvent({ taken: true, reason: null, since: 0 }, { taken: false, reason, since }, since, now)
   }
 }
 
 /** The server that is the master and, as this view has it, answers. */
-export function answeringMaster({
+export function findResponsiveMaster({
   servers,
   formed,
   self,
@@ -70,8 +75,8 @@ export function answeringMaster({
 }
 
 /** Why no write is possible as this view has it; undefined if some server is a master that takes them. */
-export function whyNoWrites(view: ClusterView): string | undefined {
-  const master = answeringMaster(view)
+export function getWriteOutageReason(view: ClusterView): string | undefined {
+  const master = findResponsiveMaster(view)
   if (!master) return 'no server is the master, or it does not answer'
   return takesNoWrites(master.status) ? `${master.server}: ${statuses.words(master.status)}` : undefined
 }
@@ -79,7 +84,7 @@ export function whyNoWrites(view: ClusterView): string | undefined {
 type Writes = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
 
 function writesEvent(before: Writes, after: Writes, since: number, now: number): Event {
-  const change = { hostname: CLUSTER, key: 'writes', before, after }
+  const change = { hostname: CLUSTER_PSEUDO_HOST, key: 'writes', before, after }
   const id = `writes-${since}${after.taken ? '-end' : ''}`
-  return { id, ...eventOf(CLUSTER, now, happeningOfCluster(change)!) }
+  return { id, ...eventOf(CLUSTER_PSEUDO_HOST, now, happeningOfCluster(change)!) }
 }

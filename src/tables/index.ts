@@ -1,54 +1,54 @@
-import type { Arguments, Show, Table } from './core/table.ts'
-import { containerd } from './host/containerd.ts'
-import { docker } from './host/docker.ts'
-import { inventory } from './host/inventory.ts'
-import { ntp } from './host/ntp.ts'
-import { sensors } from './host/sensors.ts'
-import { services } from './host/services.ts'
-import { clag } from './l2/clag.ts'
-import { mac } from './l2/mac.ts'
-import { stp } from './l2/stp.ts'
-import { vlan } from './l2/vlan.ts'
-import { vxlan } from './l2/vxlan.ts'
-import { address } from './l3/address.ts'
-import { neighbor } from './l3/neighbor.ts'
-import { route } from './l3/route.ts'
-import { rule } from './l3/rule.ts'
-import { link } from './link/link.ts'
-import { lldp } from './link/lldp.ts'
-import { port } from './link/port.ts'
-import { bfd } from './routing/bfd.ts'
-import { bgp, bgpPrefixes } from './routing/bgp.ts'
-import { bgpDetails } from './routing/bgp-details.ts'
-import { evpn } from './routing/evpn.ts'
-import { ospf } from './routing/ospf.ts'
+import type { QueryArguments, Table, TableQuerySpec } from './core/table.ts'
+import { containerdTable } from './host/containerd.ts'
+import { dockerTables } from './host/docker.ts'
+import { inventoryTables } from './host/inventory.ts'
+import { ntpTable } from './host/ntp.ts'
+import { sensorsTable } from './host/sensors.ts'
+import { servicesTable } from './host/services.ts'
+import { clagTable } from './l2/clag.ts'
+import { macTable } from './l2/mac.ts'
+import { stpTable } from './l2/stp.ts'
+import { vlanTable } from './l2/vlan.ts'
+import { vxlanTable } from './l2/vxlan.ts'
+import { addressTable } from './l3/address.ts'
+import { neighborTable } from './l3/neighbor.ts'
+import { routeTable } from './l3/route.ts'
+import { ruleTable } from './l3/rule.ts'
+import { linkTable } from './link/link.ts'
+import { lldpTable } from './link/lldp.ts'
+import { portTable } from './link/port.ts'
+import { bfdTable } from './routing/bfd.ts'
+import { bgpPrefixesTable, bgpTable } from './routing/bgp.ts'
+import { bgpDetailsTable } from './routing/bgp-details.ts'
+import { evpnTable } from './routing/evpn.ts'
+import { ospfTable } from './routing/ospf.ts'
 
 /** Every table there is: the agent collects them, the store keeps them, the command shows them. */
 export const tables: readonly Table[] = [
-  link,
-  port,
-  address,
-  route,
-  rule,
-  neighbor,
-  mac,
-  stp,
-  clag,
-  vlan,
-  vxlan,
-  lldp,
-  bgp,
-  bgpPrefixes,
-  bgpDetails,
-  ospf,
-  bfd,
-  evpn,
-  services,
-  sensors,
-  ntp,
-  ...docker,
-  containerd,
-  ...inventory,
+  linkTable,
+  portTable,
+  addressTable,
+  routeTable,
+  ruleTable,
+  neighborTable,
+  macTable,
+  stpTable,
+  clagTable,
+  vlanTable,
+  vxlanTable,
+  lldpTable,
+  bgpTable,
+  bgpPrefixesTable,
+  bgpDetailsTable,
+  ospfTable,
+  bfdTable,
+  evpnTable,
+  servicesTable,
+  sensorsTable,
+  ntpTable,
+  ...dockerTables,
+  containerdTable,
+  ...inventoryTables,
 ]
 
 const byName = new Map(tables.map((table) => [table.name, table]))
@@ -56,7 +56,7 @@ const byName = new Map(tables.map((table) => [table.name, table]))
 const completing = new Map(
   tables
     .flatMap(({ name, shows }) =>
-      shows.flatMap(({ completedBy = [] }) => completedBy.map((one) => [one.name, name] as const)),
+      shows.flatMap(({ joins = [] }) => joins.map((one) => [one.name, name] as const)),
     )
     .reverse(),
 )
@@ -65,21 +65,23 @@ const completing = new Map(
  * The name by which operators know a table: its title, if it has one; one that only completes another table's
  * rows goes by that one's.
  */
-export function shownAs(name: string): string {
-  return completing.get(name) ?? tableNamed(name)?.title ?? name
+export function getTableTitle(name: string): string {
+  return completing.get(name) ?? findTable(name)?.title ?? name
 }
 
 /**
  * The tables that are shown by themselves. Those that only complete others, as received prefixes do, change
  * all the time.
  */
-export const shownTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
+export const visibleTables: readonly Table[] = tables.filter(({ shows }) => shows.length > 0)
 
 /** What operators call them. */
-export const shownNames: readonly string[] = [...new Set(shownTables.map(({ name, title = name }) => title))]
+export const visibleTableTitles: readonly string[] = [
+  ...new Set(visibleTables.map(({ name, title = name }) => title)),
+]
 
 /** The table of this name, or undefined if there is none. */
-export function tableNamed(name: string): Table | undefined {
+export function findTable(name: string): Table | undefined {
   return byName.get(name)
 }
 
@@ -87,7 +89,9 @@ export function tableNamed(name: string): Table | undefined {
  * The table whose rows answer the question of this name, and the show that says how; undefined: no table's
  * rows do.
  */
-export function tableOf(question: string): { readonly table: Table; readonly show: Show } | undefined {
+export function findTableQuery(
+  question: string,
+): { readonly table: Table; readonly show: TableQuerySpec } | undefined {
   for (const table of tables) {
     const show = table.shows.find(({ name }) => name === question)
     if (show) return { table, show }
@@ -96,7 +100,7 @@ export function tableOf(question: string): { readonly table: Table; readonly sho
 }
 
 /** The tables that a question names by one of `shownNames`; all, where it names none. */
-export function tablesAsked(args: Arguments): readonly Table[] {
-  const named = shownNames.find((name) => args[name] === true)
-  return shownTables.filter(({ name }) => named === undefined || shownAs(name) === named)
+export function selectTables(args: QueryArguments): readonly Table[] {
+  const named = visibleTableTitles.find((name) => args[name] === true)
+  return visibleTables.filter(({ name }) => named === undefined || getTableTitle(name) === named)
 }

@@ -4,11 +4,11 @@ import { Agent, type RowSource } from '../../src/agent/agent.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
-import { tableNamed } from '../../src/tables/index.ts'
+import { findTable } from '../../src/tables/index.ts'
 import type { TestCluster } from './cluster.ts'
 import { until } from './until.ts'
 
-const table = tableNamed('link')!
+const table = findTable('link')!
 
 /** A made-up node under the real agent: its interfaces go up and down when the test says so. */
 export class Node implements RowSource {

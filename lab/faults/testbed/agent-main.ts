@@ -7,7 +7,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/collect/differ.ts'
 import { changesIn } from '../../../src/model/protocol/batch.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { CLOSELY, syntheticAgent } from '../../cluster/synthetic-agent.ts'
 import type { Settings } from './agent-settings.ts'
 import { JournalWriter } from './journal.ts'
@@ -42,7 +42,7 @@ if (kind === 'agent') {
   process.on('message', (message) => {
     if (message === 'resume') return resume()
     quiet()
-    const changes = new RowDiffer().full(tableNamed('link')!, rows()).flatMap(changesIn)
+    const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(changesIn)
     const held = changes.filter((change) => change.op === 'S')
     journal.holds(new Map(held.map(({ table, key, row }) => [`${table}\t${key}`, row])))
   })

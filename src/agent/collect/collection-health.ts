@@ -1,6 +1,6 @@
 import type { Unreadable } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { shownAs } from '../../tables/index.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 
 /**
@@ -69,7 +69,7 @@ export class CollectionHealth {
   /** How many rows of each table are not collected, as there are more than an agent takes. */
   get leftOut(): Readonly<Record<string, number>> {
     return Object.fromEntries(
-      [...this.known].flatMap(([name, { left }]) => (left ? [[shownAs(name), left]] : [])),
+      [...this.known].flatMap(([name, { left }]) => (left ? [[getTableTitle(name), left]] : [])),
     )
   }
 
@@ -84,7 +84,7 @@ export class CollectionHealth {
     for (const [name, { read, failing }] of this.known) {
       if (read !== undefined && !failing) continue
       const since = read === undefined ? this.started : failing!.since
-      all[shownAs(name)] ??= {
+      all[getTableTitle(name)] ??= {
         since: Math.round(this.zero + since),
         ...(read === undefined ? {} : { read: Math.round(this.zero + read) }),
         why: failing?.why ?? NOT_YET,

@@ -1,7 +1,7 @@
 import type { Unreadable } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import { newsSocketOf } from '../../tables/core/script.ts'
-import type { Row, Source, Table } from '../../tables/core/table.ts'
+import type { Row, Table, TableSource } from '../../tables/core/table.ts'
 import { NetlinkMonitor, TRIGGER_BY_KIND, TRIGGER_NAMES } from '../sources/netlink-monitor.ts'
 import { ProcessWatch } from '../sources/process-watch.ts'
 import { SocketWatch } from '../sources/socket-watch.ts'
@@ -139,7 +139,7 @@ export class Collector {
     await Promise.all([...this.daemons, ...groups].map((one) => one.stop()))
   }
 
-  private daemonsOf(sources: readonly Source[]): (SocketWatch | ProcessWatch)[] {
+  private daemonsOf(sources: readonly TableSource[]): (SocketWatch | ProcessWatch)[] {
     const byDaemon = Map.groupBy(sources, (one) => JSON.stringify([newsSocketOf(one), one.watch]))
     return [...byDaemon.values()].flatMap((its): (SocketWatch | ProcessWatch)[] => {
       const [socket, watch] = [newsSocketOf(its[0]!), its[0]!.watch]
@@ -156,12 +156,12 @@ export class Collector {
 /** Tables that share a program, directly or through others, are one group. A followed one is by itself. */
 function groupsOf(tables: readonly Table[]): Table[][] {
   let groups: Table[][] = []
-  for (const table of tables.filter(({ followed }) => !followed)) {
+  for (const table of tables.filter(({ incremental }) => !incremental)) {
     const names = new Set(table.sources.map((source) => toSourceKey(source.argv)))
     const sharing = groups.filter((group) =>
       group.some((other) => other.sources.some((source) => names.has(toSourceKey(source.argv)))),
     )
     groups = [...groups.filter((group) => !sharing.includes(group)), [...sharing.flat(), table]]
   }
-  return [...groups, ...tables.filter(({ followed }) => followed).map((table) => [table])]
+  return [...groups, ...tables.filter(({ incremental }) => incremental).map((table) => [table])]
 }

@@ -1,6 +1,6 @@
 import { lineOf, MAX_KEY_BYTES, Payloads } from '../../model/protocol/batch.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
-import { keyOf } from '../../tables/core/table.ts'
+import { formatRowKey } from '../../tables/core/table.ts'
 
 /**
  * Turns readings into payloads of batches (model/protocol/batch.ts). Keeps, per table, the last row of each key as
@@ -81,7 +81,7 @@ export class RowDiffer {
     if (!known) return []
     const now = new Map(after.map((row) => [usableKeyOf(table, row), rowText(table, row)]))
     const lines = new Payloads()
-    for (const key of new Set(before.map((row) => keyOf(table, row)))) {
+    for (const key of new Set(before.map((row) => formatRowKey(table, row)))) {
       if (!now.has(key) && known.delete(key)) lines.add(lineOf.gone(table.name, key))
     }
     for (const [key, text] of now) {
@@ -94,13 +94,13 @@ export class RowDiffer {
 }
 
 /** Whether two rows differ by no more than numbers do that were worked out from an age. */
-function isAbout({ approximate }: Table, known: string, text: string): boolean {
-  if (!approximate) return false
+function isAbout({ tolerances }: Table, known: string, text: string): boolean {
+  if (!tolerances) return false
   const before = JSON.parse(known) as Row
   const now = JSON.parse(text) as Row
   return Object.keys(now).every((field) => {
     const [was, is] = [before[field], now[field]]
-    const near = approximate[field]
+    const near = tolerances[field]
     if (near !== undefined && typeof was === 'number' && typeof is === 'number')
       return Math.abs(was - is) <= near
     return JSON.stringify(was) === JSON.stringify(is)
@@ -108,7 +108,7 @@ function isAbout({ approximate }: Table, known: string, text: string): boolean {
 }
 
 function usableKeyOf(table: Table, row: Row): string {
-  const key = keyOf(table, row)
+  const key = formatRowKey(table, row)
   if (key === '' || Buffer.byteLength(key) > MAX_KEY_BYTES)
     throw new Error(
       `a row of table ${table.name} has a key of ${key.length} characters, which the store would refuse; the rows stay as they were`,

@@ -1,6 +1,13 @@
 import { setImmediate as others } from 'node:timers/promises'
-import { ItemStream } from '../../tables/core/json-stream.ts'
-import type { Item, News, ObjectKind, Row, Source, Table } from '../../tables/core/table.ts'
+import { JsonArrayStream } from '../../tables/core/json-stream.ts'
+import type {
+  JsonObject,
+  KernelEvent,
+  KernelObjectKind,
+  Row,
+  Table,
+  TableSource,
+} from '../../tables/core/table.ts'
 import type { OutputSink, SourceResult } from '../sources/exec.ts'
 
 /** Takes what is known of a followed table in parts, so that nothing else has to wait for all of it. */
@@ -24,10 +31,10 @@ export class IncrementalTable {
   private readonly table: Table
   private readonly parts: RowSink
   private readonly most: number
-  private readonly lists = new Map<ObjectKind, Listed>()
+  private readonly lists = new Map<KernelObjectKind, Listed>()
   /** How many objects there was no room for. */
-  private readonly left = new Map<ObjectKind, number>()
-  private rowsOf: ((name: string, items: readonly Item[]) => Row[]) | undefined
+  private readonly left = new Map<KernelObjectKind, number>()
+  private rowsOf: ((name: string, items: readonly JsonObject[]) => Row[]) | undefined
 
   /** @param most how many names are kept at most; there is always room for what is the host's own */
   constructor(table: Table, parts: RowSink, most: number) {
@@ -46,11 +53,11 @@ export class IncrementalTable {
    * @param run runs its program
    */
   async dump(
-    { argv, lists }: Source,
+    { argv, lists }: TableSource,
     run: (sink: OutputSink) => Promise<SourceResult>,
   ): Promise<SourceResult> {
     const { kind, needed } = lists!
-    const stream = new ItemStream(argv, needed)
+    const stream = new JsonArrayStream(argv, needed)
     const before = this.lists.get(kind)
     const fresh: Listed = new Map()
     let left = 0
@@ -61,8 +68,8 @@ export class IncrementalTable {
       const known = before?.get(name)
       fresh.set(name, known === text ? known : text)
     }
-    const take = (item: Item) => {
-      const name = this.table.followed!.nameOf(item, kind)
+    const take = (item: JsonObject) => {
+      const name = this.table.incremental!.groupKey(item, kind)
       if (name === undefined) return
       const first = fresh.get(name)
       if (first !== undefined) {
@@ -81,7 +88,7 @@ export class IncrementalTable {
 
   /** Gives all rows, made with these outputs of the other sources (in their places). */
   async emitSnapshot(outputs: readonly (string | undefined)[], signal: AbortSignal): Promise<void> {
-    const rowsOf = this.table.followed!.rowsWith(outputs, [])
+    const rowsOf = this.table.incremental!.createRowBuilder(outputs, [])
     const reading = this.parts.beginSnapshot(this.table)
     for (const list of this.lists.values()) {
       let rows: Row[] = []
@@ -104,16 +111,16 @@ export class IncrementalTable {
    * Follows the news, in their order, and gives the rows that are others now.
    * @returns of which kinds the objects must be listed again, as the news do not say how they are
    */
-  applyEvents(news: readonly News[]): ReadonlySet<ObjectKind> {
-    const unclear = new Set<ObjectKind>()
+  applyEvents(news: readonly KernelEvent[]): ReadonlySet<KernelObjectKind> {
+    const unclear = new Set<KernelObjectKind>()
     const { rowsOf } = this
-    const before = new Map<string, readonly [ObjectKind, readonly Row[]]>()
-    const rowsNow = (kind: ObjectKind, name: string) => {
+    const before = new Map<string, readonly [KernelObjectKind, readonly Row[]]>()
+    const rowsNow = (kind: KernelObjectKind, name: string) => {
       const text = this.lists.get(kind)?.get(name)
       return text === undefined || !rowsOf ? [] : rowsOf(name, itemsIn(text))
     }
     for (const one of news) {
-      const name = this.table.followed!.nameOf(one.item, one.kind)
+      const name = this.table.incremental!.groupKey(one.item, one.kind)
       if (name === undefined) continue
       if (!before.has(name)) before.set(name, [one.kind, rowsNow(one.kind, name)])
       if (!this.note(name, one)) unclear.add(one.kind)
@@ -125,7 +132,7 @@ export class IncrementalTable {
   }
 
   /** Returns whether it is known how the objects of the name are now. */
-  private note(name: string, news: News): boolean {
+  private note(name: string, news: KernelEvent): boolean {
     const { kind, op, item } = news
     const list = this.lists.get(kind)
     if (!list) return true
@@ -135,25 +142,25 @@ export class IncrementalTable {
       this.left.set(kind, Math.max(0, left + (op === 'gone' ? -1 : op === 'added' ? 1 : 0)))
       return true
     }
-    const after = this.table.followed!.after(itemsIn(text), news)
+    const after = this.table.incremental!.applyEvent(itemsIn(text), news)
     if (!after) return false
     if (after.length > 0) list.set(name, JSON.stringify(after))
     else list.delete(name)
     return this.droppedCount === 0 || this.sizeWith(list.size, kind) > (1 - ROOM_AGAIN) * this.most
   }
 
-  private hasRoom(size: number, kind: ObjectKind, item: Item): boolean {
-    return this.sizeWith(size, kind) < this.most || this.table.followed!.isOwn?.(item) === true
+  private hasRoom(size: number, kind: KernelObjectKind, item: JsonObject): boolean {
+    return this.sizeWith(size, kind) < this.most || this.table.incremental!.isEssential?.(item) === true
   }
 
   /** How many names there are, if so many are of this kind. */
-  private sizeWith(size: number, kind: ObjectKind): number {
+  private sizeWith(size: number, kind: KernelObjectKind): number {
     let all = size
     for (const [other, list] of this.lists) if (other !== kind) all += list.size
     return all
   }
 }
 
-function itemsIn(text: string | undefined): Item[] {
-  return text === undefined ? [] : (JSON.parse(text) as Item[])
+function itemsIn(text: string | undefined): JsonObject[] {
+  return text === undefined ? [] : (JSON.parse(text) as JsonObject[])
 }

@@ -1,5 +1,5 @@
 import { errorMessage } from '../../platform/log.ts'
-import type { News, Row, Source, Table } from '../../tables/core/table.ts'
+import type { KernelEvent, Row, Table, TableSource } from '../../tables/core/table.ts'
 import { execCommand } from '../sources/exec.ts'
 import { readSource } from '../sources/frr-vty.ts'
 import { type NetlinkMonitor, TRIGGER_BY_KIND } from '../sources/netlink-monitor.ts'
@@ -54,7 +54,7 @@ export class PollGroup {
   /** Whether everything is to be read, or those programs whose turn it is. */
   private wanted: 'all' | 'turn' | undefined
   private turns = 0
-  private waiting: News[] = []
+  private waiting: KernelEvent[] = []
   private held: Promise<void> | undefined
 
   constructor(tables: readonly Table[], options: PollGroupOptions) {
@@ -63,7 +63,7 @@ export class PollGroup {
     this.tables = tables
     this.options = options
     this.readings = new Map(sources.map((source) => [toSourceKey(source.argv), new SourceState(source)]))
-    this.follower = table?.followed && new IncrementalTable(table, options.sink, options.maxRows)
+    this.follower = table?.incremental && new IncrementalTable(table, options.sink, options.maxRows)
   }
 
   /** Reads every program soon, absent ones too. */
@@ -79,7 +79,7 @@ export class PollGroup {
   }
 
   /** Reads the sources that something concerns, when the burst is over. */
-  markDue(isConcerned: (source: Source) => boolean): void {
+  markDue(isConcerned: (source: TableSource) => boolean): void {
     for (const reading of this.readings.values()) if (isConcerned(reading.source)) reading.markDue()
     this.schedule()
   }
@@ -100,8 +100,8 @@ export class PollGroup {
   /** Reads what hangs on this table, whose changes have been told, once the programs have acted on them. */
   pollDependents(table: string): void {
     for (const reading of this.readings.values()) {
-      const { hangsOn } = reading.source
-      if (hangsOn?.table === table) reading.markDue(hangsOn.ms)
+      const { dependsOn } = reading.source
+      if (dependsOn?.table === table) reading.markDue(dependsOn.ms)
     }
     this.schedule()
   }
@@ -116,7 +116,7 @@ export class PollGroup {
   }
 
   /** What the kernel said of single objects, in its order. */
-  enqueueEvents(news: readonly News[]): void {
+  enqueueEvents(news: readonly KernelEvent[]): void {
     if (!this.follower) return
     const kinds = this.tables[0]!.sources.map(({ lists }) => lists?.kind)
     for (const one of news) if (kinds.includes(one.kind)) this.waiting.push(one)
@@ -271,7 +271,7 @@ export class PollGroup {
     if (!this.held) this.apply(this.waiting.splice(0))
   }
 
-  private apply(news: readonly News[]): void {
+  private apply(news: readonly KernelEvent[]): void {
     const [table, follower] = [this.tables[0]!, this.follower!]
     if (this.ending.signal.aborted) return
     try {

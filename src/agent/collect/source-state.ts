@@ -1,4 +1,4 @@
-import type { Source } from '../../tables/core/table.ts'
+import type { TableSource } from '../../tables/core/table.ts'
 import type { SourceResult } from '../sources/exec.ts'
 import { describeSource } from '../sources/exec.ts'
 import type { ThrottledLog } from './throttled-log.ts'
@@ -17,7 +17,7 @@ const AGAIN = 2
 
 /** What is known of one program of one or more tables. Times are milliseconds of performance.now(). */
 export class SourceState {
-  readonly source: Source
+  readonly source: TableSource
   /** The last output; kept only for tables that need several programs. Undefined: not installed. */
   text: string | undefined
   state: 'unread' | 'read' | 'missing' | 'absent' = 'unread'
@@ -32,7 +32,7 @@ export class SourceState {
   /** Whether it was ever there since the agent was started. */
   private seen = false
 
-  constructor(source: Source) {
+  constructor(source: TableSource) {
     this.source = source
   }
 
@@ -58,11 +58,11 @@ export class SourceState {
    * @param told whether the kernel is heard, and whether the table then follows what it says
    */
   cyclesPerPoll(told: 'followed' | 'heard' | false): number {
-    const { oneIn = 1, isAnnounced } = this.source
+    const { pollEvery = 1, isEventDriven } = this.source
     if (this.state === 'absent') return SELDOM
-    if (this.state !== 'read') return Math.min(oneIn, AGAIN)
+    if (this.state !== 'read') return Math.min(pollEvery, AGAIN)
     if (told === 'followed') return RARELY
-    return told && isAnnounced ? RARELY : oneIn
+    return told && isEventDriven ? RARELY : pollEvery
   }
 
   /** @param inMs how much later what it is read for has happened */

@@ -37,7 +37,7 @@ export class TableOrdering {
 
   /** Whether a reading of this table comes before the news that it hangs on. */
   shouldDefer({ name, sources }: Table): boolean {
-    const causes = new Set(sources.flatMap(({ hangsOn }) => hangsOn?.table ?? []))
+    const causes = new Set(sources.flatMap(({ dependsOn }) => dependsOn?.table ?? []))
     if (causes.size === 0) return false
     this.fetch()
     const awaited = this.tables.filter((table) => causes.has(table.name))
@@ -54,8 +54,8 @@ export class TableOrdering {
    * Resolves when the rows of a followed table may be told. Where a port loses its carrier, the kernel says
    * first that routes have gone, and then why; and the link has to be read, which took 130 ms (measured).
    */
-  async waitForDependency({ followed }: Table): Promise<void> {
-    const cause = this.tables.find(({ name }) => name === followed?.hangsOn)
+  async waitForDependency({ incremental }: Table): Promise<void> {
+    const cause = this.tables.find(({ name }) => name === incremental?.dependsOn)
     if (!cause) return
     const end = performance.now() + FOLLOWED.patienceMs
     do {
@@ -67,7 +67,7 @@ export class TableOrdering {
   /** Has what hangs on this table be read, if the table is not as it was, or that has waited for it. */
   recordEmitted({ name }: Table, rows: readonly Row[]): void {
     const isAwaited = this.tables.some(({ sources }) =>
-      sources.some(({ hangsOn }) => hangsOn?.table === name),
+      sources.some(({ dependsOn }) => dependsOn?.table === name),
     )
     if (!isAwaited) return
     const [before, now] = [this.last.get(name), JSON.stringify(rows)]

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { errorMessage } from '../../platform/log.ts'
 import { findExecutable } from '../../platform/native/spawn.ts'
-import { daemonOf, noDaemon, pathspaceLine, SAID_OF_NOBODY } from '../../tables/core/frr.ts'
+import { daemonOf, formatNoDaemonLine, formatPathspaceLine, VTYSH_NO_DAEMON } from '../../tables/core/frr.ts'
 import { commandEnvironment, execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 import { readCommandOrSocket } from './unix-http.ts'
 
@@ -34,10 +34,10 @@ export async function readSource(
     const answers = await Promise.all(
       sockets.map(async ({ path, pathspace }) => {
         const answer = await askDaemon(path, asked.command, limits)
-        return answer === undefined ? '' : `${pathspace ? pathspaceLine(pathspace) : ''}${answer}\n`
+        return answer === undefined ? '' : `${pathspace ? formatPathspaceLine(pathspace) : ''}${answer}\n`
       }),
     )
-    return { kind: 'output', text: answers.join('') || noDaemon(asked.daemon) }
+    return { kind: 'output', text: answers.join('') || formatNoDaemonLine(asked.daemon) }
   } catch (error) {
     const hangs = HANGS.test((error as Error).name + (error as NodeJS.ErrnoException).code)
     const why = hangs ? `it did not answer within ${timeoutMs / 1000} s` : errorMessage(error)
@@ -58,14 +58,14 @@ async function elsewhere(
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<SourceResult> {
-  const nobody: SourceResult = { kind: 'output', text: noDaemon(daemon) }
+  const nobody: SourceResult = { kind: 'output', text: formatNoDaemonLine(daemon) }
   const vtysh = await scriptCalled('vtysh')
   if (vtysh === undefined) return nobody
   const key = [vtysh, daemon, command].join('\n')
   const last = answered.get(key)
   if (last && performance.now() - last.at < ELSEWHERE_MS) return last.outcome
   const outcome = await execCommand(argv, timeoutMs, signal)
-  const isNobody = outcome.kind === 'failed' && SAID_OF_NOBODY.test(outcome.message)
+  const isNobody = outcome.kind === 'failed' && VTYSH_NO_DAEMON.test(outcome.message)
   const answer = isNobody ? nobody : outcome
   if (answer.kind === 'output') answered.set(key, { at: performance.now(), outcome: answer })
   else answered.delete(key)

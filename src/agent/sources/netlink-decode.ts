@@ -1,10 +1,13 @@
-import type { Item, News, ObjectKind } from '../../tables/core/table.ts'
+import type { JsonObject, KernelEvent, KernelObjectKind } from '../../tables/core/table.ts'
 
 /**
  * What a message of rtnetlink says: that something of a kind changed, or of which object, and how it is now.
  * `unclear`: it has something in it that is not read here.
  */
-export type NetlinkMessage = { readonly changed: string } | News | { readonly unclear: ObjectKind }
+export type NetlinkMessage =
+  | { readonly changed: string }
+  | KernelEvent
+  | { readonly unclear: KernelObjectKind }
 
 /** The names that the programs print for the kernel's numbers. */
 export interface NetlinkNameResolver {
@@ -80,11 +83,15 @@ const readOfRoutes = new Set([
   ...[METRICS, CACHEINFO, PREF, EXPIRES, PAD],
 ])
 
-function routeIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): NetlinkMessage | undefined {
+function routeIn(
+  body: Buffer,
+  op: KernelEvent['op'],
+  names: NetlinkNameResolver,
+): NetlinkMessage | undefined {
   const [family = 0, dstLength = 0, srcLength = 0, tos = 0] = body
   const [table = 0, protocol = 0, scope = 0, type = 0] = body.subarray(4)
   if (family !== AF_INET && family !== AF_INET6) return undefined
-  const kind: ObjectKind = family === AF_INET ? 'ipv4-route' : 'ipv6-route'
+  const kind: KernelObjectKind = family === AF_INET ? 'ipv4-route' : 'ipv6-route'
   const has = attributesIn(body, 12)
   const protocolName = names.protocol(protocol)
   const hops = has.get(MULTIPATH)
@@ -95,7 +102,7 @@ function routeIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): Netl
   if (!isRead || tos !== 0 || protocolName === undefined || !nexthops || !way) return { unclear: kind }
   const src = has.get(SRC)
   const prefsrc = has.get(PREFSRC)
-  const item: Item = {
+  const item: JsonObject = {
     type: routeTypes[type] ?? String(type),
     dst: prefixText(has.get(DST), dstLength, family),
     ...(src === undefined ? {} : { from: prefixText(src, srcLength, family) }),
@@ -118,8 +125,8 @@ function prefixText(address: Buffer | undefined, length: number, family: number)
 }
 
 /** The next hops of a route that has several; undefined if one of them has what is not read. */
-function hopsIn(bytes: Buffer, names: NetlinkNameResolver): Item[] | undefined {
-  const hops: Item[] = []
+function hopsIn(bytes: Buffer, names: NetlinkNameResolver): JsonObject[] | undefined {
+  const hops: JsonObject[] = []
   for (let at = 0; at + 8 <= bytes.length; ) {
     const length = bytes.readUInt16LE(at)
     if (length < 8) break
@@ -148,7 +155,7 @@ function wayOf(
   has: ReadonlyMap<number, Buffer>,
   flags: number,
   names: NetlinkNameResolver,
-): Item | undefined {
+): JsonObject | undefined {
   const gateway = has.get(GATEWAY)
   const via = has.get(VIA)
   const index = has.get(OIF)?.readInt32LE()
@@ -189,10 +196,14 @@ const entryFlags: readonly (readonly [number, string])[] = [
 const entryStates: Readonly<Record<number, string>> = { 4: 'stale', 64: 'static', 128: 'permanent' }
 const EXTERN_LEARN = 0x10
 
-function neighborIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): NetlinkMessage | undefined {
+function neighborIn(
+  body: Buffer,
+  op: KernelEvent['op'],
+  names: NetlinkNameResolver,
+): NetlinkMessage | undefined {
   const family = body[0]
   if (family !== AF_BRIDGE && family !== AF_INET && family !== AF_INET6) return undefined
-  const kind: ObjectKind = family === AF_BRIDGE ? 'fdb' : 'neighbor'
+  const kind: KernelObjectKind = family === AF_BRIDGE ? 'fdb' : 'neighbor'
   const state = body.readUInt16LE(8)
   const flags = body[10]!
   if (flags & NTF_PROXY) return undefined
@@ -203,7 +214,7 @@ function neighborIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): N
   const address = has.get(NDA_LLADDR)
   if (kind === 'neighbor') {
     if (dst === undefined) return undefined
-    const item: Item = {
+    const item: JsonObject = {
       dst: addressText(dst),
       dev,
       ...(address === undefined ? {} : { lladdr: hardwareText(address) }),
@@ -217,7 +228,7 @@ function neighborIn(body: Buffer, op: News['op'], names: NetlinkNameResolver): N
   const bridge = master === undefined ? undefined : names.interface(master)
   if (master !== undefined && bridge === undefined) return { unclear: kind }
   const numbers = { vlan: has.get(NDA_VLAN)?.readUInt16LE(), src_vni: has.get(NDA_SRC_VNI)?.readUInt32LE() }
-  const item: Item = {
+  const item: JsonObject = {
     mac: hardwareText(address),
     ifname: dev,
     ...(dst === undefined ? {} : { dst: addressText(dst) }),

@@ -6,7 +6,7 @@ import {
   type NetlinkSocket,
   openNetlinkSocket,
 } from '../../platform/native/netlink.ts'
-import type { News, ObjectKind } from '../../tables/core/table.ts'
+import type { KernelEvent, KernelObjectKind } from '../../tables/core/table.ts'
 import { readIprouteNames } from './iproute-names.ts'
 import { decodeNetlinkMessages } from './netlink-decode.ts'
 
@@ -25,7 +25,7 @@ const sockets: readonly Readonly<Record<string, readonly number[]>>[] = [
 export const TRIGGER_NAMES: readonly string[] = sockets.flatMap((socket) => Object.keys(socket))
 
 /** The trigger that stands for all objects of a kind. */
-export const TRIGGER_BY_KIND: Readonly<Record<ObjectKind, string>> = {
+export const TRIGGER_BY_KIND: Readonly<Record<KernelObjectKind, string>> = {
   'ipv4-route': 'route',
   'ipv6-route': 'route',
   neighbor: 'neigh',
@@ -34,7 +34,7 @@ export const TRIGGER_BY_KIND: Readonly<Record<ObjectKind, string>> = {
 
 export interface NetlinkMonitorListener {
   /** Something of these kinds has changed; of single objects there are the news, in their order. */
-  onEvents(triggers: ReadonlySet<string>, news: readonly News[]): void
+  onEvents(triggers: ReadonlySet<string>, news: readonly KernelEvent[]): void
   /** Events of these kinds were missed, or not understood: what they concern should be read. */
   onMissed(triggers: ReadonlySet<string>): void
 }
@@ -107,7 +107,7 @@ export class NetlinkMonitor {
     }
     let changed = new Set<string>()
     let missed = new Set<string>()
-    let news: News[] = []
+    let news: KernelEvent[] = []
     const events: NetlinkListener = {
       onMessage: (bytes) => {
         for (const said of decodeNetlinkMessages(bytes, numbers)) {

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { Watch } from '../../tables/core/table.ts'
+import type { WatchCommand } from '../../tables/core/table.ts'
 import { execCommand } from './exec.ts'
 
 /** The longest time that Node can wait, in milliseconds: one that was silent for 24 days is started again. */
@@ -10,13 +10,13 @@ const SILENT_MS = 2 ** 31 - 1
  * read: its sources tell how things are.
  */
 export class ProcessWatch {
-  private readonly watch: Watch
+  private readonly watch: WatchCommand
   private readonly said: () => void
   private readonly stopped = new AbortController()
   private running: Promise<void> | undefined
 
   /** @param said called for all that it says */
-  constructor(watch: Watch, said: () => void) {
+  constructor(watch: WatchCommand, said: () => void) {
     this.watch = watch
     this.said = said
   }

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { ClientRequest, IncomingMessage } from 'node:http'
-import type { Socket } from '../../tables/core/script.ts'
+import type { SocketEndpoint } from '../../tables/core/script.ts'
 import { loadHttpModule } from './unix-http.ts'
 
 /**
@@ -8,12 +8,12 @@ import { loadHttpModule } from './unix-http.ts'
  * says is not read: its sources tell how things are.
  */
 export class SocketWatch {
-  private readonly daemon: Socket
+  private readonly daemon: SocketEndpoint
   private readonly said: () => void
   private call: ClientRequest | undefined
 
   /** @param said called for all that it says, and once it is heard: nobody knows what was said before */
-  constructor(daemon: Socket, said: () => void) {
+  constructor(daemon: SocketEndpoint, said: () => void) {
     this.daemon = daemon
     this.said = said
   }

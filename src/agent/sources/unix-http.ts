@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { type Socket, socketIn } from '../../tables/core/script.ts'
+import { type SocketEndpoint, socketIn } from '../../tables/core/script.ts'
 import { execCommand, MAX_OUTPUT_BYTES, type SourceResult } from './exec.ts'
 
 /**
@@ -27,7 +27,7 @@ export function readCommandOrSocket(
  * Never rejects. Nothing where the daemon is stopped, which may take its socket with it, or not installed.
  * @param signal ends it, as a failure
  */
-async function askSocket(asked: Socket, signal: AbortSignal): Promise<SourceResult> {
+async function askSocket(asked: SocketEndpoint, signal: AbortSignal): Promise<SourceResult> {
   const { name, path, socket, pidFile } = asked
   if (!existsSync(socket) || !existsSync(pidFile)) return { kind: 'output', text: '' }
   try {

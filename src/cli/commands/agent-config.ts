@@ -8,7 +8,7 @@ import { createSupervisor, type ServiceName } from '../../platform/daemon/superv
 import { publishFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -20,7 +20,7 @@ import { agentJson, readAgent, remarks, serverStatus } from './agent-status.ts'
 const OWN_ONLY = 0o600
 
 /** `netq config add server ...` */
-export async function addServers(args: Arguments, context: Context): Promise<number> {
+export async function addServers(args: QueryArguments, context: Context): Promise<number> {
   const checked = validateServers(String(args.server).split(' '), 'agent')
   if ('problem' in checked) throw new Refusal(checked.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
@@ -54,7 +54,7 @@ export async function addServers(args: Arguments, context: Context): Promise<num
 }
 
 /** `netq config del server` */
-export function deleteServers(_args: Arguments, context: Context): Promise<number> {
+export function deleteServers(_args: QueryArguments, context: Context): Promise<number> {
   return change(context, 'config del server', {})
 }
 
@@ -130,7 +130,7 @@ async function tellWhatIsUsed(
 }
 
 /** `netq config show server [json]` */
-export async function showServers(args: Arguments, context: Context): Promise<number> {
+export async function showServers(args: QueryArguments, context: Context): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
   let agent: NetqConfig['agent']
@@ -160,7 +160,7 @@ export async function showServers(args: Arguments, context: Context): Promise<nu
 }
 
 /** `netq config (start|stop|status|restart) agent` */
-export async function controlAgent(args: Arguments, context: Context): Promise<number> {
+export async function controlAgent(args: QueryArguments, context: Context): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
   const services = createSupervisor(paths)

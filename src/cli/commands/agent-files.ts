@@ -3,7 +3,7 @@ import { ConfigError } from '../../config/yml-file.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { type Paths, resolvePaths } from '../../platform/paths.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { Context } from '../core/command.ts'
 import type { Io } from '../core/io.ts'
 import { refuse } from '../core/report-error.ts'
@@ -51,7 +51,7 @@ export const sentencesOf = (error: unknown) =>
   error instanceof ConfigError ? error.message : errorMessage(error)
 
 /** Says why nothing is shown of an agent that cannot use its configuration. @returns the exit status */
-export async function unusable(error: unknown, args: Arguments, io: Io): Promise<number> {
+export async function unusable(error: unknown, args: QueryArguments, io: Io): Promise<number> {
   if (error instanceof NeedsRoot) throw error
   const sentence = `netq-agent cannot use its configuration:\n${sentencesOf(error)}`
   return refuse(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.no)

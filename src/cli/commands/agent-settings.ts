@@ -2,7 +2,7 @@ import { type NetqConfig, readNetqConfig } from '../../config/netq-yml.ts'
 import { writeAgentLogLevel, writeAgentStats } from '../../config/netq-yml-edit.ts'
 import { EXIT } from '../../model/messages/exit.ts'
 import { createSupervisor } from '../../platform/daemon/supervisor.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { Context } from '../core/command.ts'
@@ -10,7 +10,7 @@ import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable 
 import { readAgent } from './agent-status.ts'
 
 /** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
-export async function showSettings(args: Arguments, context: Context): Promise<number> {
+export async function showSettings(args: QueryArguments, context: Context): Promise<number> {
   const { io } = context
   let agent: NetqConfig['agent']
   try {
@@ -26,7 +26,7 @@ export async function showSettings(args: Arguments, context: Context): Promise<n
 }
 
 /** `netq config (add|del) [agent] stats` */
-export async function setStats(args: Arguments, context: Context): Promise<number> {
+export async function setStats(args: QueryArguments, context: Context): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
   const on = args.add === true
@@ -46,7 +46,7 @@ export async function setStats(args: Arguments, context: Context): Promise<numbe
 }
 
 /** `netq config (add|del) agent loglevel ...` */
-export async function setLogLevel(args: Arguments, context: Context): Promise<number> {
+export async function setLogLevel(args: QueryArguments, context: Context): Promise<number> {
   const paths = pathsOf(context)
   const level = LEVELS.find((one) => args[one])
   const wanted = level ?? DEFAULT
@@ -58,7 +58,7 @@ export async function setLogLevel(args: Arguments, context: Context): Promise<nu
 }
 
 /** `netq config show agent loglevel [json]` */
-export async function showLogLevel(args: Arguments, context: Context): Promise<number> {
+export async function showLogLevel(args: QueryArguments, context: Context): Promise<number> {
   const { logLevel } = await configuredAgent(pathsOf(context), 'config show agent loglevel')
   const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
   await context.io.out(`${text}\n`)
@@ -95,7 +95,7 @@ async function written(
 }
 
 /** `netq config show agent stats [json]` */
-export async function showStats(args: Arguments, context: Context): Promise<number> {
+export async function showStats(args: QueryArguments, context: Context): Promise<number> {
   const { io } = context
   const paths = pathsOf(context)
   let configured: NetqConfig['agent']['stats']

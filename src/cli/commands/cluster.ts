@@ -9,14 +9,14 @@ import type {
 } from '../../model/protocol/local-api.ts'
 import { CHOICES } from '../../model/settings/enrollment.ts'
 import { LIMITED, limitNames, MOST_OF_A_LIMIT, pastTables } from '../../model/settings/limits.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { Administering } from '../core/command.ts'
 
 /** The words of a value that may be given several times. */
 const wordsOf = (value: string | true | undefined) => (typeof value === 'string' ? value.split(' ') : [])
 
-const confirmOf = (args: Arguments): ConfirmRequest => (args.yes ? { yes: true } : {})
+const confirmOf = (args: QueryArguments): ConfirmRequest => (args.yes ? { yes: true } : {})
 
 /**
  * cts-auth asks nobody for a check; one that has not answered by then is not known to be in order.

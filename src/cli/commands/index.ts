@@ -2,7 +2,7 @@ import { EXIT } from '../../model/messages/exit.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { checkLines, checkNameOf } from '../../model/queries/check-specs.ts'
 import { ownLines, questionLines } from '../../model/queries/specs.ts'
-import type { Arguments, QuestionLine, Table } from '../../tables/core/table.ts'
+import type { QueryArguments, QuerySpec, Table } from '../../tables/core/table.ts'
 import { type Command, type Context, ofCtsAuth } from '../core/command.ts'
 import { scripts } from '../parse/completion.ts'
 import { example, exampleUsage } from '../parse/examples.ts'
@@ -35,12 +35,12 @@ const LATER_NAMES = new Map([
   [checkLines.os, 'cl-version'],
 ])
 
-function spellingsOf(line: QuestionLine): QuestionLine[] {
+function spellingsOf(line: QuerySpec): QuerySpec[] {
   const later = LATER_NAMES.get(line)
   return later ? [line, { ...line, usage: line.usage.replace(checkNameOf(line), later) }] : [line]
 }
 
-function showCommand({ name: question, usage, summary }: QuestionLine): Command {
+function showCommand({ name: question, usage, summary }: QuerySpec): Command {
   return {
     usage: `[<hostname>] ${usage}`,
     summary,
@@ -56,13 +56,13 @@ function showCommand({ name: question, usage, summary }: QuestionLine): Command 
 
 /** The commands of the node are loaded when one is typed: they need the YAML library. */
 const node = (name: keyof typeof import('./agent-config.ts')) =>
-  async function run(args: Arguments, context: Context): Promise<number> {
+  async function run(args: QueryArguments, context: Context): Promise<number> {
     const commands = await import('./agent-config.ts')
     return commands[name](args, context)
   }
 
 const setting = (name: keyof typeof import('./agent-settings.ts')) =>
-  async function run(args: Arguments, context: Context): Promise<number> {
+  async function run(args: QueryArguments, context: Context): Promise<number> {
     const commands = await import('./agent-settings.ts')
     return commands[name](args, context)
   }

@@ -6,15 +6,15 @@ import type {
   NotifierService,
   NotifierTest,
 } from '../../model/protocol/local-api.ts'
-import { type Arguments, EVENT_TYPES } from '../../tables/core/table.ts'
+import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
 import type { Administering } from '../core/command.ts'
 
-const text = (args: Arguments, name: string): string => String(args[name] ?? '')
-const given = (args: Arguments, name: string): string | undefined =>
+const text = (args: QueryArguments, name: string): string => String(args[name] ?? '')
+const given = (args: QueryArguments, name: string): string | undefined =>
   typeof args[name] === 'string' ? args[name] : undefined
 /** Which of the words was chosen. */
-const chosen = <Word extends string>(args: Arguments, words: readonly Word[]): Word | undefined =>
+const chosen = <Word extends string>(args: QueryArguments, words: readonly Word[]): Word | undefined =>
   words.find((word) => args[word] === true)
 
 type Described = Pick<Administering, 'values' | 'examples'>
@@ -23,7 +23,7 @@ type Described = Pick<Administering, 'values' | 'examples'>
 function edits(
   usage: string,
   summary: string,
-  edit: (args: Arguments) => NotifierEdit,
+  edit: (args: QueryArguments) => NotifierEdit,
   described: Described = {},
 ): Administering {
   return {
@@ -36,7 +36,7 @@ function edits(
 }
 
 /** The keys of an integration that were given: netq.yml's name -> the value. */
-function keysOf(args: Arguments, names: Readonly<Record<string, string>>): Record<string, string> {
+function keysOf(args: QueryArguments, names: Readonly<Record<string, string>>): Record<string, string> {
   return Object.fromEntries(
     Object.entries(names).flatMap(([key, argument]) => {
       const value = given(args, argument)
@@ -71,7 +71,7 @@ function mailServer(word: string): { server: string; port?: number } {
 }
 
 /** `udp://10.0.0.9:514`, as netq.yml has it. */
-function syslogServer(args: Arguments): string {
+function syslogServer(args: QueryArguments): string {
   const ip = text(args, 'ip')
   return `${chosen(args, ['udp', 'tcp']) ?? 'udp'}://${ip.includes(':') ? `[${ip}]` : ip}:${given(args, '1-65535') ?? 514}`
 }

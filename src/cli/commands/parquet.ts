@@ -4,7 +4,7 @@ import { EXIT, Refusal } from '../../model/messages/exit.ts'
 import type { ColumnType, QueryColumn } from '../../model/queries/sql-column.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import type { Context } from '../core/command.ts'
 import { askJson } from '../core/request-json.ts'
@@ -34,7 +34,7 @@ const IN_PARQUET = {
  * and where something else than a file of Parquet has that name.
  */
 export async function writeParquet(
-  { file, parquet: _, ...args }: Arguments,
+  { file, parquet: _, ...args }: QueryArguments,
   context: Context,
 ): Promise<number> {
   const path = String(file)

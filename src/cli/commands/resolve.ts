@@ -1,5 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { annotateAddresses } from '../../text/net/annotate.ts'
 import type { Context } from '../core/command.ts'
@@ -21,7 +21,7 @@ interface Owner {
  * `... | netq resolve`: what comes in goes out, with the names that the network has for its addresses. Bytes
  * that are no address stay as they are, whatever they mean; and all do where no server answers.
  */
-export async function resolve(args: Arguments, context: Context): Promise<number> {
+export async function resolve(args: QueryArguments, context: Context): Promise<number> {
   if (process.stdin.isTTY)
     throw new Error('this takes a text and names the addresses in it. For example: ip route | netq resolve')
   const names = new Names(args, context)
@@ -39,14 +39,14 @@ export async function resolve(args: Arguments, context: Context): Promise<number
 class Names {
   /** How the questions ended. */
   status: number = EXIT.done
-  private readonly args: Arguments
+  private readonly args: QueryArguments
   private readonly context: Context
   /** By address; '' where nobody has it. */
   private readonly known = new Map<string, string>()
   private readonly said = new Set<string>()
   private since = performance.now()
 
-  constructor(args: Arguments, context: Context) {
+  constructor(args: QueryArguments, context: Context) {
     this.args = args
     this.context = context
   }

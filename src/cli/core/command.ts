@@ -1,6 +1,6 @@
 import { compile, type Grammar } from '../../grammar/grammar.ts'
 import { type Value, valueNamed } from '../../grammar/values.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { Io } from './io.ts'
 import type { Places } from './targets.ts'
 
@@ -58,8 +58,8 @@ export type Command = Line &
          * What it prints, and its exit status, where no daemon answers; else that is an error of the command
          * (1).
          */
-        unanswered?(why: string, args: Arguments): { readonly text: string; readonly status: number }
-        request(args: Arguments): Request
+        unanswered?(why: string, args: QueryArguments): { readonly text: string; readonly status: number }
+        request(args: QueryArguments): Request
         /** The question that it asks: which names its arguments may be is asked by it. */
         readonly question?: string
       }
@@ -67,7 +67,7 @@ export type Command = Line &
         /** `node`: it changes or reads the files of this node; `here`: it needs nothing but the grammar. */
         readonly where: 'node' | 'here'
         /** Resolves to the exit status. Rejects with a sentence. */
-        run(args: Arguments, context: Context): Promise<number>
+        run(args: QueryArguments, context: Context): Promise<number>
       }
   )
 

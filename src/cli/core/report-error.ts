@@ -1,4 +1,4 @@
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import type { ParsedProblem } from '../../text/parse/problem.ts'
 import type { Io } from './io.ts'
@@ -18,7 +18,7 @@ export const notSure: ParsedProblem = {
  */
 export async function refuse(
   io: Io,
-  args: Arguments,
+  args: QueryArguments,
   refused: ParsedProblem,
   exit: number,
   by = '',

@@ -1,5 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { Context } from './command.ts'
 import { ask } from './request.ts'
 
@@ -15,7 +15,7 @@ interface Noted {
  */
 export async function askJson<T>(
   question: string,
-  args: Arguments,
+  args: QueryArguments,
   context: Context,
 ): Promise<(T & Noted) | number> {
   const { io, commands } = context
@@ -25,7 +25,7 @@ export async function askJson<T>(
   const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
   const asJson = {
     ...command,
-    request(given: Arguments) {
+    request(given: QueryArguments) {
       const { path, body } = command.request({ ...given, json: true })
       return { path, body: { ...body, inOneLine: true } }
     },

@@ -2,7 +2,7 @@ import { EXIT } from '../../model/messages/exit.ts'
 import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
 import { resolvePaths } from '../../platform/paths.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
 import type { Command, Context } from './command.ts'
@@ -34,7 +34,7 @@ interface Failure {
  * A server that cannot be reached, or that says that it cannot answer (5xx), is passed over, and that is
  * said; a command that changes something goes to the first server only.
  */
-export async function ask(command: RemoteCommand, args: Arguments, context: Context): Promise<number> {
+export async function ask(command: RemoteCommand, args: QueryArguments, context: Context): Promise<number> {
   if (!command.confirms || args.yes) return askOnce(command, args, context)
   const { io } = context
   if (args.json) {
@@ -52,7 +52,7 @@ export async function ask(command: RemoteCommand, args: Arguments, context: Cont
   return EXIT.no
 }
 
-async function askOnce(command: RemoteCommand, args: Arguments, context: Context): Promise<number> {
+async function askOnce(command: RemoteCommand, args: QueryArguments, context: Context): Promise<number> {
   const { io, places, on } = context
   const session = command.changes ? context.session : undefined
   const candidates = on === undefined ? places.servers : [placeNamed(places, on)]

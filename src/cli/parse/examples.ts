@@ -1,5 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { Context } from '../core/command.ts'
 
 interface Example {
@@ -151,7 +151,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
 const TOPICS = Object.keys(EXAMPLES)
 
 /** `netq example [<topic>]` */
-export async function example(args: Arguments, { io }: Context): Promise<number> {
+export async function example(args: QueryArguments, { io }: Context): Promise<number> {
   const topic = TOPICS.find((one) => one.split(' ').every((word) => args[word]))
   if (topic === undefined) {
     const width = Math.max(...TOPICS.map((one) => one.length))

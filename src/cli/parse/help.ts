@@ -1,5 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
 import { type Command, type Context, grammarOf, usageLinesOf, valueIn } from '../core/command.ts'
 import { either, expectedAfter, explainProblem, find, quoted } from './match.ts'
@@ -37,7 +37,7 @@ const listDocumented = (commands: readonly Command[]) =>
   offersDemo(commands) ? [...commands, demoCommand] : commands
 
 /** `netq help [<keywords>...]` */
-export async function help(args: Arguments, { io, commands }: Context): Promise<number> {
+export async function help(args: QueryArguments, { io, commands }: Context): Promise<number> {
   if (typeof args.keywords !== 'string') {
     await io.out(formatIntro(offersDemo(commands)))
     return EXIT.done
@@ -57,13 +57,13 @@ export async function help(args: Arguments, { io, commands }: Context): Promise<
 }
 
 /** `netq help list` */
-export async function helpList(_args: Arguments, { io, commands }: Context): Promise<number> {
+export async function helpList(_args: QueryArguments, { io, commands }: Context): Promise<number> {
   await io.out(`${listDocumented(commands).flatMap(usageLinesOf).join('\n')}\n`)
   return EXIT.done
 }
 
 /** `netq help verbose` */
-export function helpVerbose(_args: Arguments, { io, commands }: Context): Promise<number> {
+export function helpVerbose(_args: QueryArguments, { io, commands }: Context): Promise<number> {
   return show(listDocumented(commands), io)
 }
 

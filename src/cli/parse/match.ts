@@ -1,12 +1,12 @@
 import { match, type Outcome, type Reading } from '../../grammar/match.ts'
 import { kindOf } from '../../grammar/values.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type Command, grammarOf, type IsTaken, mayBe, takenBy, usageLinesOf } from '../core/command.ts'
 import { distance, fuller, meantBy, nearest } from './suggest.ts'
 
 /** What was typed, understood; or what to tell who typed it. */
-export type Found = { readonly command: Command; readonly args: Arguments } | Problem
+export type Found = { readonly command: Command; readonly args: QueryArguments } | Problem
 
 /** A sentence, and the usage lines nearest to what was typed. */
 interface Problem {

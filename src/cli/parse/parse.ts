@@ -1,5 +1,5 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Arguments } from '../../tables/core/table.ts'
+import type { QueryArguments } from '../../tables/core/table.ts'
 import type { Command } from '../core/command.ts'
 import type { Io } from '../core/io.ts'
 import { refuse } from '../core/report-error.ts'
@@ -10,7 +10,7 @@ import { explainProblem, type Found, find } from './match.ts'
 /**
  * Whether words that are no command were meant for a program: it waits for JSON, also of why there is none.
  */
-export const meantForProgram = (words: readonly string[]): Arguments =>
+export const meantForProgram = (words: readonly string[]): QueryArguments =>
   words.slice(1).includes('json') ? { json: true } : {}
 
 /**

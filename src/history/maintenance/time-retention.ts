@@ -1,12 +1,12 @@
 import { type Limits, pastBytes, pastDays } from '../../model/settings/limits.ts'
-import { shownAs, tables } from '../../tables/index.ts'
+import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
 /** What belongs to each table as operators know it. */
 const parts = Map.groupBy(
   tables.map(({ name }) => name),
-  shownAs,
+  getTableTitle,
 )
 
 /**

@@ -10,7 +10,7 @@ import type {
 import type { Scheduled } from '../../model/settings/validation.ts'
 import { RowBuffer } from '../../store/read/row-buffer.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { shownAs, shownNames } from '../../tables/index.ts'
+import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { CLUSTER, type PastAgent, type PastCluster } from '../ingest/agent-snapshots.ts'
 import { DamagedPiece, type Piece, type State, type Turn, turn } from '../storage/chunk.ts'
@@ -126,8 +126,8 @@ export function forgottenAt(file: HistoryFile, at: number): Forgotten {
         .tablesSince()
         .filter(isLater)
         .map(({ table, since }) => [
-          shownAs(table),
-          sentence(`the table ${shownAs(table)}`, since, 'as its limit says'),
+          getTableTitle(table),
+          sentence(`the table ${getTableTitle(table)}`, since, 'as its limit says'),
         ]),
     ),
     hosts: new Map(
@@ -142,7 +142,7 @@ export function forgottenAt(file: HistoryFile, at: number): Forgotten {
 /** A host's tables that are forgotten, as if its agent had not read them. */
 function asUnreadable({ tables, hosts }: Forgotten, host: string, at: number): AgentInfo['unreadable'] {
   const ofHost = hosts.get(host)
-  const all = ofHost === undefined ? tables : new Map(shownNames.map((table) => [table, ofHost]))
+  const all = ofHost === undefined ? tables : new Map(visibleTableTitles.map((table) => [table, ofHost]))
   return Object.fromEntries([...all].map(([table, why]) => [table, { since: at, why, forgotten: true }]))
 }
 
@@ -153,7 +153,7 @@ export const damagedAt = (file: HistoryFile, at: number) =>
 /** The rows of a damaged table are from before, as if the agent could not read it. Times by its clock. */
 const notRead = ({ table, from }: Damage, skew: number) =>
   [
-    shownAs(table),
+    getTableTitle(table),
     { since: from - skew, read: from - skew, why: 'its past is damaged on this server' },
   ] as const
 

@@ -1,5 +1,5 @@
-import type { Happening, Row } from '../../tables/core/table.ts'
-import { tableNamed } from '../../tables/index.ts'
+import type { EventDraft, Row } from '../../tables/core/table.ts'
+import { findTable } from '../../tables/index.ts'
 import type { Event } from './notifications.ts'
 import { happeningOfAgent, happeningOfCluster, type KeyedChange } from './system-events.ts'
 
@@ -28,17 +28,17 @@ export function eventIn({ hostname, table, key, ...texts }: LoggedChange, time: 
   return happening && eventOf(hostname, time, happening)
 }
 
-function happeningOf(table: string, change: KeyedChange): Happening | undefined {
+function happeningOf(table: string, change: KeyedChange): EventDraft | undefined {
   if (table === 'agent') return happeningOfAgent(change)
   if (table === 'cluster') return happeningOfCluster(change)
-  return tableNamed(table)?.happening?.(change)
+  return findTable(table)?.toEvent?.(change)
 }
 
 /** @param time ms since the epoch */
 export function eventOf(
   hostname: string,
   time: number,
-  { type, severity, message, about, recovers }: Happening,
+  { type, severity, message, about, recovers }: EventDraft,
 ): Told {
   const subject = `${type} ${hostname} ${about}`
   return { time, hostname, type, severity, message, subject, recovers: recovers === true }

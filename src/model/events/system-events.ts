@@ -1,5 +1,10 @@
-import { changed, teller, told, truncatePrintable } from '../../tables/core/event-builder.ts'
-import type { Change, Happening, Row } from '../../tables/core/table.ts'
+import {
+  createEventBuilder,
+  fieldChange,
+  fieldText,
+  truncatePrintable,
+} from '../../tables/core/event-builder.ts'
+import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
 import { causeOf } from '../messages/failover-causes.ts'
@@ -12,7 +17,7 @@ import { happeningOfValidation, VALIDATION } from './validation-events.ts'
  * wrong types.
  */
 
-export interface KeyedChange extends Change {
+export interface KeyedChange extends TableChange {
   /** The row's key in the store; the row need not repeat it. */
   readonly key: string
 }
@@ -45,41 +50,41 @@ export const LIMIT = 'limit reached'
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
  */
-export function happeningOfAgent(change: KeyedChange): Happening | undefined {
+export function happeningOfAgent(change: KeyedChange): EventDraft | undefined {
   if (change.key.startsWith(UNREADABLE)) return happeningOfReading(change)
   if (change.key === LIMIT) return happeningOfLimit(change)
   const name = truncatePrintable(change.key)
-  const tell = teller('Agent', `AGENT: ${name}`, name)
-  const was = told(change.before, 'status')
+  const tell = createEventBuilder('Agent', `AGENT: ${name}`, name)
+  const was = fieldText(change.before, 'status')
   if (was !== undefined && !change.after)
     return tell('INFO', `is not watched any more; it was ${was}`, was === 'Rotten')
-  const status = changed(change, 'status')
+  const status = fieldChange(change, 'status')
   if (!status) return undefined
-  const reason = told(change.after, 'reason')
+  const reason = fieldText(change.after, 'reason')
   const what = `status changed from ${status.from} to ${status.to}${reason ? `: ${reason}` : ''}`
   if (status.to === 'Fresh') return tell('INFO', what, true)
   if (status.to === 'Rotten') return tell('ERROR', `${what}; what is shown of this host is from before`)
   return tell('INFO', `${what}; nothing is wrong with the agent as far as is known`)
 }
 
-function happeningOfLimit({ hostname, before, after }: KeyedChange): Happening | undefined {
-  const tell = teller('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
-  const was = told(before, 'state') === 'limited'
-  const is = told(after, 'state') === 'limited'
+function happeningOfLimit({ hostname, before, after }: KeyedChange): EventDraft | undefined {
+  const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
+  const was = fieldText(before, 'state') === 'limited'
+  const is = fieldText(after, 'state') === 'limited'
   if (was === is) return undefined
   if (!is) return tell('INFO', 'is below its limits again; what it kept is sent', true)
-  const why = told(after, 'why')
+  const why = fieldText(after, 'why')
   return tell('ERROR', `nothing more is taken of it${why ? `: ${why}` : ''}; its agent keeps what changes`)
 }
 
-function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happening | undefined {
+function happeningOfReading({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
   const table = truncatePrintable(key.slice(UNREADABLE.length))
-  const tell = teller('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
-  const was = told(before, 'state') === 'unreadable'
-  const is = told(after, 'state') === 'unreadable'
+  const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
+  const was = fieldText(before, 'state') === 'unreadable'
+  const is = fieldText(after, 'state') === 'unreadable'
   if (was === is) return undefined
   if (is) {
-    const why = told(after, 'why')
+    const why = fieldText(after, 'why')
     return tell(
       'ERROR',
       `${table} cannot be read${why ? `: ${why}` : ''}; what is shown of it is from before`,
@@ -104,7 +109,7 @@ function happeningOfReading({ hostname, key, before, after }: KeyedChange): Happ
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the addresses that this server slows down} |
  * | `validation <name>` | ValidationResult (validation.ts) |
  */
-export function happeningOfCluster(change: KeyedChange): Happening | undefined {
+export function happeningOfCluster(change: KeyedChange): EventDraft | undefined {
   if (change.key.startsWith(VALIDATION)) return happeningOfValidation(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
@@ -130,23 +135,23 @@ export function happeningOfCluster(change: KeyedChange): Happening | undefined {
   }
   const what = tell()
   if (!what) return undefined
-  return teller('Cluster', 'CLUSTER', key)(what.severity, what.text, what.recovers)
+  return createEventBuilder('Cluster', 'CLUSTER', key)(what.severity, what.text, what.recovers)
 }
 
 interface Told {
-  readonly severity: Happening['severity']
+  readonly severity: EventDraft['severity']
   readonly text: string
   readonly recovers?: boolean
 }
 
-function masterTold(change: Change): Told | undefined {
+function masterTold(change: TableChange): Told | undefined {
   const { before, after } = change
-  const to = told(after, 'master')
+  const to = fieldText(after, 'master')
   if (to === undefined) return undefined
-  const from = told(before, 'master')
-  const why = told(after, 'why')
+  const from = fieldText(before, 'master')
+  const why = fieldText(after, 'why')
   // The gap is known a little after the change: that alone is no news.
-  if (from === to && (why === undefined || why === told(before, 'why'))) return undefined
+  if (from === to && (why === undefined || why === fieldText(before, 'why'))) return undefined
   const lost = gapTold(after)
   const because = why ? ` (${why})` : ''
   if (from === undefined) return { severity: 'INFO', text: `${to} is the master${because}` }
@@ -173,18 +178,18 @@ function gapTold(after: Row | undefined): string {
 
 /** How bad a row says that it is (model/messages/server-status.ts); undefined: nothing is known. */
 function gradeIn(row: Row | undefined): ReturnType<typeof gradeOf> {
-  const status = told(row, 'status')
+  const status = fieldText(row, 'status')
   return status === undefined ? undefined : gradeOf(codeIn({ status, code: row?.code }))
 }
 
-function serverTold(ip: string, { before, after }: Change): Told | undefined {
-  const from = told(before, 'status')
-  const to = told(after, 'status')
+function serverTold(ip: string, { before, after }: TableChange): Told | undefined {
+  const from = fieldText(before, 'status')
+  const to = fieldText(after, 'status')
   const [was, is] = [gradeIn(before), gradeIn(after)]
   if (was === undefined) return undefined
   // What happens to a server happens to it in the role that it had; what it is after that is of interest once
   // it is well.
-  const role = told(is === 0 ? after : before, 'role') ?? 'unknown'
+  const role = fieldText(is === 0 ? after : before, 'role') ?? 'unknown'
   const server = `${role === 'unknown' ? 'server' : role} ${ip}`
   if (!after)
     return { severity: 'INFO', text: `${server} left the cluster; it was ${from}`, recovers: was > 0 }
@@ -207,7 +212,7 @@ function serverTold(ip: string, { before, after }: Change): Told | undefined {
       severity: 'CRITICAL',
       text: `${text}: agents keep what changes and send it later; what fills it: netq config ts show server`,
     }
-  return { severity: 'ERROR', text: `${text}; ${meaningOf(role, told(after, 'role'))}` }
+  return { severity: 'ERROR', text: `${text}; ${meaningOf(role, fieldText(after, 'role'))}` }
 }
 
 /**
@@ -221,10 +226,10 @@ function meaningOf(role: string, now: string | undefined): string {
   return 'one copy less is kept current, and writes go on only while a replica is left'
 }
 
-function writesTold({ before, after }: Change): Told | undefined {
+function writesTold({ before, after }: TableChange): Told | undefined {
   if (typeof before?.taken !== 'boolean' || typeof after?.taken !== 'boolean' || before.taken === after.taken)
     return undefined
-  const reason = told(after, 'reason')
+  const reason = fieldText(after, 'reason')
   if (!after.taken) {
     const because = reason ? `: ${reason}` : ''
     return {
@@ -247,8 +252,8 @@ function lengthOf(before: Row, after: Row): string | undefined {
   return end - begin < 1000 ? `${Math.round(end - begin)} ms` : formatAge(end - begin)
 }
 
-function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefined {
-  const state = changed(change, 'state')
+function askedTold(kind: 'names' | 'enrolment', change: TableChange): Told | undefined {
+  const state = fieldChange(change, 'state')
   if (!state) return undefined
   const known = kind === 'names'
   if (state.to !== 'asked')
@@ -257,7 +262,7 @@ function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefine
       text: known ? 'no agent asks for the name of another any more' : 'no new host waits any more',
       recovers: true,
     }
-  const detail = told(change.after, 'detail') ?? 'some'
+  const detail = fieldText(change.after, 'detail') ?? 'some'
   const see = 'see: netq config ts show enrolment'
   if (known)
     return {
@@ -267,11 +272,11 @@ function askedTold(kind: 'names' | 'enrolment', change: Change): Told | undefine
   return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
 }
 
-function heldTold(ip: string, { before, after }: Change): Told | undefined {
-  const [was, is] = [before, after].map((row) => told(row, 'state') === 'held')
+function heldTold(ip: string, { before, after }: TableChange): Told | undefined {
+  const [was, is] = [before, after].map((row) => fieldText(row, 'state') === 'held')
   if (was === is) return undefined
   if (!is) return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
-  const who = told(after, 'detail') ?? 'some'
+  const who = fieldText(after, 'detail') ?? 'some'
   return {
     severity: 'WARNING',
     text: `server ${ip} holds back what sends too much: ${who}; the others go on`,
@@ -283,10 +288,10 @@ const shortOf = {
   disk: 'when it is full, no write is taken: free some, or add to it',
 }
 
-function roomTold(kind: 'memory' | 'disk', ip: string, change: Change): Told | undefined {
-  const state = changed(change, 'state')
+function roomTold(kind: 'memory' | 'disk', ip: string, change: TableChange): Told | undefined {
+  const state = fieldChange(change, 'state')
   if (!state) return undefined
-  const detail = told(change.after, 'detail')
+  const detail = fieldText(change.after, 'detail')
   const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
   if (state.to === 'ok') return { severity: 'INFO', text, recovers: true }
   return { severity: kind === 'disk' ? 'ERROR' : 'WARNING', text: `${text}; ${shortOf[kind]}` }

@@ -1,4 +1,4 @@
-import type { QuestionLine } from '../../tables/core/table.ts'
+import type { QuerySpec } from '../../tables/core/table.ts'
 
 /**
  * How the checks of the network are asked for. What each judges is in answers/checks; the command line, which
@@ -31,18 +31,18 @@ export const checkLines = {
     name: 'check-cluster',
     usage: 'check cluster [include <tests>|exclude <tests>] [json|numbered [json]]',
     summary: 'Whether the telemetry servers are in order: copies, disks, certificates, backups, clocks',
-    lane: 'compared',
+    queryClass: 'compared',
   },
   all: line('all', 'All checks, a line each'),
-} as const satisfies Readonly<Record<string, QuestionLine>>
+} as const satisfies Readonly<Record<string, QuerySpec>>
 
 /** What operators call a check: `bgp`. */
-export const checkNameOf = ({ name }: QuestionLine) => name.replace('check-', '')
+export const checkNameOf = ({ name }: QuerySpec) => name.replace('check-', '')
 
 /** What can be suppressed: all but the one that has all. */
 export const checkNames = Object.keys(checkLines).filter((name) => name !== 'all')
 
-function line(name: string, summary: string, options = ''): QuestionLine {
+function line(name: string, summary: string, options = ''): QuerySpec {
   const tests = 'include <tests>|exclude <tests>'
   // Numbered is the form of NetQ 2.4 and later, text and JSON.
   const form = name === 'all' ? '[json]' : '[json|numbered [json]]'
@@ -51,6 +51,6 @@ function line(name: string, summary: string, options = ''): QuestionLine {
     name: `check-${name}`,
     usage: `check ${name} ${options}${scope} [around <text-time>] ${form}`,
     summary,
-    lane: 'compared',
+    queryClass: 'compared',
   }
 }

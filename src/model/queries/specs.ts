@@ -1,5 +1,5 @@
-import { EVENT_TYPES, type Lane, type QuestionLine, type Table } from '../../tables/core/table.ts'
-import { shownNames } from '../../tables/index.ts'
+import { EVENT_TYPES, type QueryClass, type QuerySpec, type Table } from '../../tables/core/table.ts'
+import { visibleTableTitles } from '../../tables/index.ts'
 import { SEVERITIES } from '../events/notifications.ts'
 import type { ShowRequest } from '../protocol/local-api.ts'
 import { checkLines } from './check-specs.ts'
@@ -21,27 +21,27 @@ export const ownLines = {
   },
   changes: {
     name: 'changes',
-    usage: `show changes [between <text-time> and <text-endtime>] [${shownNames.join('|')}] [count] [json]`,
+    usage: `show changes [between <text-time> and <text-endtime>] [${visibleTableTitles.join('|')}] [count] [json]`,
     summary: 'What changed, in all tables or one, the newest first; of the last hour',
-    lane: 'past',
+    queryClass: 'past',
   },
   events: {
     name: 'events',
     usage: `show events [level (${levels.join('|')})] [type (${eventTypes.join('|')})] [between <text-time> and <text-endtime>] [count] [json]`,
     summary: 'What happened, as the notifier tells it, of this level or worse; of the last hour',
-    lane: 'past',
+    queryClass: 'past',
   },
   'mac-history': {
     name: 'mac-history',
     usage: 'show mac-history <mac> [vlan <1-4096>] [between <text-time> and <text-endtime>] [json]',
     summary: 'Where a MAC address was learned, where it moved and when it was gone; of the last day',
-    lane: 'past',
+    queryClass: 'past',
   },
   'address-history': {
     name: 'address-history',
     usage: 'show address-history <ip> [between <text-time> and <text-endtime>] [json]',
     summary: 'Who had an IP address, and by which MAC address others knew it; of the last day',
-    lane: 'past',
+    queryClass: 'past',
   },
   notifications: {
     name: 'notifications',
@@ -57,7 +57,7 @@ export const ownLines = {
     name: 'validation-history',
     usage: 'show validation-history [<name>] [between <text-time> and <text-endtime>] [count] [json]',
     summary: 'What came of the scheduled checks each time, the newest first; of the last day',
-    lane: 'past',
+    queryClass: 'past',
   },
   'interface-stats': {
     name: 'interface-stats',
@@ -66,21 +66,21 @@ export const ownLines = {
   },
   diff: {
     name: 'diff',
-    usage: `diff <text-time> <text-endtime> [<hostname>] [${shownNames.join('|')}] [json]`,
+    usage: `diff <text-time> <text-endtime> [<hostname>] [${visibleTableTitles.join('|')}] [json]`,
     summary: 'What is different at the later of two moments; the exit status is 1 if anything is',
-    lane: 'past',
+    queryClass: 'past',
   },
   past: {
     name: 'past',
     usage: 'show past [json]',
     summary: 'Since when this server keeps the past, how much that is, and of which hosts',
-    lane: 'past',
+    queryClass: 'past',
   },
   retention: {
     name: 'retention',
     usage: 'show retention [json]',
     summary: 'How much of the past is kept of each table, and how much it grows',
-    lane: 'past',
+    queryClass: 'past',
   },
   trace: {
     name: 'trace',
@@ -88,7 +88,7 @@ export const ownLines = {
       'trace (<mac> vlan <1-4096>|<ip>) from <source> [vrf <vrf>] [around <text-time>] [bidir] [json|detail|pretty]',
     summary:
       'By which nodes packets go from a host to an address, and where they are dropped; bidir: and back',
-    lane: 'compared',
+    queryClass: 'compared',
   },
   resolve: {
     name: 'resolve',
@@ -99,7 +99,7 @@ export const ownLines = {
     name: 'query',
     usage: 'query <sql> [around <text-time>|between <text-time> and <text-endtime>] [json|csv]',
     summary: 'Any question, in SQL, of how all tables are, or were, and of what changed; of the last hour',
-    lane: 'queried',
+    queryClass: 'queried',
   },
   'query-tables': {
     name: 'query-tables',
@@ -111,10 +111,10 @@ export const ownLines = {
     usage: 'query show fields <table> [json]',
     summary: 'The fields of one of them',
   },
-} as const satisfies Readonly<Record<string, QuestionLine>>
+} as const satisfies Readonly<Record<string, QuerySpec>>
 
 /** The lines of all questions that can be typed, in the order of the help. */
-export function questionLines(tables: readonly Table[]): readonly QuestionLine[] {
+export function questionLines(tables: readonly Table[]): readonly QuerySpec[] {
   const { agents, diff, trace, resolve, ...others } = ownLines
   return [
     agents,
@@ -128,14 +128,14 @@ export function questionLines(tables: readonly Table[]): readonly QuestionLine[]
 }
 
 const lanes = new Map(
-  [...Object.values<QuestionLine>(ownLines), ...Object.values(checkLines)].map(({ name, lane }) => [
+  [...Object.values<QuerySpec>(ownLines), ...Object.values(checkLines)].map(({ name, queryClass }) => [
     name,
-    lane,
+    queryClass,
   ]),
 )
 
 /** In which lane a question waits. */
-export function laneOf({ question, args }: ShowRequest): Lane {
+export function laneOf({ question, args }: ShowRequest): QueryClass {
   const lane = lanes.get(question) ?? 'now'
   const isOfPast = [args.around, args.changes, args.explain, args.against].includes(true)
   return isOfPast && lane !== 'queried' ? 'past' : lane

@@ -1,4 +1,4 @@
-import { shownNames } from '../../tables/index.ts'
+import { visibleTableTitles } from '../../tables/index.ts'
 
 /**
  * What one host may have, and all together: netq config ts set limit <name> <amount>. Generous: they are
@@ -41,7 +41,7 @@ export const LIMITED = (['a host', 'all'] as const)
   .join('; ')
 
 /** The tables, as operators call them. */
-export const pastTables = shownNames
+export const pastTables = visibleTableTitles
 
 /** Those that a table can have for itself. */
 export const limitsOfTables = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]

@@ -1,7 +1,7 @@
-import type { Notification, Sent } from './types.ts'
+import type { Notification, SendResult } from './types.ts'
 
 /** What became of one message to a receiver. Problems are sentences without secrets. */
-export type Delivery =
+export type DeliveryResult =
   /** `count`: how many of the notifications were in it, from the first; absent: all. */
   | { readonly outcome: 'taken'; readonly count?: number }
   | { readonly outcome: 'later'; readonly problem: string; readonly retryAfterMs?: number }
@@ -13,7 +13,7 @@ export type Delivery =
  * messages begin small and double, so that a receiver that refuses everything is asked once for each
  * notification and not nine times (500 halved).
  */
-export class Batches {
+export class AdaptiveBatcher {
   private readonly limit: number
   private most: number
 
@@ -25,8 +25,8 @@ export class Batches {
 
   async send(
     notifications: readonly Notification[],
-    deliver: (some: readonly Notification[]) => Promise<Delivery>,
-  ): Promise<Sent> {
+    deliver: (some: readonly Notification[]) => Promise<DeliveryResult>,
+  ): Promise<SendResult> {
     let taken = 0
     while (taken < notifications.length) {
       const some = notifications.slice(taken, taken + this.most)
@@ -36,13 +36,13 @@ export class Batches {
         this.most = Math.min(this.limit, this.most * 2)
       } else if (delivery.outcome === 'later') {
         const { problem, retryAfterMs } = delivery
-        return { taken, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+        return { accepted: taken, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
       } else if (some.length === 1) {
-        return { taken, problem: delivery.problem, refused: true }
+        return { accepted: taken, problem: delivery.problem, refused: true }
       } else {
         this.most = Math.ceil(some.length / 2)
       }
     }
-    return { taken }
+    return { accepted: taken }
   }
 }

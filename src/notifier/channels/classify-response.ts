@@ -2,7 +2,7 @@
  * What a receiver means by its answer. `later`: not now. `address`: it does not take the key or the address,
  * which an operator puts right. `message`: it will never take this very message.
  */
-export type Meaning = 'yes' | 'later' | 'address' | 'message'
+export type ReceiverResponseClass = 'yes' | 'later' | 'address' | 'message'
 
 /** The other statuses of 4xx are about the address or the key: a revoked webhook, a proxy's 404 overnight. */
 const OF_THE_MESSAGE = [400, 413, 415, 422]
@@ -31,13 +31,13 @@ const MESSAGE = /invalid_(payload|blocks|arguments)|no_text|msg_too_long|too_man
  * Judges by the status and what the receiver says in the body: some say 200 and no (Slack's API and others
  * `"ok": false`; Teams "... returned HTTP error 429"), and some say 400 for a key that is wrong.
  */
-export function meaningOf(status: number, body: string): Meaning {
+export function classifyResponse(status: number, body: string): ReceiverResponseClass {
   const parsed = objectIn(body)
   if (status >= 200 && status < 300) {
     if (!isNo(body, parsed)) return 'yes'
     // Teams passes the status of what is behind it on in its text.
     const behind = /\breturned HTTP error (\d{3})/i.exec(body)?.[1]
-    if (behind !== undefined) return meaningOf(Number(behind), '')
+    if (behind !== undefined) return classifyResponse(Number(behind), '')
     const reason = reasonIn(body, parsed)
     return MESSAGE.test(reason) ? 'message' : ADDRESS.test(reason) ? 'address' : 'later'
   }

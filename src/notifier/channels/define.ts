@@ -14,7 +14,7 @@ export interface ChannelContext {
 }
 
 /** A kind of integration: the keys of its entries in netq.yml, and how to send to one. */
-export interface Kind<Type extends string, Schema extends z.ZodObject> {
+export interface IntegrationType<Type extends string, Schema extends z.ZodObject> {
   readonly type: Type
   /** The keys whose values are shown to nobody. */
   readonly secrets: readonly (keyof z.infer<Schema> & string)[]
@@ -22,14 +22,14 @@ export interface Kind<Type extends string, Schema extends z.ZodObject> {
    * It keeps troubles open until it is told of their end. So it is told of every end, even of one whose
    * severity is below the integration's own, as that of an end is INFO.
    */
-  readonly keepsOpen?: true
+  readonly tracksIncidents?: true
   schema(zod: typeof z): Schema
-  make(integration: z.infer<Schema>, context: ChannelContext): Channel
+  createChannel(integration: z.infer<Schema>, context: ChannelContext): Channel
 }
 
 /** Lets the compiler find the types of a kind. */
-export function kind<const Type extends string, Schema extends z.ZodObject>(
-  what: Kind<Type, Schema>,
-): Kind<Type, Schema> {
+export function defineIntegrationType<const Type extends string, Schema extends z.ZodObject>(
+  what: IntegrationType<Type, Schema>,
+): IntegrationType<Type, Schema> {
   return what
 }

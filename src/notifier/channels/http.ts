@@ -1,9 +1,9 @@
 import { STATUS_CODES } from 'node:http'
-import type { Delivery } from './batches.ts'
-import { meaningOf } from './classify-response.ts'
-import { ProxyRefusal, postByProxy, proxyFor } from './proxy.ts'
+import type { DeliveryResult } from './batches.ts'
+import { classifyResponse } from './classify-response.ts'
+import { ProxyError, postViaProxy, selectProxy } from './proxy.ts'
 
-export interface Post {
+export interface ReceiverRequest {
   readonly url: string
   readonly body: string
   readonly headers?: Readonly<Record<string, string>>
@@ -35,7 +35,7 @@ interface Answer {
  * host. Without a proxy, connections are kept by Node's fetch for the next message, for as long as the
  * receiver offers.
  */
-export async function post(given: Post): Promise<Delivery> {
+export async function postToReceiver(given: ReceiverRequest): Promise<DeliveryResult> {
   const { signal, timeoutMs } = given
   const { host } = new URL(given.url)
   const late = AbortSignal.timeout(timeoutMs)
@@ -46,17 +46,20 @@ export async function post(given: Post): Promise<Delivery> {
     if (late.aborted) {
       return { outcome: 'later', problem: `${host} did not answer within ${timeoutMs / 1000} s` }
     }
-    if (error instanceof ProxyRefusal) return { outcome: 'later', problem: `${host}: ${error.message}` }
+    if (error instanceof ProxyError) return { outcome: 'later', problem: `${host}: ${error.message}` }
     return { outcome: 'later', problem: `${host} could not be reached (${codeOf(error)})` }
   }
 }
 
-async function answerTo({ url, body, headers, proxy: setting }: Post, signal: AbortSignal): Promise<Answer> {
+async function answerTo(
+  { url, body, headers, proxy: setting }: ReceiverRequest,
+  signal: AbortSignal,
+): Promise<Answer> {
   const address = new URL(url)
   const all = { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...headers }
-  const proxy = proxyFor(address, setting)
+  const proxy = selectProxy(address, setting)
   if (proxy) {
-    const answer = await postByProxy({ url: address, proxy, body, headers: all, signal })
+    const answer = await postViaProxy({ url: address, proxy, body, headers: all, signal })
     const retryAfter = answer.headers['retry-after'] ?? null
     return { status: answer.statusCode ?? 0, retryAfter, text: await shortBody(answer) }
   }
@@ -68,10 +71,10 @@ async function answerTo({ url, body, headers, proxy: setting }: Post, signal: Ab
   }
 }
 
-function judge(host: string, { status, retryAfter, text }: Answer): Delivery {
+function judge(host: string, { status, retryAfter, text }: Answer): DeliveryResult {
   const words = STATUS_CODES[status]
   const answered = `${host} answered ${status}${words === undefined ? '' : ` (${words})`}`
-  const meaning = meaningOf(status, text)
+  const meaning = classifyResponse(status, text)
   if (meaning === 'yes') return { outcome: 'taken' }
   if (status >= 300 && status < 400) {
     return {

@@ -1,16 +1,16 @@
 import type { z } from 'zod'
-import type { ChannelContext, Kind } from './define.ts'
-import { email } from './email/index.ts'
-import { pagerduty } from './pagerduty/index.ts'
-import { slack } from './slack/index.ts'
-import { SyslogFile } from './syslog/file.ts'
-import { makeSyslogSender } from './syslog/sender.ts'
+import type { ChannelContext, IntegrationType } from './define.ts'
+import { emailIntegration } from './email/index.ts'
+import { pagerDutyIntegration } from './pagerduty/index.ts'
+import { slackIntegration } from './slack/index.ts'
+import { LogFileChannel } from './syslog/file.ts'
+import { createSyslogChannel } from './syslog/sender.ts'
 import type { SyslogServer } from './syslog/target.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
-import { webhook } from './webhook/index.ts'
+import { webhookIntegration } from './webhook/index.ts'
 
 /** Every kind of integration. The schema of netq.yml and what is shown of it derive from this list. */
-const kinds = [slack, pagerduty, webhook, email] as const
+const kinds = [slackIntegration, pagerDutyIntegration, webhookIntegration, emailIntegration] as const
 
 /** An entry of `notifier-integrations`, validated: the keys are those of the file. */
 export type Integration = z.infer<ReturnType<(typeof kinds)[number]['schema']>>
@@ -25,7 +25,7 @@ export type Receiver =
  * All receivers, each with a name of its own: the log file, the syslog server if one is set, the
  * integrations.
  */
-export function receiversOf(settings: {
+export function listReceivers(settings: {
   readonly syslogServer?: SyslogServer
   readonly integrations: readonly Integration[]
 }): Receiver[] {
@@ -48,24 +48,24 @@ export function integrationSchema(zod: typeof z) {
 }
 
 /** Constructs only: nothing is opened before the first notification. `close` ends what is open. */
-export function makeChannel(
+export function createChannel(
   receiver: Receiver,
   given: Omit<ChannelContext, 'timeoutMs'> & Partial<ChannelContext>,
 ): Channel {
   const context = { timeoutMs: 10_000, ...given }
-  if (receiver.type === 'syslog') return new SyslogFile(context)
-  if (receiver.type === 'syslog-server') return makeSyslogSender(receiver.server, context)
-  return kindOf(receiver).make(receiver, context)
+  if (receiver.type === 'syslog') return new LogFileChannel(context)
+  if (receiver.type === 'syslog-server') return createSyslogChannel(receiver.server, context)
+  return kindOf(receiver).createChannel(receiver, context)
 }
 
 /** Whether an integration gets an event, as far as its own severity goes. */
-export function isSevereEnough({ severity, recovers }: Event, to: Integration): boolean {
-  if (recovers && kindOf(to).keepsOpen) return true
+export function meetsMinSeverity({ severity, recovers }: Event, to: Integration): boolean {
+  if (recovers && kindOf(to).tracksIncidents) return true
   return SEVERITIES.indexOf(severity) >= SEVERITIES.indexOf(to.severity)
 }
 
 /** An integration that goes by a proxy if it can (mail and syslog cannot) and has none of its own. */
-export function withProxy(integration: Integration, proxy: string | undefined): Integration {
+export function applyDefaultProxy(integration: Integration, proxy: string | undefined): Integration {
   const goesByHttp = integration.type !== 'email'
   return goesByHttp && proxy !== undefined && integration.proxy === undefined
     ? { ...integration, proxy }
@@ -76,7 +76,7 @@ export function withProxy(integration: Integration, proxy: string | undefined): 
 const PASSWORD = /(?<=^http:\/\/)[^@]*(?=@)/
 
 /** An integration as it may be shown: its keys, with the values of those that are secret replaced. */
-export function shownOf(integration: Integration): Record<string, string> {
+export function redactIntegration(integration: Integration): Record<string, string> {
   const { secrets } = kindOf(integration)
   return Object.fromEntries(
     Object.entries(integration).map(([key, value]) => [
@@ -86,6 +86,6 @@ export function shownOf(integration: Integration): Record<string, string> {
   )
 }
 
-function kindOf({ type }: Integration): Kind<string, z.ZodType<Integration> & z.ZodObject> {
+function kindOf({ type }: Integration): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
   return kinds.find((one) => one.type === type) as never
 }

@@ -3,11 +3,11 @@ import { request as secureRequest } from 'node:https'
 import { BlockList, isIP, type Socket } from 'node:net'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
-import { text } from './schema-fields.ts'
+import { requiredStringSchema } from './schema-fields.ts'
 
 /** `proxy` of an integration: the address of an HTTP proxy, or `none` for straight to the receiver. */
-export function proxySetting(zod: typeof z) {
-  return text(zod, 'proxy').refine((value) => value === 'none' || isProxy(value), {
+export function proxySchema(zod: typeof z) {
+  return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxy(value), {
     error: '`proxy` must be the address of an HTTP proxy such as http://10.0.0.1:3128, or none',
   })
 }
@@ -22,7 +22,7 @@ function isProxy(value: string): boolean {
  * nothing, the environment as other programs read it: HTTPS_PROXY, HTTP_PROXY and NO_PROXY, in capitals or
  * not.
  */
-export function proxyFor(url: URL, setting: string | undefined, env = process.env): URL | undefined {
+export function selectProxy(url: URL, setting: string | undefined, env = process.env): URL | undefined {
   if (setting !== undefined) return setting === 'none' ? undefined : new URL(setting)
   const given = (name: string) => env[name.toLowerCase()] || env[name] || undefined
   const proxy = url.protocol === 'https:' ? given('HTTPS_PROXY') : given('HTTP_PROXY')
@@ -68,7 +68,7 @@ function isIn(host: string, network: string): boolean {
   return list.check(host, family)
 }
 
-export interface ProxiedPost {
+export interface ProxiedRequest {
   readonly url: URL
   readonly proxy: URL
   readonly body: string
@@ -77,14 +77,14 @@ export interface ProxiedPost {
 }
 
 /** What a proxy does not do: its own sentence for the operator. */
-export class ProxyRefusal extends Error {}
+export class ProxyError extends Error {}
 
 /**
  * Posts by an HTTP proxy: it is asked for a tunnel to a receiver of https, which it then cannot look into,
  * and to pass on what is for a receiver of http. The receiver's name is resolved by the proxy. Rejects with
  * ProxyRefusal or a network error.
  */
-export async function postByProxy(post: ProxiedPost): Promise<IncomingMessage> {
+export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessage> {
   const { url, proxy, body, headers, signal } = post
   const all = { ...headers, 'content-length': String(Buffer.byteLength(body)) }
   if (url.protocol === 'http:') {
@@ -114,7 +114,7 @@ export async function postByProxy(post: ProxiedPost): Promise<IncomingMessage> {
   )
 }
 
-function tunnel({ url, proxy, signal }: ProxiedPost): Promise<Socket> {
+function tunnel({ url, proxy, signal }: ProxiedRequest): Promise<Socket> {
   const to = `${url.hostname}:${url.port || 443}`
   const asking = request({
     ...addressOf(proxy),
@@ -141,13 +141,13 @@ function tunnel({ url, proxy, signal }: ProxiedPost): Promise<Socket> {
   })
 }
 
-function refusal(proxy: URL, status: number | undefined): ProxyRefusal {
+function refusal(proxy: URL, status: number | undefined): ProxyError {
   const why = status === 407 ? ': it wants a user and a password, http://USER:PASSWORD@HOST:PORT' : ''
-  return new ProxyRefusal(`the proxy ${proxy.host} answered ${status} to CONNECT${why}`)
+  return new ProxyError(`the proxy ${proxy.host} answered ${status} to CONNECT${why}`)
 }
 
-function unreachable(proxy: URL, { code }: NodeJS.ErrnoException): ProxyRefusal {
-  return new ProxyRefusal(`the proxy ${proxy.host} could not be reached (${code ?? 'network error'})`)
+function unreachable(proxy: URL, { code }: NodeJS.ErrnoException): ProxyError {
+  return new ProxyError(`the proxy ${proxy.host} could not be reached (${code ?? 'network error'})`)
 }
 
 function answerTo(asking: ClientRequest, body: string): Promise<IncomingMessage> {

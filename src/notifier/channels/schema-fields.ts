@@ -6,7 +6,7 @@ import { SEVERITIES, type Severity } from './types.ts'
 const RESERVED = ['ALL', 'None', 'syslog', 'syslog-server'] as const
 
 /** An entry of `notifier-integrations`: the keys that every kind has, and its own. */
-export function integration<Type extends string, Shape extends z.core.$ZodLooseShape>(
+export function integrationEntrySchema<Type extends string, Shape extends z.core.$ZodLooseShape>(
   zod: typeof z,
   type: Type,
   own: Shape,
@@ -34,13 +34,17 @@ function nameField({ string }: typeof z) {
 function severityOf({ string }: typeof z) {
   const sentence = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
   return string(sentence)
-    .transform((text) => text.toUpperCase())
-    .refine((text): text is Severity => SEVERITIES.some((known) => known === text), { error: sentence })
+    .transform((requiredStringSchema) => requiredStringSchema.toUpperCase())
+    .refine(
+      (requiredStringSchema): requiredStringSchema is Severity =>
+        SEVERITIES.some((known) => known === requiredStringSchema),
+      { error: sentence },
+    )
     .default('INFO')
 }
 
 /** A text that must be there, of up to 1,000 printable characters; digits alone need quotes in YAML. */
-export function text({ string }: typeof z, key: string, least = 1) {
+export function requiredStringSchema({ string }: typeof z, key: string, least = 1) {
   const long = least > 1 ? ` of at least ${least} characters` : ''
   const sentence = `\`${key}\` is needed, a text${long} (in quotes if it has only digits)`
   return string(sentence)
@@ -50,8 +54,8 @@ export function text({ string }: typeof z, key: string, least = 1) {
 }
 
 /** An address of a receiver. Node's fetch refuses one with a password in it, so that is told here. */
-export function httpUrl(zod: typeof z, key: string) {
-  return text(zod, key).refine(isHttpUrl, {
+export function httpUrlSchema(zod: typeof z, key: string) {
+  return requiredStringSchema(zod, key).refine(isHttpUrl, {
     error: `\`${key}\` must be an address that begins with https:// or http://, without a user and a password`,
   })
 }

@@ -11,9 +11,9 @@ export interface Notification {
 }
 
 /** How far a channel came with the notifications that it was given, in their order. */
-export interface Sent {
+export interface SendResult {
   /** So many, from the first, were taken by the receiver: they are never given again. */
-  readonly taken: number
+  readonly accepted: number
   /** Why the next one was not taken, one sentence without secrets. Absent: all were taken. */
   readonly problem?: string
   /** The receiver wants to be left alone for so long, in milliseconds. */
@@ -28,6 +28,6 @@ export interface Channel {
    * Sends notifications, 1 to 500 in order; a burst may be told as one message that has them all. Never
    * rejects.
    */
-  send(notifications: readonly Notification[], signal: AbortSignal): Promise<Sent>
+  send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult>
   close(): Promise<void>
 }

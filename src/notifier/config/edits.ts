@@ -3,7 +3,7 @@ import { type Done, done } from '../../model/messages/results.ts'
 import type { NotifierEdit } from '../../model/protocol/local-api.ts'
 
 /** The notifier's sections of netq.yml as plain values, not validated. */
-export interface Sections {
+export interface EditableSections {
   'netq-notifier'?: Record<string, unknown> | null
   'notifier-integrations'?: Item[] | null
   'notifier-filters'?: Item[] | null
@@ -23,7 +23,7 @@ const DEFAULT: Item = { name: 'default', rule: null, output: ['ALL'] }
  * @returns what was done; the sections are changed in place
  * @throws Declined if it cannot be done
  */
-export function applyEdit(sections: Sections, edit: NotifierEdit, now: number): Done {
+export function applyNotifierEdit(sections: EditableSections, edit: NotifierEdit, now: number): Done {
   switch (edit.do) {
     case 'add-integration':
       return addIntegration(sections, edit)
@@ -54,7 +54,7 @@ function nothing(code: 'no-log-level' | 'no-syslog-server'): never {
 }
 
 /** Sets a key of the notifier's own section, or takes it out. Returns whether there was one. */
-function setKey(sections: Sections, key: string, value: string | undefined): boolean {
+function setKey(sections: EditableSections, key: string, value: string | undefined): boolean {
   const { [key]: known, ...rest } = sections['netq-notifier'] ?? {}
   const section = value === undefined ? rest : { ...rest, [key]: value }
   if (Object.keys(section).length > 0) sections['netq-notifier'] = section
@@ -65,7 +65,7 @@ function setKey(sections: Sections, key: string, value: string | undefined): boo
 type Of<What extends NotifierEdit['do']> = Extract<NotifierEdit, { do: What }>
 
 /** Added again under the same name, an integration takes the new keys whole. */
-function addIntegration(sections: Sections, { type, name, keys }: Of<'add-integration'>): Done {
+function addIntegration(sections: EditableSections, { type, name, keys }: Of<'add-integration'>): Done {
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
   const at = items.findIndex((item) => item.name === name)
@@ -81,7 +81,7 @@ function addIntegration(sections: Sections, { type, name, keys }: Of<'add-integr
 }
 
 /** Added again under the same name, a filter takes a further rule, a further output, or another place. */
-function addFilter(sections: Sections, edit: Of<'add-filter'>): Done {
+function addFilter(sections: EditableSections, edit: Of<'add-filter'>): Done {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
   if (items.length === 0 && edit.name !== DEFAULT.name) items.push({ ...DEFAULT })
@@ -122,7 +122,7 @@ const saysItAll = (word: unknown) => /^(none|all)$/i.test(String(word))
 const SILENCE_MS = 366 * 24 * 3600 * 1000
 
 function addSilence(
-  sections: Sections,
+  sections: EditableSections,
   { rule: [key, value], until: end, forMs = 0 }: Of<'add-silence'>,
   now: number,
 ): Done {
@@ -143,9 +143,9 @@ function addSilence(
 const places = {
   filter: 'notifier-filters',
   silence: 'notifier-silences',
-} as const satisfies Record<string, keyof Sections>
+} as const satisfies Record<string, keyof EditableSections>
 
-function remove(sections: Sections, { what, name }: Of<'del'>): Done {
+function remove(sections: EditableSections, { what, name }: Of<'del'>): Done {
   const place = what === 'filter' || what === 'silence' ? places[what] : 'notifier-integrations'
   const items = sections[place] ?? []
   const fits = (item: Item) => item.name === name && (place !== 'notifier-integrations' || item.type === what)
@@ -162,7 +162,7 @@ function remove(sections: Sections, { what, name }: Of<'del'>): Done {
 }
 
 /** The filters that have an integration among their outputs. */
-function usersOf(sections: Sections, integration: string): string[] {
+function usersOf(sections: EditableSections, integration: string): string[] {
   return (sections['notifier-filters'] ?? [])
     .filter(({ output }) => Array.isArray(output) && output.includes(integration))
     .map(({ name }) => name)

@@ -8,11 +8,11 @@ import {
   toConfigIssues,
 } from '../../config/yml-file.ts'
 import type { LogLevel } from '../../platform/log.ts'
-import { type Integration, withProxy } from '../channels/index.ts'
+import { applyDefaultProxy, type Integration } from '../channels/index.ts'
 import type { SyslogServer } from '../channels/syslog/target.ts'
-import type { NotifierFile, Rule } from './schema.ts'
+import type { FilterRule, NotifierFile } from './schema.ts'
 
-export type { Rule } from './schema.ts'
+export type { FilterRule } from './schema.ts'
 
 /**
  * The notifier's sections of netq.yml, validated and with their defaults. Plain data: it can be sent as JSON.
@@ -24,13 +24,13 @@ export interface NotifierSettings {
   /**
    * In the order in which they are asked; without any in the file: `default`, which sends everything to ALL.
    */
-  readonly filters: readonly Filter[]
+  readonly filters: readonly NotifierFilter[]
   readonly silences: readonly Silence[]
 }
 
-export interface Filter {
+export interface NotifierFilter {
   readonly name: string
-  readonly rule: Rule
+  readonly rule: FilterRule
   /** Names of integrations, which get the event besides syslog; ALL of them; or None: not even syslog. */
   readonly output: readonly string[] | 'ALL' | 'None'
   /** Whether an event that matches is not shown to the filters after this one. */
@@ -40,7 +40,7 @@ export interface Filter {
 /** Events that match the rule, and happen before `until`, go nowhere; they are still recorded. */
 interface Silence {
   readonly name: string
-  readonly rule: Rule
+  readonly rule: FilterRule
   /** Milliseconds since the epoch. */
   readonly until: number
 }
@@ -56,7 +56,7 @@ export type NotifierSections = { readonly [Name in NotifierSection]?: unknown }
  * @param path what the mistakes name
  * @throws ConfigMistakes with all mistakes, in the order of their lines
  */
-export async function readNotifierSections(
+export async function parseNotifierSections(
   text: string,
   path: string,
 ): Promise<{ sections: NotifierSections; settings: NotifierSettings }> {
@@ -77,7 +77,7 @@ export async function readNotifierSections(
  * out. All else stays, with its comments; so do the comments in a section that says the same already.
  * @throws ConfigMistakes if the text is no YAML
  */
-export async function withNotifierSections(text: string, sections: NotifierSections): Promise<string> {
+export async function replaceNotifierSections(text: string, sections: NotifierSections): Promise<string> {
   const [{ document, value }, { isDeepStrictEqual }] = await Promise.all([
     parseYamlFile('netq.yml', text),
     import('node:util'),
@@ -101,24 +101,24 @@ function settingsOf(file: NotifierFile): NotifierSettings {
   return {
     logLevel: notifier?.log_level ?? 'info',
     ...(notifier?.syslog_server ? { syslogServer: notifier.syslog_server } : {}),
-    integrations: (file['notifier-integrations'] ?? []).map((one) => withProxy(one, notifier?.proxy)),
+    integrations: (file['notifier-integrations'] ?? []).map((one) => applyDefaultProxy(one, notifier?.proxy)),
     filters: filters.length > 0 ? filters.map(filterOf) : [everything],
     silences: (file['notifier-silences'] ?? []).map(({ name, rule, until }) => ({
       name,
-      rule: (rule ?? {}) as Rule,
+      rule: (rule ?? {}) as FilterRule,
       until,
     })),
   }
 }
 
-const everything: Filter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
+const everything: NotifierFilter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
 
-function filterOf(entry: NonNullable<NotifierFile['notifier-filters']>[number]): Filter {
+function filterOf(entry: NonNullable<NotifierFile['notifier-filters']>[number]): NotifierFilter {
   const { name, rule, output, terminate_on_match: terminates } = entry
   const word = output?.length === 1 ? wordOf(output[0]) : undefined
   return {
     name,
-    rule: (rule ?? {}) as Rule,
+    rule: (rule ?? {}) as FilterRule,
     output: word ?? output ?? [],
     terminateOnMatch: terminates ?? true,
   }

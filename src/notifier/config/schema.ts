@@ -5,14 +5,14 @@ import { RULE_KEYS, type RuleKey } from '../../model/events/notifications.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { integrationSchema } from '../channels/index.ts'
-import { proxySetting } from '../channels/proxy.ts'
+import { proxySchema } from '../channels/proxy.ts'
 import { syslogServerSchema } from '../channels/syslog/target.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
 /**
  * Regular expressions by key: all of them must match, and an empty rule always does (routing.ts says how).
  */
-export type Rule = { readonly [Key in RuleKey]?: string }
+export type FilterRule = { readonly [Key in RuleKey]?: string }
 
 /** netq.yml, as far as the notifier reads it. What concerns several entries is in notifier/config/parse.ts. */
 export function fileSchema(zod: typeof z) {
@@ -24,7 +24,7 @@ export function fileSchema(zod: typeof z) {
       log_level: literal(levels, `\`log_level\` must be one of ${levels.join(', ')}`),
       syslog_server: syslogServerSchema(zod),
       /** Of the integrations that have no `proxy` of their own. */
-      proxy: proxySetting(zod),
+      proxy: proxySchema(zod),
     },
     '`netq-notifier` must be a section of keys',
   ).partial()
@@ -57,7 +57,7 @@ export function fileSchema(zod: typeof z) {
 export type NotifierFile = z.infer<ReturnType<typeof fileSchema>>
 
 function ruleSchema(zod: typeof z) {
-  const value = (key: keyof Rule) => {
+  const value = (key: keyof FilterRule) => {
     const sentence = `\`${key}\` must be a regular expression, in quotes if it has only digits`
     return zod
       .string(sentence)

@@ -1,7 +1,7 @@
 import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 
 /** How far in the log a receiver was told: up to and with this line of this entry. */
-export interface Cursor {
+export interface ReceiverCursor {
   readonly entry: string
   readonly line: number
 }
@@ -9,21 +9,21 @@ export interface Cursor {
 const END = Number.MAX_SAFE_INTEGER
 
 /** Up to and with the last line of an entry. */
-export function whole(entry: string): Cursor {
+export function toEntryEndCursor(entry: string): ReceiverCursor {
   return { entry, line: END }
 }
 
-export function isWhole({ line }: Cursor): boolean {
+export function isAtEntryEnd({ line }: ReceiverCursor): boolean {
   return line === END
 }
 
 /** "<entry>.<line>", or "<entry>" for the whole of it. */
-export function cursorText(cursor: Cursor): string {
-  return isWhole(cursor) ? cursor.entry : `${cursor.entry}.${cursor.line}`
+export function formatCursor(cursor: ReceiverCursor): string {
+  return isAtEntryEnd(cursor) ? cursor.entry : `${cursor.entry}.${cursor.line}`
 }
 
 /** Undefined if the text is no cursor. */
-export function parseCursor(text: string | undefined): Cursor | undefined {
+export function parseCursor(text: string | undefined): ReceiverCursor | undefined {
   const [, entry, line] = /^(\d+-\d+)(?:\.(\d+))?$/.exec(text ?? '') ?? []
   return entry === undefined ? undefined : { entry, line: line === undefined ? END : Number(line) }
 }
@@ -32,6 +32,6 @@ export function parseCursor(text: string | undefined): Cursor | undefined {
 const QUIET_STEP_MS = 10_000
 
 /** Whether `end` is so far past the cursor that it is worth writing down. */
-export function beyond(end: Cursor, cursor: Cursor): boolean {
+export function isCursorSaveDue(end: ReceiverCursor, cursor: ReceiverCursor): boolean {
   return timeOfEntry(end.entry) - timeOfEntry(cursor.entry) > QUIET_STEP_MS
 }

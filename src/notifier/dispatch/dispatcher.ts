@@ -1,35 +1,35 @@
 import { hostname } from 'node:os'
 import { BackgroundLoop } from '../../platform/daemon/loop.ts'
 import type { Log } from '../../platform/log.ts'
-import { makeChannel, type Receiver, receiversOf } from '../channels/index.ts'
+import { createChannel, listReceivers, type Receiver } from '../channels/index.ts'
 import type { Event } from '../channels/types.ts'
 import type { NotifierSettings } from '../config/parse.ts'
-import type { LocalStore } from '../store/connection.ts'
-import { Flaps } from './flap-detector.ts'
-import { Lane, type LaneParts, type LaneStatus } from './receiver-queue.ts'
-import { routesOf } from './routing.ts'
+import type { NotifierConnections } from '../store/connection.ts'
+import { FlapDetector } from './flap-detector.ts'
+import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './receiver-queue.ts'
+import { routeEvent } from './routing.ts'
 
 /** How long a lane with nothing to do waits until it reads the log again, in milliseconds. */
 const IDLE_MS = 200
 
 interface Running {
-  readonly lane: Lane
+  readonly lane: ReceiverQueue
   /** The receiver's settings as text: what it was made from. */
   readonly madeFrom: string
   stop(): Promise<void>
 }
 
 /** A lane for every receiver, each with a loop of its own: a receiver that hangs holds up no other. */
-export class Lanes {
-  private readonly local: LocalStore
+export class NotificationDispatcher {
+  private readonly local: NotifierConnections
   private readonly log: Log
   private readonly logFile: string
   private readonly running = new Map<string, Running>()
   private settings: NotifierSettings | undefined
 
-  private readonly record: LaneParts['record']
+  private readonly record: ReceiverQueueDeps['record']
 
-  constructor(local: LocalStore, log: Log, logFile: string, record: LaneParts['record']) {
+  constructor(local: NotifierConnections, log: Log, logFile: string, record: ReceiverQueueDeps['record']) {
     this.record = record
     this.local = local
     this.log = log
@@ -37,9 +37,9 @@ export class Lanes {
   }
 
   /** From now on by these settings. A lane whose receiver stays as it was goes on where it is. */
-  async use(settings: NotifierSettings): Promise<void> {
+  async applySettings(settings: NotifierSettings): Promise<void> {
     this.settings = settings
-    const wanted = new Map(receiversOf(settings).map((one) => [one.name, one]))
+    const wanted = new Map(listReceivers(settings).map((one) => [one.name, one]))
     for (const [name, { madeFrom, stop }] of this.running) {
       if (JSON.stringify(wanted.get(name)) === madeFrom) continue
       this.running.delete(name)
@@ -50,11 +50,11 @@ export class Lanes {
     }
   }
 
-  tell(event: Event): void {
-    for (const { lane } of this.running.values()) lane.tell(event)
+  sendDirect(event: Event): void {
+    for (const { lane } of this.running.values()) lane.enqueueDirect(event)
   }
 
-  status(): Record<string, LaneStatus> {
+  status(): Record<string, ReceiverStatus> {
     return Object.fromEntries([...this.running].map(([name, { lane }]) => [name, lane.status]))
   }
 
@@ -65,20 +65,20 @@ export class Lanes {
 
   private launch(receiver: Receiver): Running {
     const { log, logFile } = this
-    const channel = makeChannel(receiver, { server: hostname(), logFile, log })
-    const lane = new Lane({
+    const channel = createChannel(receiver, { server: hostname(), logFile, log })
+    const lane = new ReceiverQueue({
       integration: receiver.name,
       channel,
-      route: (event) => routesOf(event, this.settings!).get(receiver.name),
-      flaps: new Flaps(),
+      route: (event) => routeEvent(event, this.settings!).get(receiver.name),
+      flapDetector: new FlapDetector(),
       log,
       record: this.record,
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
-      await lane.sendUrgent(signal)
+      await lane.flushDirect(signal)
       const store = await this.local.store()
       if (!(await store.isMaster())) {
-        lane.forget()
+        lane.resetCursor()
         return IDLE_MS
       }
       return (await lane.step(store, signal)) ? 0 : IDLE_MS

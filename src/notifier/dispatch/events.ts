@@ -5,7 +5,7 @@ import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 import type { Event } from '../channels/types.ts'
 
 /** An event, and the line of its entry: what a cursor points at. */
-export interface Placed {
+export interface PositionedEvent {
   readonly event: Event
   readonly line: number
 }
@@ -14,7 +14,7 @@ export interface Placed {
  * The events that an entry of the log means to an operator, in its order. Pure; what makes no sense means
  * nothing.
  */
-export function eventsOf(entry: LogEntry): Placed[] {
+export function extractEvents(entry: LogEntry): PositionedEvent[] {
   return linesOf(entry.text).flatMap((text, line) => {
     const change = changeIn(text)
     if ((change?.op !== 'P' && change?.op !== 'D') || !mayWrite(change.table, entry.seq)) return []

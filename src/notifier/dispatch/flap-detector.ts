@@ -1,4 +1,4 @@
-import type { Placed } from './events.ts'
+import type { PositionedEvent } from './events.ts'
 
 /** So many events of one subject within this time are flapping. */
 const TIMES = 4
@@ -16,11 +16,11 @@ const EVENTS = 100
  * times in the last minute. Nothing is held back, so that the last message is the state of now. Marking the
  * same events again says the same; what happened before this server was the master is not counted.
  */
-export class Flaps {
+export class FlapDetector {
   /** Subject -> event id -> time. */
   private readonly recent = new Map<string, Map<string, number>>()
 
-  marked(placed: readonly Placed[]): Placed[] {
+  annotate(placed: readonly PositionedEvent[]): PositionedEvent[] {
     return placed.map((one) => {
       const { event } = one
       const count = this.count(event.subject, event.id, event.time)

@@ -1,8 +1,8 @@
 import type { Event } from '../channels/types.ts'
-import type { Placed } from './events.ts'
+import type { PositionedEvent } from './events.ts'
 
 /** Events of a host that are told in a minute: of a switch that loses a thousand sessions, all. */
-export const MOST = 2000
+export const MAX_HOST_EVENTS_PER_MINUTE = 2000
 const MINUTE_MS = 60_000
 /** Hosts remembered at most; those of which something was told last stay. */
 const HOSTS = 5000
@@ -19,15 +19,15 @@ interface Told {
  * Lets nobody be late because of one host. Any on the network may push 10,000 changes a second, and whatever
  * others have to tell would come after all of them. The same events again are told as before.
  */
-export class Floods {
+export class HostRateLimiter {
   private readonly hosts = new Map<string, Told>()
 
-  within(placed: readonly Placed[]): Placed[] {
+  limit(placed: readonly PositionedEvent[]): PositionedEvent[] {
     return placed.flatMap((one) => {
       const { id, hostname, time } = one.event
       const told = this.told(hostname, Math.floor(time / MINUTE_MS))
       if (told.ids.has(id)) return [one]
-      if (told.ids.size < MOST) {
+      if (told.ids.size < MAX_HOST_EVENTS_PER_MINUTE) {
         told.ids.add(id)
         return [one]
       }
@@ -54,7 +54,7 @@ function flood({ id, time, hostname }: Event): Event {
     hostname,
     type: 'Agent',
     severity: 'ERROR',
-    message: `AGENT: ${hostname}: more than ${MOST} events within a minute: those that follow in it are not told; see: ${see}`,
+    message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: those that follow in it are not told; see: ${see}`,
     subject: `Agent ${hostname} flood`,
     recovers: false,
   }

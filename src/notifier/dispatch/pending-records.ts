@@ -10,7 +10,7 @@ const KEPT = 1000
  * What was sent while the store took no writes. The worst events are among it, so it is kept on this server's
  * disk until the master can write it down; from then on `show notifications` has it.
  */
-export class Unrecorded {
+export class PendingRecords {
   private readonly path: string
   private readonly log: Log
   private records: readonly SentRecord[] = []
@@ -35,7 +35,7 @@ export class Unrecorded {
    * the next attempt.
    * @param record has the master write down these, which are RECORDS_AT_ONCE at most
    */
-  async settle(record: (records: readonly SentRecord[]) => Promise<unknown>): Promise<void> {
+  async flush(record: (records: readonly SentRecord[]) => Promise<unknown>): Promise<void> {
     try {
       while (this.records.length > 0) {
         const some = this.records.slice(0, RECORDS_AT_ONCE)

@@ -2,12 +2,19 @@ import type { SentRecord } from '../../model/events/notifications.ts'
 import { timeOfEntry } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/page-size.ts'
-import type { Channel, Event, Notification, Sent } from '../channels/types.ts'
+import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/store.ts'
-import { beyond, type Cursor, cursorText, isWhole, parseCursor, whole } from './cursor.ts'
-import { eventsOf, type Placed } from './events.ts'
-import type { Flaps } from './flap-detector.ts'
-import { Floods } from './host-rate-limit.ts'
+import {
+  formatCursor,
+  isAtEntryEnd,
+  isCursorSaveDue,
+  parseCursor,
+  type ReceiverCursor,
+  toEntryEndCursor,
+} from './cursor.ts'
+import { extractEvents, type PositionedEvent } from './events.ts'
+import type { FlapDetector } from './flap-detector.ts'
+import { HostRateLimiter } from './host-rate-limit.ts'
 
 /** Entries read at once, and notifications sent at once. */
 const ENTRIES = 500
@@ -24,7 +31,7 @@ const RETRY_MS = 1000
 const RETRY_MAX_MS = 60_000
 
 /** How a lane is doing. Times are milliseconds since the epoch. */
-export interface LaneStatus {
+export interface ReceiverStatus {
   readonly lastSent?: number
   /** What keeps it from sending, in a sentence, and since when. */
   readonly trouble?: { readonly problem: string; readonly since: number }
@@ -33,14 +40,14 @@ export interface LaneStatus {
 }
 
 /** Where an event goes as far as this lane is concerned; `silenced` is written down and not sent. */
-export type Route = (event: Event) => { readonly filter: string; readonly silenced?: true } | undefined
+export type EventRouter = (event: Event) => { readonly filter: string; readonly silenced?: true } | undefined
 
-export interface LaneParts {
+export interface ReceiverQueueDeps {
   readonly integration: string
   readonly channel: Channel
   /** Asked again for every event: the settings may change. */
-  readonly route: Route
-  readonly flaps: Flaps
+  readonly route: EventRouter
+  readonly flapDetector: FlapDetector
   readonly log: Log
   /** Told what became of an event that is not in the log: somebody else has to have it written down. */
   record(records: readonly SentRecord[]): void
@@ -54,30 +61,30 @@ export interface LaneParts {
  * thus sends nothing, and what is sent stays in the log whoever is master next. After the receiver took it
  * the cursor is moved; a crash in between sends the same batch again, with the same event ids.
  */
-export class Lane {
+export class ReceiverQueue {
   readonly integration: string
-  private readonly parts: LaneParts
+  private readonly parts: ReceiverQueueDeps
   private readonly urgent: Notification[] = []
   private readonly portion = new AdaptivePageSize(ENTRIES)
-  private readonly floods = new Floods()
+  private readonly floods = new HostRateLimiter()
   /** Everything up to here was looked at; the store has it up to `saved`. */
-  private cursor: Cursor | undefined
-  private saved: Cursor | undefined
+  private cursor: ReceiverCursor | undefined
+  private saved: ReceiverCursor | undefined
   private failures = 0
   private gapTold: string | undefined
   private notBefore = 0
   private gatheringSince: number | undefined
   private lastSent: number | undefined
-  private trouble: LaneStatus['trouble']
-  private refused: LaneStatus['refused']
+  private trouble: ReceiverStatus['trouble']
+  private refused: ReceiverStatus['refused']
 
-  constructor(parts: LaneParts) {
+  constructor(parts: ReceiverQueueDeps) {
     this.parts = parts
     this.integration = parts.integration
   }
 
   /** Something that cannot be in the log, because nothing can be written now. It is sent first, and once. */
-  tell(event: Event): void {
+  enqueueDirect(event: Event): void {
     const route = this.parts.route(event)
     if (!route) return
     const { filter, silenced } = route
@@ -85,7 +92,7 @@ export class Lane {
     else this.urgent.push({ event, filter })
   }
 
-  get status(): LaneStatus {
+  get status(): ReceiverStatus {
     return {
       ...(this.lastSent === undefined ? {} : { lastSent: this.lastSent }),
       ...(this.trouble ? { trouble: this.trouble } : {}),
@@ -94,22 +101,22 @@ export class Lane {
   }
 
   /** This server is not the master (any more): where the lane was is read again when it is. */
-  forget(): void {
+  resetCursor(): void {
     this.cursor = undefined
     this.gatheringSince = undefined
   }
 
   /** Sends what is urgent; needs no store. */
-  async sendUrgent(signal: AbortSignal): Promise<void> {
+  async flushDirect(signal: AbortSignal): Promise<void> {
     if (this.urgent.length === 0 || performance.now() < this.notBefore) return
     const sent = await this.parts.channel.send(this.urgent.slice(0, BATCH), signal)
     const tries = this.failures + 1
-    const done = this.urgent.splice(0, sent.taken + (sent.refused ? 1 : 0))
+    const done = this.urgent.splice(0, sent.accepted + (sent.refused ? 1 : 0))
     this.note(sent)
     if (done.length === 0) return
     this.parts.record(
       done.map((one, i) =>
-        i < sent.taken
+        i < sent.accepted
           ? this.recordOf(one, 'sent', tries)
           : this.recordOf(one, 'refused', tries, sent.problem),
       ),
@@ -128,7 +135,7 @@ export class Lane {
     const { wanted, end, more } = await this.read(store, this.cursor)
     if (wanted.length === 0) {
       // Only every so often: the cursor of a quiet lane need not follow every entry of the log.
-      if (beyond(end, this.saved ?? this.cursor)) await this.move(store, end, [])
+      if (isCursorSaveDue(end, this.saved ?? this.cursor)) await this.move(store, end, [])
       this.cursor = end
       return more
     }
@@ -139,19 +146,19 @@ export class Lane {
   }
 
   /** A new integration is told of what happens from now on. */
-  private async begin(store: NotifierStore): Promise<Cursor> {
-    const start = whole(await store.lastEntry())
-    await store.notified(this.integration, cursorText(start), [])
+  private async begin(store: NotifierStore): Promise<ReceiverCursor> {
+    const start = toEntryEndCursor(await store.lastEntryId())
+    await store.saveCursor(this.integration, formatCursor(start), [])
     return start
   }
 
   /** A receiver that was gone for longer than the log is kept is told that it was not told of everything. */
-  private async tellGap(store: NotifierStore, cursor: Cursor): Promise<void> {
+  private async tellGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
     const from = timeOfEntry(cursor.entry)
     if (Date.now() - from < RECENT_MS || this.gapTold === cursor.entry) return
-    if (!(await store.forgotAfter(cursor.entry))) return
+    if (!(await store.isTrimmedAfter(cursor.entry))) return
     this.gapTold = cursor.entry
-    this.tell({
+    this.enqueueDirect({
       id: `gap-${this.integration}-${cursor.entry}`,
       time: Date.now(),
       hostname: 'cluster',
@@ -169,48 +176,53 @@ export class Lane {
    */
   private async read(
     store: NotifierStore,
-    cursor: Cursor,
-  ): Promise<{ wanted: Placed[]; end: Cursor; more: boolean }> {
-    const begun = isWhole(cursor) ? undefined : await store.entry(cursor.entry)
+    cursor: ReceiverCursor,
+  ): Promise<{ wanted: PositionedEvent[]; end: ReceiverCursor; more: boolean }> {
+    const begun = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
     const { entries: rest, isLastPage } = await this.portion.read(
       (count) => store.entriesAfter(cursor.entry, count),
       ({ text, before }) => text.length + before.join('').length,
     )
-    const wanted = begun ? this.wantedOf(eventsOf(begun).filter(({ line }) => line > cursor.line)) : []
+    const wanted = begun ? this.wantedOf(extractEvents(begun).filter(({ line }) => line > cursor.line)) : []
     let looked = 0
     // What is not sent now is looked at again, and an entry may have a thousand events.
     for (; looked < rest.length && wanted.length < BATCH; looked++)
-      wanted.push(...this.wantedOf(eventsOf(rest[looked]!)))
+      wanted.push(...this.wantedOf(extractEvents(rest[looked]!)))
     return {
       wanted,
-      end: whole(rest[looked - 1]?.id ?? cursor.entry),
+      end: toEntryEndCursor(rest[looked - 1]?.id ?? cursor.entry),
       more: looked < rest.length || !isLastPage,
     }
   }
 
-  private wantedOf(placed: readonly Placed[]): Placed[] {
-    return this.parts.flaps.marked(this.floods.within(placed)).filter(({ event }) => this.parts.route(event))
+  private wantedOf(placed: readonly PositionedEvent[]): PositionedEvent[] {
+    return this.parts.flapDetector
+      .annotate(this.floods.limit(placed))
+      .filter(({ event }) => this.parts.route(event))
   }
 
   private async send(
     store: NotifierStore,
-    wanted: readonly Placed[],
-    end: Cursor | undefined,
+    wanted: readonly PositionedEvent[],
+    end: ReceiverCursor | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {
     const batch = wanted.slice(0, BATCH)
-    await store.notified(this.integration, cursorText(this.cursor!), [])
+    await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
     const routed = batch.map(({ event }) => ({ event, ...this.parts.route(event)! }))
     const outgoing = routed.filter(({ silenced }) => !silenced)
-    const sent: Sent = outgoing.length === 0 ? { taken: 0 } : await this.parts.channel.send(outgoing, signal)
+    const sent: SendResult =
+      outgoing.length === 0 ? { accepted: 0 } : await this.parts.channel.send(outgoing, signal)
     const tries = this.failures + 1
-    this.parts.log.debug(`${this.integration}: ${sent.taken} of ${outgoing.length} notifications are taken`)
+    this.parts.log.debug(
+      `${this.integration}: ${sent.accepted} of ${outgoing.length} notifications are taken`,
+    )
     this.note(sent)
     // Everything up to the first that was neither taken, nor refused for good, nor silenced is done.
-    const undone = outgoing[sent.taken + (sent.refused ? 1 : 0)]
+    const undone = outgoing[sent.accepted + (sent.refused ? 1 : 0)]
     const done = undone ? routed.findIndex(({ event }) => event === undone.event) : routed.length
     if (done === 0) return false
-    const refused = sent.refused ? outgoing[sent.taken] : undefined
+    const refused = sent.refused ? outgoing[sent.accepted] : undefined
     const records = routed.slice(0, done).map((one) => {
       if (one.silenced) return this.recordOf(one, 'silenced', tries)
       if (one.event !== refused?.event) return this.recordOf(one, 'sent', tries)
@@ -236,15 +248,19 @@ export class Lane {
     return { time: Date.now(), integration: this.integration, filter, outcome, tries, ...why, event }
   }
 
-  private async move(store: NotifierStore, cursor: Cursor, records: readonly SentRecord[]): Promise<void> {
-    await store.notified(this.integration, cursorText(cursor), records)
+  private async move(
+    store: NotifierStore,
+    cursor: ReceiverCursor,
+    records: readonly SentRecord[],
+  ): Promise<void> {
+    await store.saveCursor(this.integration, formatCursor(cursor), records)
     this.cursor = this.saved = cursor
   }
 
   /** Remembers how it went, and when the receiver may be tried again. */
-  private note({ problem, retryAfterMs, refused, taken }: Sent): void {
+  private note({ problem, retryAfterMs, refused, accepted }: SendResult): void {
     const { integration, log } = this.parts
-    if (taken > 0) this.lastSent = Date.now()
+    if (accepted > 0) this.lastSent = Date.now()
     if (problem === undefined || refused) {
       if (this.trouble) log.info(`${integration}: takes notifications again`)
       if (refused && problem !== undefined) {
@@ -255,7 +271,7 @@ export class Lane {
       this.trouble = undefined
       return
     }
-    this.failures = taken > 0 ? 1 : this.failures + 1
+    this.failures = accepted > 0 ? 1 : this.failures + 1
     const wait = Math.min(RETRY_MS * 2 ** (this.failures - 1), RETRY_MAX_MS)
     this.notBefore = performance.now() + Math.max(wait, retryAfterMs ?? 0)
     if (problem !== this.trouble?.problem) log.warning(`${integration}: ${problem}`)

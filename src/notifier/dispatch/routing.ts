@@ -1,12 +1,12 @@
 import type { RuleKey } from '../../model/events/notifications.ts'
 import { isFullMatch } from '../../text/parse/regex.ts'
-import { isSevereEnough } from '../channels/index.ts'
+import { meetsMinSeverity } from '../channels/index.ts'
 import { type Event, SEVERITIES, type Severity } from '../channels/types.ts'
-import type { Filter, NotifierSettings } from '../config/parse.ts'
-import type { Rule } from '../config/schema.ts'
+import type { NotifierFilter, NotifierSettings } from '../config/parse.ts'
+import type { FilterRule } from '../config/schema.ts'
 
 /** That an event goes to a receiver, and the name of the (first) filter that sends it there. */
-export interface Route {
+export interface ReceiverRoute {
   readonly filter: string
   /** A silence keeps it from going there. */
   readonly silenced?: true
@@ -28,9 +28,9 @@ export interface Route {
  * Silences are judged by the time of the event, so that it does not matter when, or by which server, they are
  * asked. Never throws, whatever the event.
  */
-export function routesOf(event: Event, settings: NotifierSettings): ReadonlyMap<string, Route> {
+export function routeEvent(event: Event, settings: NotifierSettings): ReadonlyMap<string, ReceiverRoute> {
   const route = silenceOf(event, settings) === undefined ? {} : ({ silenced: true } as const)
-  const routes = new Map<string, Route>()
+  const routes = new Map<string, ReceiverRoute>()
   for (const filter of settings.filters) {
     if (misses(filter.rule, event).length > 0) continue
     for (const name of namesOf(filter, settings)) {
@@ -48,7 +48,7 @@ function silenceOf(event: Event, { silences }: NotifierSettings): string | undef
 }
 
 /** What `routesOf` decides, and why. */
-export interface Explained {
+export interface RoutingExplanation {
   /** The names of the receivers. */
   readonly sentTo: readonly string[]
   /** The silence that keeps it from them; null: none. */
@@ -57,8 +57,8 @@ export interface Explained {
 }
 
 /** For `netq config ts notifier explain`. */
-export function explain(event: Event, settings: NotifierSettings): Explained {
-  const names = [...routesOf(event, settings).keys()]
+export function explainRouting(event: Event, settings: NotifierSettings): RoutingExplanation {
+  const names = [...routeEvent(event, settings).keys()]
   const silence = silenceOf(event, settings) ?? null
   const where = names.length === 0 ? 'nowhere' : names.join(', ')
   const lines = [
@@ -97,19 +97,19 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
   return lines
 }
 
-const reason = (rule: Rule) => {
+const reason = (rule: FilterRule) => {
   const keys = Object.keys(rule)
   return keys.length === 0 ? '(its rule is empty)' : `(${keys.join(', ')})`
 }
 
-function outputText({ output, terminateOnMatch }: Filter): string {
+function outputText({ output, terminateOnMatch }: NotifierFilter): string {
   const on = terminateOnMatch ? '' : '; the next filter is asked too'
   if (typeof output === 'string') return `output ${output}${on}`
   return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${on}`
 }
 
 /** The names of the receivers that a filter sends to. */
-function namesOf({ output }: Filter, { integrations, syslogServer }: NotifierSettings): string[] {
+function namesOf({ output }: NotifierFilter, { integrations, syslogServer }: NotifierSettings): string[] {
   if (output === 'None') return []
   const always = syslogServer ? ['syslog', 'syslog-server'] : ['syslog']
   const listed = output === 'ALL' ? integrations.map(({ name }) => name) : output
@@ -123,11 +123,11 @@ function missedSeverity(
   { integrations }: NotifierSettings,
 ): Severity | undefined {
   const to = integrations.find((one) => one.name === name)
-  return to && !isSevereEnough(event, to) ? to.severity : undefined
+  return to && !meetsMinSeverity(event, to) ? to.severity : undefined
 }
 
 /** Why a rule does not match: a reason for each of its keys that does not. */
-function misses(rule: Rule, event: Event): string[] {
+function misses(rule: FilterRule, event: Event): string[] {
   return (Object.entries(rule) as [RuleKey, string][]).flatMap(([key, wanted]) => {
     const value = fieldOf(event, key)
     if (key === 'severity') {

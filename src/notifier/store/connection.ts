@@ -5,7 +5,7 @@ import { LocalStoreReader } from '../../store/read/reader.ts'
 import { NotifierStore } from './store.ts'
 
 /** The notifier's connections to the Redis of its own server. */
-export class LocalStore {
+export class NotifierConnections {
   private readonly forStore: LocalRedisConnection
   /** One of its own: on the other, what is read would wait behind each WAIT. */
   private readonly forReader: LocalRedisConnection

@@ -1,21 +1,28 @@
 import type { NotifierAnswer, NotifierQuestion } from '../../model/protocol/peer.ts'
-import { integrationsIn } from './settings-sync.ts'
-import { type MasterStore, type NotifierStore, type SharedSettings, Stale } from './store.ts'
+import { parseReceiverNames } from './settings-sync.ts'
+import {
+  type MasterStore,
+  type NotifierStore,
+  VersionConflictError,
+  type VersionedSettings,
+} from './store.ts'
 
 /** The store of this server, the master. */
-export function ownMasterStore(store: NotifierStore): MasterStore {
+export function createLocalMasterStore(store: NotifierStore): MasterStore {
   return {
     settings: () => store.settings(),
-    publish: async (version, text) => store.publish(version, text, await integrationsIn(text)),
+    publish: async (version, text) => store.publish(version, text, await parseReceiverNames(text)),
     record: (records) => store.record(records),
   }
 }
 
 /** The store of another server, whose cts-auth is asked. Rejects with its sentence. */
-export function otherMasterStore(ask: (question: NotifierQuestion) => Promise<NotifierAnswer>): MasterStore {
-  const settingsBy = async (question: NotifierQuestion): Promise<SharedSettings> => {
+export function createRemoteMasterStore(
+  ask: (question: NotifierQuestion) => Promise<NotifierAnswer>,
+): MasterStore {
+  const settingsBy = async (question: NotifierQuestion): Promise<VersionedSettings> => {
     const answer = await ask(question)
-    if ('stale' in answer) throw new Stale(answer.stale)
+    if ('stale' in answer) throw new VersionConflictError(answer.stale)
     if (!('version' in answer)) throw new Error('the master has answered without the settings')
     return answer
   }
@@ -29,7 +36,7 @@ export function otherMasterStore(ask: (question: NotifierQuestion) => Promise<No
 }
 
 /** The part of the master: does what another member asks with the store of otherMasterStore. */
-export async function answerNotifier(
+export async function handleNotifierRequest(
   question: NotifierQuestion,
   store: MasterStore,
 ): Promise<NotifierAnswer> {
@@ -41,7 +48,7 @@ export async function answerNotifier(
         const { text } = question
         return { version: await store.publish(question.version, text), text }
       } catch (error) {
-        if (error instanceof Stale) return { stale: error.message }
+        if (error instanceof VersionConflictError) return { stale: error.message }
         throw error
       }
     case 'record':

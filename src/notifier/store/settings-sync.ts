@@ -5,17 +5,17 @@ import { readServiceAccount } from '../../platform/accounts.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { receiversOf } from '../channels/index.ts'
+import { listReceivers } from '../channels/index.ts'
 import {
   type NotifierSections,
   type NotifierSettings,
-  readNotifierSections,
-  withNotifierSections,
+  parseNotifierSections,
+  replaceNotifierSections,
 } from '../config/parse.ts'
-import { type MasterStore, type NotifierStore, Stale } from './store.ts'
+import { type MasterStore, type NotifierStore, VersionConflictError } from './store.ts'
 
 /** What is to be done where netq.yml and the store are compared with what they last agreed on. */
-export type Step = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
+export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
 
 /**
  * Whichever of the two differs from what they agreed on was changed; if both were, they are in conflict.
@@ -23,7 +23,7 @@ export type Step = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
  * @param shared those in the store; undefined if nobody has published any
  * @param agreed digest of what both were at last; '' at first
  */
-export function stepOf(file: string, shared: string | undefined, agreed: string): Step {
+export function decideSyncAction(file: string, shared: string | undefined, agreed: string): SyncAction {
   if (file === (shared ?? '')) return digest(file) === agreed ? 'nothing' : 'agree'
   if (shared === undefined) return 'publish'
   if (digest(file) === agreed || (file === '' && agreed === '')) return 'adopt'
@@ -42,7 +42,7 @@ class NotWritten extends Error {}
  * the file is kept beside. cts-auth does so on every server, and nobody else: it alone may write there
  * (decision 16).
  */
-export class SettingsKeeper {
+export class NotifierSettingsSync {
   private readonly paths: Paths
   private readonly log: Log
   private last: Promise<unknown> = Promise.resolve()
@@ -52,7 +52,7 @@ export class SettingsKeeper {
    */
   private settled: string | undefined
   /** What is wrong with the file, one line a mistake; the settings in the store then stay in force. */
-  mistakes: readonly string[] = []
+  errors: readonly string[] = []
 
   constructor(paths: Paths, log: Log) {
     this.paths = paths
@@ -66,7 +66,7 @@ export class SettingsKeeper {
    * @param local the store of this server
    * @param master finds the store where changes are published
    */
-  look(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
+  sync(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
     const look = this.last.catch(() => {}).then(() => this.compare(local, master))
     this.last = look
     return look
@@ -96,10 +96,10 @@ export class SettingsKeeper {
     const found = JSON.stringify([seen, shared])
     if (found === this.settled) return
     this.settled = undefined
-    const { sections } = await readNotifierSections(seen.file, this.paths.netqConfig)
-    const file = sectionsText(sections)
+    const { sections } = await parseNotifierSections(seen.file, this.paths.netqConfig)
+    const file = serializeSections(sections)
     // A file that is gone or has nothing in it was lost, or cut short by a full disk: nobody's wish.
-    const step = stepOf(file, shared, seen.file === '' ? '' : seen.agreed)
+    const step = decideSyncAction(file, shared, seen.file === '' ? '' : seen.agreed)
     if (step === 'agree') this.agree(file)
     if (step === 'publish') await publish(file)
     try {
@@ -133,9 +133,9 @@ export class SettingsKeeper {
   }
 
   private complain(mistakes: readonly string[], so = ''): void {
-    if (mistakes.length > 0 && mistakes.join() !== this.mistakes.join())
+    if (mistakes.length > 0 && mistakes.join() !== this.errors.join())
       for (const line of [...mistakes, so]) this.log.error(line)
-    this.mistakes = mistakes
+    this.errors = mistakes
   }
 
   private async publish(master: () => Promise<MasterStore>, version: number, text: string): Promise<void> {
@@ -145,7 +145,7 @@ export class SettingsKeeper {
       this.log.info(`${this.paths.netqConfig} was changed: all servers use it from now on (version ${made})`)
     } catch (error) {
       // The next look finds what the others published, and decides again.
-      if (!(error instanceof Stale)) throw error
+      if (!(error instanceof VersionConflictError)) throw error
     }
   }
 
@@ -153,7 +153,7 @@ export class SettingsKeeper {
     const path = this.paths.netqConfig
     const text = readFileIfExists(path)
     const sections = (shared === '' ? {} : JSON.parse(shared)) as NotifierSections
-    const fresh = await withNotifierSections(text ?? '', sections)
+    const fresh = await replaceNotifierSections(text ?? '', sections)
     const target = text === undefined ? path : realpathSync(path)
     replaceFile(target, fresh, text === undefined ? MODE : modeFor(statSync(target).mode))
     this.agree(shared)
@@ -196,12 +196,12 @@ const MODE = 0o640
 const modeFor = (mode: number) => (mode & 0o760) | MODE
 
 /** The settings in force by a store. */
-export async function settingsIn(store: NotifierStore): Promise<NotifierSettings> {
-  return settingsOf((await store.settings()).text)
+export async function readNotifierSettings(store: NotifierStore): Promise<NotifierSettings> {
+  return parseStoredSettings((await store.settings()).text)
 }
 
 /** Sections as they are kept in the store: JSON, '' for none, and the same text for the same meaning. */
-export function sectionsText(sections: NotifierSections): string {
+export function serializeSections(sections: NotifierSections): string {
   const inOrder = (_key: string, value: unknown) =>
     typeof value === 'object' && value !== null && !Array.isArray(value)
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => rank(a) - rank(b) || (a < b ? -1 : 1)))
@@ -213,13 +213,13 @@ export function sectionsText(sections: NotifierSections): string {
 const rank = (key: string) => ['name', 'type'].indexOf(key) >>> 0
 
 /** Of a text of the store, which was valid when it was published (JSON is YAML). */
-export async function settingsOf(text: string): Promise<NotifierSettings> {
-  return (await readNotifierSections(text, 'the settings of all servers')).settings
+export async function parseStoredSettings(text: string): Promise<NotifierSettings> {
+  return (await parseNotifierSections(text, 'the settings of all servers')).settings
 }
 
 /** Of such a text: the names of all receivers. */
-export async function integrationsIn(text: string): Promise<string[]> {
-  return receiversOf(await settingsOf(text)).map(({ name }) => name)
+export async function parseReceiverNames(text: string): Promise<string[]> {
+  return listReceivers(await parseStoredSettings(text)).map(({ name }) => name)
 }
 
 function digest(text: string): string {

@@ -16,7 +16,7 @@ export interface Observation {
 }
 
 /** The settings of all servers, as one of them published them; version 0: nobody did. */
-export interface SharedSettings {
+export interface VersionedSettings {
   readonly version: number
   readonly text: string
 }
@@ -27,7 +27,7 @@ export interface SharedSettings {
  * master's (port 9001).
  */
 export interface MasterStore {
-  settings(): Promise<SharedSettings>
+  settings(): Promise<VersionedSettings>
   /**
    * Publishes settings made from those of `version`. Rejects with Stale if those are not the newest, and with
    * ConfigMistakes if they make no sense to the master.
@@ -39,7 +39,7 @@ export interface MasterStore {
 }
 
 /** Somebody else changed the settings first. */
-export class Stale extends Error {}
+export class VersionConflictError extends Error {}
 
 /** How long a WAIT for a replica may take, in milliseconds; past it the master may be cut off. */
 const WAIT_MS = 1000
@@ -76,13 +76,13 @@ export class NotifierStore {
   }
 
   /** The id of the newest entry; '0-0' while there is none. */
-  async lastEntry(): Promise<string> {
+  async lastEntryId(): Promise<string> {
     const [last] = (await this.redis.xrevrange(this.keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
     return last?.[0] ?? '0-0'
   }
 
   /** Whether entries after this one are no longer in the log. */
-  async forgotAfter(id: string): Promise<boolean> {
+  async isTrimmedAfter(id: string): Promise<boolean> {
     const lost = await this.redis.hget(this.keys.cluster, 'log-lost')
     if (!lost || !isBefore(id, lost)) return false
     const [first] = (await this.redis.xrange(this.keys.log, '-', '+', 'COUNT', 1)) as RawEntry[]
@@ -100,7 +100,7 @@ export class NotifierStore {
    */
   async behindMs(integration: string): Promise<number | undefined> {
     const cursor = parseCursor(await this.cursor(integration))
-    return cursor && Math.max(0, timeOfEntry(await this.lastEntry()) - timeOfEntry(cursor.entry))
+    return cursor && Math.max(0, timeOfEntry(await this.lastEntryId()) - timeOfEntry(cursor.entry))
   }
 
   /**
@@ -108,7 +108,7 @@ export class NotifierStore {
    * off: at once). Rejects if it cannot be proven; nothing may then be sent, because this may no longer be
    * the master.
    */
-  async notified(integration: string, cursor: string, records: readonly object[]): Promise<void> {
+  async saveCursor(integration: string, cursor: string, records: readonly object[]): Promise<void> {
     const texts = records.map((record) => JSON.stringify(record))
     await this.redis.call('FCALL', 'netq_notified', 0, integration, cursor, ...texts)
     await this.prove()
@@ -124,7 +124,7 @@ export class NotifierStore {
   }
 
   /** Writes down what differs from what was seen last. Rejects like `notified`. */
-  async observe(observations: readonly Observation[]): Promise<void> {
+  async writeObservations(observations: readonly Observation[]): Promise<void> {
     for (let i = 0; i < observations.length; i += OBSERVATIONS_AT_ONCE) {
       const args = observations
         .slice(i, i + OBSERVATIONS_AT_ONCE)
@@ -134,7 +134,7 @@ export class NotifierStore {
   }
 
   /** What was observed last, as "<table> <host> <key>" separated by tabs. */
-  async observed(): Promise<Record<string, string>> {
+  async readObservations(): Promise<Record<string, string>> {
     return this.redis.hgetall(this.keys.observed)
   }
 
@@ -143,7 +143,7 @@ export class NotifierStore {
     return readValidations({ redis: this.redis, keys: this.keys })
   }
 
-  async settings(): Promise<SharedSettings> {
+  async settings(): Promise<VersionedSettings> {
     const [version, text] = await this.redis.hmget(this.keys.settings, 'version', 'text')
     return { version: Number(version ?? 0), text: text ?? '' }
   }
@@ -162,7 +162,7 @@ export class NotifierStore {
       return made
     } catch (error) {
       if (error instanceof Error && error.message.startsWith('STALE '))
-        throw new Stale(error.message.slice(6))
+        throw new VersionConflictError(error.message.slice(6))
       throw error
     }
   }

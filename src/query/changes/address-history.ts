@@ -2,12 +2,12 @@ import { eachHost, type Transition } from '../../history/read/change-scan.ts'
 import { stateAt } from '../../history/read/snapshot-reader.ts'
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { told } from '../../tables/core/event-builder.ts'
-import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
-import type { QuestionLine, Row, Table } from '../../tables/core/table.ts'
-import { mac } from '../../tables/l2/mac.ts'
-import { address } from '../../tables/l3/address.ts'
-import { neighbor } from '../../tables/l3/neighbor.ts'
+import { fieldText } from '../../tables/core/event-builder.ts'
+import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
+import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import {
@@ -41,21 +41,21 @@ import {
 
 /** Where a row of one of these tables has the address. */
 const PLACES: Readonly<Record<string, (row: Row) => AddressLocation>> = {
-  [mac.name]: (row) => ({
+  [macTable.name]: (row) => ({
     kind: row.origin === true ? 'own' : row.remote === true ? 'far' : 'learned',
-    interface: told(row, 'egressPort') ?? '?',
+    interface: fieldText(row, 'egressPort') ?? '?',
   }),
-  [address.name]: (row) => ({ kind: 'own', interface: told(row, 'interface') ?? '?' }),
-  [neighbor.name]: (row) => ({
+  [addressTable.name]: (row) => ({ kind: 'own', interface: fieldText(row, 'interface') ?? '?' }),
+  [neighborTable.name]: (row) => ({
     kind: row.remote === true ? 'far' : 'learned',
-    interface: told(row, 'interface') ?? '?',
-    mac: told(row, 'macAddress') ?? '?',
+    interface: fieldText(row, 'interface') ?? '?',
+    mac: fieldText(row, 'macAddress') ?? '?',
   }),
 }
 
 /** @param keysOf what the keys begin with of rows that have the address that is asked for */
 function historyOf(
-  line: QuestionLine,
+  line: QuerySpec,
   tables: readonly Table[],
   keysOf: (args: QueryParams['args']) => readonly string[],
 ): QueryHandler {
@@ -76,7 +76,7 @@ function historyOf(
     },
     async execute(asked, from, now) {
       const beginnings = keysOf(asked.args)
-      const vlan = vlanArgument(asked.args)
+      const vlan = parseVlanArgument(asked.args)
       const take = (transition: Transition) => {
         if (!beginnings.some((one) => transition.key.startsWith(one))) return undefined
         const change = parseTransition(transition)
@@ -149,12 +149,16 @@ function vlanOf({ before, after }: ParsedChange): number | null {
 }
 
 /** Where a MAC address was learned, and where it went. */
-export const macHistoryHandler = historyOf(ownLines['mac-history'], [mac], (args) => [
-  `${macArgument(args)} `,
+export const macHistoryHandler = historyOf(ownLines['mac-history'], [macTable], (args) => [
+  `${parseMacArgument(args)} `,
 ])
 
 /** On which interfaces an IP address was, and by which MAC address others knew it. */
-export const addressHistoryHandler = historyOf(ownLines['address-history'], [address, neighbor], (args) => {
-  const ip = normalizeIp(word(args, 'ip') ?? '')
-  return [`${ip}/`, `${ip} `]
-})
+export const addressHistoryHandler = historyOf(
+  ownLines['address-history'],
+  [addressTable, neighborTable],
+  (args) => {
+    const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
+    return [`${ip}/`, `${ip} `]
+  },
+)

@@ -1,5 +1,5 @@
 import { ownLines } from '../../model/queries/specs.ts'
-import { tablesAsked } from '../../tables/index.ts'
+import { selectTables } from '../../tables/index.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import { timestampSchema } from '../core/json-schema.ts'
 import { readChanges } from './range.ts'
@@ -18,7 +18,7 @@ export const changesHandler: QueryHandler = {
     records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
   },
   async execute(asked, from, now) {
-    const { found, count, isCut, notes } = await readChanges(tablesAsked(asked.args), asked, from, now)
+    const { found, count, isCut, notes } = await readChanges(selectTables(asked.args), asked, from, now)
     const listing = {
       name: 'changes',
       count,

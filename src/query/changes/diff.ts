@@ -5,7 +5,7 @@ import { EXIT } from '../../model/messages/exit.ts'
 import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { shownAs, shownNames, tablesAsked } from '../../tables/index.ts'
+import { getTableTitle, selectTables, visibleTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -87,7 +87,7 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
   const known = history.openRange(range, now)
   const fits = createHostFilter(asked.hostname)
   const hosts = known.hosts.filter(fits).sort(naturalCompare)
-  const tables = tablesAsked(asked.args)
+  const tables = selectTables(asked.args)
   const counts = new Map<string, Counts>()
   const missing = new MissingRowTracker()
   const shelf = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
@@ -104,8 +104,8 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
   )
   if (!isWhole) throw new Declined(refusals.of('many-changes'))
   const { found } = shelf.after(Number.NEGATIVE_INFINITY)
-  const place = (table: string) => shownNames.indexOf(table)
-  found.sort((a, b) => place(shownAs(a.table.name)) - place(shownAs(b.table.name)))
+  const place = (table: string) => visibleTableTitles.indexOf(table)
+  found.sort((a, b) => place(getTableTitle(a.table.name)) - place(getTableTitle(b.table.name)))
   const tally = [...counts.values()].sort((a, b) => place(a.table) - place(b.table))
   const isCut = found.length < shelf.count
   const gaps = await Promise.all(
@@ -154,7 +154,7 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
 const HARMLESS: readonly Note['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function count(counts: Map<string, Counts>, change: ParsedChange): void {
-  const table = shownAs(change.table.name)
+  const table = getTableTitle(change.table.name)
   const so = counts.get(table) ?? { table, added: 0, removed: 0, changed: 0 }
   counts.set(table, so)
   so[({ Add: 'added', Del: 'removed', Update: 'changed' } as const)[toDbState(change)]]++
@@ -172,7 +172,7 @@ function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isC
     ...[added, removed, changed].map(String),
   ])
   const rows = groupSimilarChanges(found, () => '').map(({ first, what, summary }) => [
-    shownAs(first.table.name),
+    getTableTitle(first.table.name),
     first.hostname,
     what,
     summary,

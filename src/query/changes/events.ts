@@ -11,7 +11,7 @@ import { booleanSchema, createEnumSchema, stringSchema, timestampSchema } from '
 import { scanHistory } from './range.ts'
 
 /** Of whose changes an operator is told. */
-const telling = tables.filter(({ happening }) => happening)
+const telling = tables.filter(({ toEvent }) => toEvent)
 
 /** What happened, by the same rules as the notifier tells it. */
 export const eventsHandler: QueryHandler = {

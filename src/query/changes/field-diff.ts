@@ -1,4 +1,4 @@
-import { cellOf } from '../../tables/core/columns.ts'
+import { formatCell } from '../../tables/core/columns.ts'
 import type { Row } from '../../tables/core/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 
@@ -40,7 +40,7 @@ export function formatFieldChanges(before: Row, after: Row, fields: readonly str
   return fields
     .filter((field) => JSON.stringify(before[field]) !== JSON.stringify(after[field]))
     .map((field) => {
-      const [was, is] = [cellOf(before[field]), cellOf(after[field])]
+      const [was, is] = [formatCell(before[field]), formatCell(after[field])]
       return `${inWords(field)}: ${was === '' ? is : formatValueChange(was, is)}`
     })
 }

@@ -5,7 +5,7 @@ import { type Note, notes } from '../../model/messages/warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
-import { shownAs, tableNamed } from '../../tables/index.ts'
+import { findTable, getTableTitle } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { buildAgentWarnings } from '../core/agent-warnings.ts'
@@ -159,7 +159,7 @@ export function parseTransition(
     row === undefined ? undefined : read(hostname, { taken: at, changed, row })
   const rows = { before: rowOf(before), after: rowOf(after) }
   if ((before !== undefined && !rows.before) || (after !== undefined && !rows.after)) return undefined
-  return { hostname, table: tableNamed(table)!, changed, before: rows.before, after: rows.after }
+  return { hostname, table: findTable(table)!, changed, before: rows.before, after: rows.after }
 }
 
 /** What is not known of the beginning of a range, as less is kept of it than of the rest. */
@@ -169,7 +169,7 @@ export function buildRetentionWarnings(
   fits: (hostname: string) => boolean,
 ): Note[] {
   const forgotten = forgottenAt(file, from)
-  const names = new Set(tables.map(({ name }) => shownAs(name)))
+  const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
     [...all].flatMap(([name, why]) => (isAsked(name) ? why : []))
   return buildPrunedWarnings([
@@ -185,7 +185,7 @@ export async function readAgentWarnings(
   fits: (hostname: string) => boolean,
 ): Promise<Note[]> {
   const [agents, health] = await Promise.all([store.agents(fits), store.health()])
-  const names = new Set(tables.map(({ name }) => shownAs(name)))
+  const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(
     ({ table, forgotten }) => names.has(table) && !forgotten,
   )

@@ -1,6 +1,6 @@
-import { cellOf } from '../../tables/core/columns.ts'
+import { formatCell } from '../../tables/core/columns.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
-import { shownAs } from '../../tables/index.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { stringSchema } from '../core/json-schema.ts'
@@ -24,7 +24,7 @@ function summary({ table, before, after }: Pick<ParsedChange, 'table' | 'before'
 function sayingOf(table: Table, row: Row): string {
   const texts = table.fields
     .filter((field) => !table.keys.includes(field) && typeof row[field] !== 'boolean')
-    .map((field) => cellOf(row[field]))
+    .map((field) => formatCell(row[field]))
     .filter((one) => one !== '' && one !== 'default')
   return truncatePrintable(texts.join(', '), SHORT)
 }
@@ -74,7 +74,7 @@ export function formatChangeRows(found: readonly ParsedChange[], now: number): s
   return groupSimilarChanges(found, when).map(({ first, what, summary: change }) => [
     when(first),
     first.hostname,
-    shownAs(first.table.name),
+    getTableTitle(first.table.name),
     what,
     change,
   ])
@@ -83,8 +83,8 @@ export function formatChangeRows(found: readonly ParsedChange[], now: number): s
 /** What a row is of, as an operator calls it. */
 function whatOf({ table, before, after }: ParsedChange): string {
   const { row } = (after ?? before)!
-  if (table.called) return table.called(row)
-  const parts = table.keys.map((field) => cellOf(row[field]))
+  if (table.displayName) return table.displayName(row)
+  const parts = table.keys.map((field) => formatCell(row[field]))
   return parts.filter((part) => part !== '' && part !== 'default').join(' ')
 }
 
@@ -94,7 +94,7 @@ export function toChangeSummaryJson(change: ParsedChange): Record<string, unknow
   const { hostname, table } = change
   return {
     hostname,
-    table: shownAs(table.name),
+    table: getTableTitle(table.name),
     what: whatOf(change),
     dbState: toDbState(change),
     change: summary(change),

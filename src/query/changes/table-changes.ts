@@ -1,6 +1,6 @@
-import { lastChanged } from '../../tables/core/columns.ts'
-import type { Column, Show, StoredRow, Table } from '../../tables/core/table.ts'
-import { link } from '../../tables/link/link.ts'
+import { lastChangedColumn } from '../../tables/core/columns.ts'
+import type { Column, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { type QueryParams, type QueryResult, type QuerySources, renderResultTable } from '../core/handler.ts'
 import { createEnumSchema, type ResultSchema } from '../core/json-schema.ts'
 import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
@@ -24,7 +24,7 @@ export type ChangeFilter = (change: ParsedChange) => ParsedChange | undefined
 
 /** The answer to a show with `changes`. */
 export async function queryTableChanges(
-  { table, show }: { readonly table: Table; readonly show: Show },
+  { table, show }: { readonly table: Table; readonly show: TableQuerySpec },
   asks: ChangeFilter,
   asked: QueryParams,
   from: QuerySources,
@@ -35,7 +35,7 @@ export async function queryTableChanges(
   const unknown =
     count > 0 || known.hosts.length === 0
       ? []
-      : await buildNotFoundWarnings({ table, show }, asked.args, await rowsOf(table), () => rowsOf(link))
+      : await buildNotFoundWarnings({ table, show }, asked.args, await rowsOf(table), () => rowsOf(linkTable))
   const health = { markerTime: now, writableSince: 0 }
   return renderResultTable(
     listingOf(table, show, { found, count, isCut }, now),
@@ -48,24 +48,31 @@ export async function queryTableChanges(
 
 function listingOf(
   table: Table,
-  show: Show,
+  show: TableQuerySpec,
   { found, count, isCut }: Pick<Awaited<ReturnType<typeof readChanges>>, 'found' | 'count' | 'isCut'>,
   now: number,
 ): ResultTable {
-  const columns = (show.changes ?? show.columns).filter(({ head }) => head !== lastChanged.head)
+  const columns = (show.changeColumns ?? show.columns).filter(
+    ({ header }) => header !== lastChangedColumn.header,
+  )
   const others = found.map((change) => unseen(table, columns, change, now))
   const more = others.some((text) => text !== '')
   return {
     name: table.title ?? table.name,
     count,
     isCut,
-    heads: [...columns.map(({ head }) => head), ...(more ? ['Other'] : []), 'DB State', lastChanged.head],
+    heads: [
+      ...columns.map(({ header }) => header),
+      ...(more ? ['Other'] : []),
+      'DB State',
+      lastChangedColumn.header,
+    ],
     cells: () =>
       found.map((change, i) => [
         ...columns.map((column) => cellBetween(column, change, now)),
         ...(more ? [others[i]!] : []),
         toDbState(change),
-        lastChanged.cell((change.after ?? change.before)!, now),
+        lastChangedColumn.cell((change.after ?? change.before)!, now),
       ]),
     records: () => found.map((change) => toChangeJson(change)),
   }

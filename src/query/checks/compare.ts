@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { EXIT } from '../../model/messages/exit.ts'
 import type { Note } from '../../model/messages/warnings.ts'
 import { checkNameOf } from '../../model/queries/check-specs.ts'
-import { link } from '../../tables/link/link.ts'
-import { lldp } from '../../tables/link/lldp.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryParams, QuerySources } from '../core/handler.ts'
@@ -126,9 +126,9 @@ const withItsHost = (isSo: (found: Found) => boolean, found: Found) =>
 
 /** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
 function isCut({ hostname, about }: Found, evidence: Evidence): boolean {
-  const heard = about.peerInterface === undefined ? undefined : evidence.rows(lldp, hostname)
+  const heard = about.peerInterface === undefined ? undefined : evidence.rows(lldpTable, hostname)
   // A blueprint may call a port by its MAC address, and has failed by itself where nobody is heard.
-  const isPort = evidence.rowsWith(link, hostname, 'interface', about.interface).length > 0
+  const isPort = evidence.rowsWith(linkTable, hostname, 'interface', about.interface).length > 0
   return isPort && heard?.every(({ row }) => row.interface !== about.interface) === true
 }
 

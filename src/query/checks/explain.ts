@@ -1,7 +1,7 @@
 import { newestOf } from '../../history/read/change-scan.ts'
 import { type Note, notes } from '../../model/messages/warnings.ts'
-import { shownTables } from '../../tables/index.ts'
-import { lldp } from '../../tables/link/lldp.ts'
+import { visibleTables } from '../../tables/index.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/range.ts'
 import type { AvailableRange } from '../core/handler.ts'
 import { type Found, identityOf } from './engine/evaluate.ts'
@@ -76,7 +76,7 @@ export async function explain(
         note.code === 'changes-unknown' ? Date.parse(note.facts.until) >= oldest : first < known.from,
       ),
       ...(begun.size > 0
-        ? buildRetentionWarnings({ ...known, from: first }, shownTables, (host) => ends.has(host))
+        ? buildRetentionWarnings({ ...known, from: first }, visibleTables, (host) => ends.has(host))
         : []),
       ...(isOpen ? [notes.of('failed-before', { time: new Date(reach).toISOString(), why })] : []),
     ],
@@ -182,7 +182,7 @@ async function changesBefore(
     const changed = Math.max(...group.map(([, beginning]) => beginning.changed))
     const asked = {
       hosts: [...new Set(group.flatMap(([found]) => endsOf(found, evidence)))],
-      tables: shownTables.map(({ name }) => name),
+      tables: visibleTables.map(({ name }) => name),
       from: Math.max(from, Math.min(at, changed) - BEFORE_MS),
       to: Math.min(to, at + LATE_MS),
     }
@@ -202,7 +202,7 @@ async function changesBefore(
 /** Where it failed, and who is at the other end of that, by its own word or by that of LLDP. */
 function endsOf({ hostname, about }: Found, evidence: Evidence): string[] {
   const port = about.interface ?? about.peerName
-  const neighbour = evidence.rows(lldp, hostname)?.find(({ row }) => row.interface === port)
+  const neighbour = evidence.rows(lldpTable, hostname)?.find(({ row }) => row.interface === port)
   const names = [about.peerHostname, neighbour?.row.peerHostname]
   const peer = names.flatMap((name) => (typeof name === 'string' ? (evidence.hostCalled(name) ?? []) : []))
   return [hostname, ...peer.slice(0, 1)]

@@ -8,7 +8,7 @@ import type { Moment } from '../../model/settings/named-snapshot.ts'
 import type { Suppression } from '../../model/settings/suppression.ts'
 import type { Database } from '../../stats/influx/store.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
-import type { QuestionLine } from '../../tables/core/table.ts'
+import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
@@ -20,7 +20,7 @@ import type { ResultTable } from './result-table.ts'
 export interface QueryHandler {
   readonly name: string
   /** How it is typed, and what it answers in JSON; undefined: it is no command. */
-  readonly command?: { readonly line: QuestionLine; readonly records: ResultSchema }
+  readonly command?: { readonly line: QuerySpec; readonly records: ResultSchema }
   /**
    * Its answer may be no, which is the exit status 1: what cannot be answered ends with another one than it
    * does elsewhere.

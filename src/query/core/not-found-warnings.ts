@@ -1,7 +1,7 @@
 import { type Note, notes } from '../../model/messages/warnings.ts'
-import { nameAsked, namedBy, word } from '../../tables/core/filters.ts'
-import type { Arguments, Show, StoredRow, Table } from '../../tables/core/table.ts'
-import { STATES } from '../../tables/link/link.ts'
+import { createNameFilter, findArgumentField, stringArgument } from '../../tables/core/filters.ts'
+import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
+import { LINK_STATES } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 
 /** Names in a note before the rest is only counted. */
@@ -15,26 +15,26 @@ const NAMED = 8
  * @param links those of the table of links, of the same hosts
  */
 export async function buildNotFoundWarnings(
-  { table, show }: { readonly table: Table; readonly show: Show },
-  args: Arguments,
+  { table, show }: { readonly table: Table; readonly show: TableQuerySpec },
+  args: QueryArguments,
   rows: readonly StoredRow[],
   links: () => Promise<readonly StoredRow[]>,
 ): Promise<Note[]> {
   const found: Note[] = []
   for (const argument of Object.keys(args)) {
-    const [value, named] = [word(args, argument), namedBy(table, argument)]
+    const [value, named] = [stringArgument(args, argument), findArgumentField(table, argument)]
     if (value === undefined || !named) continue
     const { what, field } = named
     if (argument === 'state') {
-      if (!STATES.includes(value.toLowerCase()))
-        found.push(notes.of('unknown-state', { state: value, states: STATES }))
+      if (!LINK_STATES.includes(value.toLowerCase()))
+        found.push(notes.of('unknown-state', { state: value, states: LINK_STATES }))
       continue
     }
     const everywhere = field === 'interface' || field === 'vrf' ? [...rows, ...(await links())] : rows
     // Of hosts that have told nothing yet, nothing is known to be missing.
     if (everywhere.length === 0) continue
     const alone = show.filter?.({ [argument]: value }) ?? (() => true)
-    const fits = nameAsked(args, argument)
+    const fits = createNameFilter(args, argument)
     if (rows.some(alone) || everywhere.some(({ row }) => fits(row[field]))) continue
     const known = everywhere.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])]))
     found.push(buildUnknownValueWarning(what, value, new Set(known)))

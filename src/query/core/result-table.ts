@@ -1,7 +1,13 @@
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { hostname, lastChanged } from '../../tables/core/columns.ts'
-import { type Column, keyOf, type Show, type StoredRow, type Table } from '../../tables/core/table.ts'
-import { shownAs } from '../../tables/index.ts'
+import { hostnameColumn, lastChangedColumn } from '../../tables/core/columns.ts'
+import {
+  type Column,
+  formatRowKey,
+  type StoredRow,
+  type Table,
+  type TableQuerySpec,
+} from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { compareStrings, toNaturalSortKey } from '../../text/format/natural-sort.ts'
 import { isTableCurrent } from './collection-warnings.ts'
 import {
@@ -30,7 +36,7 @@ export interface ResultTable {
  */
 export function buildResultTable(
   table: Table,
-  show: Show,
+  show: TableQuerySpec,
   agents: readonly AgentRecord[],
   rows: readonly StoredRow[],
   health: StoreHealth,
@@ -38,7 +44,7 @@ export function buildResultTable(
 ): ResultTable {
   const old = new Set(
     agents
-      .filter((agent) => !isTableCurrent(agent, shownAs(table.name), health, now))
+      .filter((agent) => !isTableCurrent(agent, getTableTitle(table.name), health, now))
       .map(({ hostname }) => hostname),
   )
   const ordered = () => {
@@ -49,7 +55,7 @@ export function buildResultTable(
   return {
     name: table.title ?? table.name,
     count: rows.length,
-    heads: show.columns.map(({ head }) => head),
+    heads: show.columns.map(({ header }) => header),
     cells: () =>
       ordered().map((stored) => {
         const cells = show.columns.map((column) => renderCell(column, stored, now))
@@ -65,7 +71,7 @@ export function buildResultTable(
 
 function inNaturalOrder(table: Table, rows: readonly StoredRow[]): StoredRow[] {
   return rows
-    .map((stored) => ({ stored, key: toNaturalSortKey(keyOf(table, stored.row)) }))
+    .map((stored) => ({ stored, key: toNaturalSortKey(formatRowKey(table, stored.row)) }))
     .sort((a, b) => compareStrings(a.key, b.key))
     .map(({ stored }) => stored)
 }
@@ -81,15 +87,15 @@ function recordOf(
 }
 
 /** The columns of a show, or of one of its views. */
-type View = Pick<Show, 'columns' | 'completedBy' | 'relates'>
+type View = Pick<TableQuerySpec, 'columns' | 'completedBy' | 'relates'>
 
 const completingFields = (show: View) => [
-  ...(show.completedBy ?? []).flatMap(({ fields }) => fields),
-  ...(show.relates?.fields ?? []),
+  ...(show.joins ?? []).flatMap(({ fields }) => fields),
+  ...(show.derived?.fields ?? []),
 ]
 
 /** What a record has, as `recordOf` makes it. */
-export function buildResultSchema(table: Table, show: Show): ResultSchema {
+export function buildResultSchema(table: Table, show: TableQuerySpec): ResultSchema {
   const stored = [...completingFields(show), ...table.fields].map((field) => [field, fieldValueSchema])
   const extra = extraColumns(table, show).map(([name]) => [name, stringSchema])
   const inViews = Object.entries(show.views ?? {}).flatMap(([word, view]) => {
@@ -128,8 +134,8 @@ export function renderCell(column: Column, stored: StoredRow, now: number): stri
 function extraColumns(table: Table, show: View): (readonly [string, Column])[] {
   const fields = [...table.fields, ...completingFields(show)].map((field) => field.toLowerCase())
   return show.columns
-    .filter(({ head }) => head !== hostname.head && head !== lastChanged.head)
-    .map((column) => [camelCase(column.head), column] as const)
+    .filter(({ header }) => header !== hostnameColumn.header && header !== lastChangedColumn.header)
+    .map((column) => [camelCase(column.header), column] as const)
     .filter(([name]) => !fields.includes(name.toLowerCase()))
 }
 

@@ -1,5 +1,5 @@
 import { BadParameters, type Parameters, parametersOf } from '../../grammar/parameters.ts'
-import type { QuestionLine } from '../../tables/core/table.ts'
+import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
 import { queryHandlers } from '../service/registry.ts'
@@ -8,7 +8,7 @@ export const REST_PATH_PREFIX = '/api/v1/'
 
 /** A question as it is asked over the REST API. */
 export interface RestRoute {
-  readonly line: QuestionLine
+  readonly line: QuerySpec
   readonly records: ResultSchema
   readonly parameters: Parameters
 }

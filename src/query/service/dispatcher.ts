@@ -7,7 +7,7 @@ import type { ShowRequest } from '../../model/protocol/local-api.ts'
 import { laneOf } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { Lane } from '../../tables/core/table.ts'
+import type { QueryClass } from '../../tables/core/table.ts'
 import type { QueryResponse } from '../core/handler.ts'
 import { parseAroundTime } from '../core/time-range.ts'
 import { QueryExecutor, type TimedQuery } from './executor.ts'
@@ -22,7 +22,7 @@ interface Answers {
 /** Answers from the copy of this telemetry server. */
 export class QueryDispatcher {
   private readonly own: QueryExecutor
-  private readonly lanes: Readonly<Record<Lane, Answers>>
+  private readonly lanes: Readonly<Record<QueryClass, Answers>>
 
   constructor(paths: Paths, address: string | undefined) {
     const place = { paths, address }

@@ -1,8 +1,8 @@
 import { MOMENT, NAMES, ownLines } from '../../model/queries/specs.ts'
-import { namedBy, word } from '../../tables/core/filters.ts'
-import { tableOf } from '../../tables/index.ts'
-import { mac } from '../../tables/l2/mac.ts'
-import { link } from '../../tables/link/link.ts'
+import { findArgumentField, stringArgument } from '../../tables/core/filters.ts'
+import { findTableQuery } from '../../tables/index.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { createHostMatcher } from '../../text/net/hostname.ts'
 import type { QueryHandler, QueryParams, QuerySources } from '../core/handler.ts'
@@ -29,7 +29,7 @@ async function names(
   { args, hostname }: QueryParams,
   { store: reader, snapshots }: QuerySources,
 ): Promise<string[]> {
-  const [prefix = '', argument] = [word(args, 'prefix'), word(args, 'argument')]
+  const [prefix = '', argument] = [stringArgument(args, 'prefix'), stringArgument(args, 'argument')]
   const beginning = (name: string) => name.startsWith(prefix)
   const firstOf = (all: readonly string[]) => [...new Set(all)].sort(naturalCompare).slice(0, MOST)
   if (argument === undefined) {
@@ -38,16 +38,16 @@ async function names(
   }
   if (argument === MOMENT) return firstOf((await snapshots()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
-  const of = word(args, 'of') ?? ''
+  const of = stringArgument(args, 'of') ?? ''
   if (of === ownLines.query.name) return firstOf(completeSql(prefix))
   if (of === ownLines['query-fields'].name) return firstOf(sqlViews.map(({ name }) => name).filter(beginning))
-  const table = tableOf(of)?.table ?? (of === ownLines['mac-history'].name ? mac : link)
-  const named = namedBy(table, argument)
+  const table = findTableQuery(of)?.table ?? (of === ownLines['mac-history'].name ? macTable : linkTable)
+  const named = findArgumentField(table, argument)
   if (!named) return []
   const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))
   const hostnames = hosts.slice(0, HOSTS).map((agent) => agent.hostname)
   // An interface or a VRF without rows in this table is one all the same.
-  const also = ['interface', 'vrf'].includes(named.field) && table !== link ? [link] : []
+  const also = ['interface', 'vrf'].includes(named.field) && table !== linkTable ? [linkTable] : []
   const tables = [table, ...also].map(({ name }) => name)
   const rows = (await reader.rows(tables, hostnames)).flat()
   return firstOf(

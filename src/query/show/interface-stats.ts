@@ -8,8 +8,8 @@ import { COUNTERS, type Counter } from '../../stats/influx/constants.ts'
 import type { Database } from '../../stats/influx/store.ts'
 import { type Usage, usageIn } from '../../stats/rates.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
-import { nameAsked } from '../../tables/core/filters.ts'
-import { link } from '../../tables/link/link.ts'
+import { createNameFilter } from '../../tables/core/filters.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -107,17 +107,17 @@ async function showInterfaceStats(
     ...(typeof port === 'string' && !isGlobPattern(port) ? { interface: port } : {}),
   }
   const { found, upTo } = await read(statistics, range, asked)
-  const portFits = nameAsked(args, 'interface')
+  const portFits = createNameFilter(args, 'interface')
   const hostnames = new Set(agents.map(({ hostname }) => hostname))
   const usages = found
     .filter((usage) => hostnames.has(usage.hostname) && portFits(usage.interface))
     .sort((a, b) => naturalCompare(a.hostname, b.hostname) || naturalCompare(a.interface, b.interface))
   // An interface is there without samples too, if the table of links has it.
-  const links = async () => (await reader.rows([link.name], [...hostnames])).flat()
+  const links = async () => (await reader.rows([linkTable.name], [...hostnames])).flat()
   const unknown =
     usages.length > 0
       ? []
-      : await buildNotFoundWarnings({ table: link, show: link.shows[0]! }, args, [], links)
+      : await buildNotFoundWarnings({ table: linkTable, show: linkTable.shows[0]! }, args, [], links)
   const known = [
     ...buildReplicaWarnings(health, now),
     ...(isReplicaStale(health, now) ? [] : behind(end, upTo)),

@@ -1,10 +1,10 @@
 import type { Note } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { nameAsked, vlanArgument, word } from '../../tables/core/filters.ts'
+import { createNameFilter, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { address } from '../../tables/l3/address.ts'
-import { link } from '../../tables/link/link.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeIp } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
@@ -29,19 +29,19 @@ export const resolveHandler: QueryHandler = {
       store.health(),
     ])
     const hostnames = agents.map(({ hostname }) => hostname).sort(naturalCompare)
-    const inVrf = nameAsked(asked.args, 'vrf')
+    const inVrf = createNameFilter(asked.args, 'vrf')
     const missing = new MissingRowTracker()
     const [addresses = [], links = []] = await store.rows(
-      [address.name, link.name],
+      [addressTable.name, linkTable.name],
       hostnames,
       missing.record,
     )
     const rows = [...addresses, ...links]
     const ofVrf = rows.filter(({ row }) => inVrf(row.vrf))
-    const vlan = vlanArgument(asked.args)
+    const vlan = parseVlanArgument(asked.args)
     const asking = vlan === undefined ? ofVrf : ofVrf.filter(inVlan(vlan, links))
     const owners = Map.groupBy(asking, addressOf)
-    const found = [...new Set((word(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
+    const found = [...new Set((stringArgument(asked.args, 'addresses') ?? '').split(','))].flatMap((one) =>
       (owners.get(normalizeIp(one.toLowerCase())) ?? []).map(({ hostname, row }) => ({
         ...{ address: one, hostname, interface: String(row.interface), vrf: String(row.vrf) },
       })),
@@ -59,7 +59,7 @@ export const resolveHandler: QueryHandler = {
       ...buildHostWarnings(agents, asked.hostname, health),
       ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
       ...missing.warnings,
-      ...(owners.size > 0 ? [] : unknownVrf(word(asked.args, 'vrf'), rows)),
+      ...(owners.size > 0 ? [] : unknownVrf(stringArgument(asked.args, 'vrf'), rows)),
     ]
     return renderResultTable(listing, asked, about, health, at)
   },

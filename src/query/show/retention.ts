@@ -3,7 +3,7 @@ import { notes } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { GB, pastBytes, pastDays } from '../../model/settings/limits.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
-import { shownAs, shownNames } from '../../tables/index.ts'
+import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { formatBytes } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
@@ -43,8 +43,8 @@ export const retentionHandler: QueryHandler = {
     const { begin, file } = history.readUsage(now)
     const limits = file.limits()
     const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
-    const sizes = Map.groupBy(file.sizesOfTables(), ({ table }) => shownAs(table))
-    const tables = shownNames.map((table) => {
+    const sizes = Map.groupBy(file.sizesOfTables(), ({ table }) => getTableTitle(table))
+    const tables = visibleTableTitles.map((table) => {
       const parts = sizes.get(table) ?? []
       const since = Math.max(begin, ...parts.map((part) => known.get(part.table) ?? 0))
       const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)

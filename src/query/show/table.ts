@@ -3,9 +3,15 @@ import type { Note } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { keyOf, type Show, type StoredRow, type Table, viewOf } from '../../tables/core/table.ts'
-import { shownAs } from '../../tables/index.ts'
-import { link } from '../../tables/link/link.ts'
+import {
+  formatRowKey,
+  type StoredRow,
+  selectView,
+  type Table,
+  type TableQuerySpec,
+} from '../../tables/core/table.ts'
+import { getTableTitle } from '../../tables/index.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type ChangeFilter, changeJsonFields, queryTableChanges } from '../changes/table-changes.ts'
@@ -27,7 +33,7 @@ import { buildNotFoundWarnings } from '../core/not-found-warnings.ts'
 import { buildResultSchema, buildResultTable } from '../core/result-table.ts'
 
 /** The question that a show of a table is. */
-export function createTableHandler(table: Table, show: Show): QueryHandler {
+export function createTableHandler(table: Table, show: TableQuerySpec): QueryHandler {
   const { name, fields } = buildResultSchema(table, show)
   const ofChanges = Object.entries(changeJsonFields).map(([field, schema]) => [
     field,
@@ -38,10 +44,10 @@ export function createTableHandler(table: Table, show: Show): QueryHandler {
     command: { line: show, records: { name, fields: { ...fields, ...Object.fromEntries(ofChanges) } } },
     async execute(asked, from, at) {
       const fits = filterOf(show, asked)
-      const view = viewOf(show, asked.args)
+      const view = selectView(show, asked.args)
       if (asked.args.changes === true) {
         // What other tables have of a row is not known of each of its changes.
-        const about = { table, show: view.completedBy === show.completedBy ? view : show }
+        const about = { table, show: view.joins === show.joins ? view : show }
         return queryTableChanges(about, asksOf(show, fits, asked), asked, from, at)
       }
       const { store } = from
@@ -50,7 +56,7 @@ export function createTableHandler(table: Table, show: Show): QueryHandler {
         store.health(),
       ])
       const agents = known.sort((a, b) => naturalCompare(a.hostname, b.hostname))
-      const unreadable = listUnreadableTables(agents, shownAs(table.name))
+      const unreadable = listUnreadableTables(agents, getTableTitle(table.name))
       const { rows, unknown, missing } = await matching({ table, show: view }, fits, asked, agents, store)
       const notes = [
         ...buildReplicaWarnings(health, at),
@@ -58,7 +64,7 @@ export function createTableHandler(table: Table, show: Show): QueryHandler {
         ...unknown,
         ...buildAgentWarnings(agents, health, at, ['Rotten', 'Waiting']),
         ...buildUnreadableWarnings(unreadable, at),
-        ...buildExcludedRowWarnings(agents, shownAs(table.name)),
+        ...buildExcludedRowWarnings(agents, getTableTitle(table.name)),
         ...missing.warnings,
       ]
       const listing = {
@@ -70,9 +76,9 @@ export function createTableHandler(table: Table, show: Show): QueryHandler {
   }
 }
 
-type Filter = ReturnType<NonNullable<Show['filter']>>
+type Filter = ReturnType<NonNullable<TableQuerySpec['filter']>>
 
-function filterOf(show: Show, { args }: QueryParams): Filter {
+function filterOf(show: TableQuerySpec, { args }: QueryParams): Filter {
   try {
     return show.filter?.(args) ?? (() => true)
   } catch (error) {
@@ -81,8 +87,8 @@ function filterOf(show: Show, { args }: QueryParams): Filter {
 }
 
 /** A row that is a part of others is new where it comes to be in it. */
-function asksOf(show: Show, fits: Filter, { args }: QueryParams): ChangeFilter {
-  const part = show.part?.(args)
+function asksOf(show: TableQuerySpec, fits: Filter, { args }: QueryParams): ChangeFilter {
+  const part = show.project?.(args)
   const isAsked = (stored: StoredRow | undefined) => {
     try {
       return stored !== undefined && fits(stored)
@@ -101,7 +107,7 @@ function asksOf(show: Show, fits: Filter, { args }: QueryParams): ChangeFilter {
 }
 
 async function matching(
-  about: { readonly table: Table; readonly show: Show },
+  about: { readonly table: Table; readonly show: TableQuerySpec },
   fits: Filter,
   { args }: QueryParams,
   agents: readonly AgentRecord[],
@@ -110,13 +116,13 @@ async function matching(
   const hostnames = agents.map(({ hostname }) => hostname)
   const { table, show } = about
   const missing = new MissingRowTracker()
-  const names = [table, ...(show.completedBy ?? [])].map(({ name }) => name)
+  const names = [table, ...(show.joins ?? [])].map(({ name }) => name)
   // What follows for a row from those of all hosts is missing where one of theirs is: one reading, one note.
-  const read = show.relates ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
+  const read = show.derived ? (await store.agents()).map(({ hostname }) => hostname) : hostnames
   const [everyone = [], ...others] = await store.rows(names, read, missing.record)
   const isAsked = new Set(hostnames)
   const all = everyone.filter(({ hostname }) => isAsked.has(hostname))
-  const part = show.part?.(args) ?? ((stored: StoredRow) => stored)
+  const part = show.project?.(args) ?? ((stored: StoredRow) => stored)
   const rows = all.flatMap((stored) => {
     try {
       return fits(stored) ? [part(stored)] : []
@@ -127,25 +133,25 @@ async function matching(
     }
   })
   const alone = others.reduce((so, other) => completed(table, so, other), rows)
-  const complete = show.relates && rows.length > 0 ? related(show.relates, alone, everyone) : alone
-  const links = async () => (await store.rows([link.name], hostnames)).flat()
+  const complete = show.derived && rows.length > 0 ? related(show.derived, alone, everyone) : alone
+  const links = async () => (await store.rows([linkTable.name], hostnames)).flat()
   const unknown = rows.length > 0 ? [] : await buildNotFoundWarnings(about, args, all, links)
   return { rows: complete, unknown, missing }
 }
 
 /** The rows with what follows for each from those of all hosts, whichever were asked for. */
 function related(
-  { to }: NonNullable<Show['relates']>,
+  { compute }: NonNullable<TableQuerySpec['derived']>,
   rows: readonly StoredRow[],
   everyone: readonly StoredRow[],
 ): StoredRow[] {
-  const fieldsOf = to(everyone)
+  const fieldsOf = compute(everyone)
   return rows.map((stored) => ({ ...stored, row: { ...stored.row, ...fieldsOf(stored) } }))
 }
 
 /** The rows, each with the fields of each row of the other table that has the same host and key. */
 function completed(table: Table, rows: readonly StoredRow[], others: readonly StoredRow[]): StoredRow[] {
-  const identity = ({ hostname, row }: StoredRow) => `${hostname}\t${keyOf(table, row)}`
+  const identity = ({ hostname, row }: StoredRow) => `${hostname}\t${formatRowKey(table, row)}`
   const byIdentity = Map.groupBy(others, identity)
   const known = new Set<string>()
   return rows.flatMap((stored) => {

@@ -4,7 +4,7 @@ import { type Note, notes } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import type { Scheduled } from '../../model/settings/validation.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
-import { nameAsked, word } from '../../tables/core/filters.ts'
+import { createNameFilter, stringArgument } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
@@ -51,8 +51,8 @@ export const validationHandler: QueryHandler = {
   command: { line: ownLines.validation, records: { name: 'validation', fields } },
   async execute(asked, { store }, at) {
     const [all, health] = await Promise.all([store.validations(), store.health()])
-    const name = word(asked.args, 'name')
-    const isWanted = nameAsked(asked.args, 'name')
+    const name = stringArgument(asked.args, 'name')
+    const isWanted = createNameFilter(asked.args, 'name')
     const wanted = all.filter((one) => isWanted(one.name))
     const sorted = [...wanted].sort((a, b) => naturalCompare(a.name, b.name))
     const unknown = wanted.length > 0 ? [] : unknownName(name, all)
@@ -71,8 +71,8 @@ export const validationHistoryHandler: QueryHandler = {
   async execute(asked, { store, history }, now) {
     const { from, to } = parseTimeRange(defaultToLastDay(asked), now)!
     const known = history.openRange({ from, to: Math.min(to, now) }, now)
-    const name = word(asked.args, 'name')
-    const isWanted = nameAsked(asked.args, 'name')
+    const name = stringArgument(asked.args, 'name')
+    const isWanted = createNameFilter(asked.args, 'name')
     const take = ({ key, after }: Transition) => {
       if (after === undefined || !key.startsWith(VALIDATION)) return undefined
       const one = resultIn(key, after)

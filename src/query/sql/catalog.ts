@@ -1,8 +1,8 @@
 import { Declined, refusals } from '../../model/messages/errors.ts'
 import { ownLines } from '../../model/queries/specs.ts'
-import { cellOf } from '../../tables/core/columns.ts'
-import { word } from '../../tables/core/filters.ts'
-import type { Value } from '../../tables/core/table.ts'
+import { formatCell } from '../../tables/core/columns.ts'
+import { stringArgument } from '../../tables/core/filters.ts'
+import type { FieldValue } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import { booleanSchema, type JsonSchema, stringSchema } from '../core/json-schema.ts'
@@ -19,7 +19,7 @@ function listingOf(
     name: 'query',
     count: all.length,
     heads: Object.values(heads),
-    cells: () => all.map((one) => Object.keys(heads).map((field) => cellOf(one[field] as Value))),
+    cells: () => all.map((one) => Object.keys(heads).map((field) => formatCell(one[field] as FieldValue))),
     records: () => [...all],
   }
 }
@@ -52,7 +52,7 @@ export const sqlFieldsHandler: QueryHandler = {
     records: recordsWith({ field: stringSchema, type: stringSchema, key: booleanSchema }),
   },
   async execute(asked, _, now) {
-    const name = word(asked.args, 'table') ?? ''
+    const name = stringArgument(asked.args, 'table') ?? ''
     const view = sqlViews.find((one) => one.name === translateNetqlName(name))
     if (!view) throw new Declined(refusals.of('no-table', { table: toPrintable(name) }))
     const all = Object.entries(view.fields).map(([field, type]) => ({

@@ -2,8 +2,8 @@ import { Declined } from '../../model/messages/errors.ts'
 import { notes as allNotes, type Note } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import type { QueryColumn } from '../../model/queries/sql-column.ts'
-import { cellOf } from '../../tables/core/columns.ts'
-import { word } from '../../tables/core/filters.ts'
+import { formatCell } from '../../tables/core/columns.ts'
+import { stringArgument } from '../../tables/core/filters.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
@@ -39,7 +39,7 @@ export const sqlHandler: QueryHandler = {
       runSqlInSandbox({ sql, views: sqlFieldsByView }, async (reads, put) => {
         about = await new SqlLoader(asked, from, at).load(reads, put)
       })
-    const typed = word(asked.args, 'sql') ?? ''
+    const typed = stringArgument(asked.args, 'sql') ?? ''
     const readAs: Note[] = []
     // What is SQL is taken as that.
     const found = await answered(typed).catch((error: unknown) => {
@@ -86,7 +86,7 @@ function listingOf(
     count: rows.length,
     isCut: isCut || isMissing,
     heads,
-    cells: () => rows.map((row) => row.map(cellOf)),
+    cells: () => rows.map((row) => row.map(formatCell)),
     records: () =>
       rows.map((row) =>
         Object.fromEntries(columns.map(({ name, type }, i) => [name, sqlValueToJson(row[i] ?? null, type)])),
@@ -107,6 +107,6 @@ function distinctNames(columns: readonly string[]): string[] {
 /** As RFC 4180 has it, but for the ends of lines, which are those of Unix. */
 function csvOf({ columns, rows }: SqlResult): string {
   const cellIn = (cell: string) => (/[",]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)
-  const lines = [columns, ...rows.map((row) => row.map(cellOf))]
+  const lines = [columns, ...rows.map((row) => row.map(formatCell))]
   return lines.map((cells) => `${cells.map((cell) => cellIn(toPrintable(cell))).join(',')}\n`).join('')
 }

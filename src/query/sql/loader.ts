@@ -4,7 +4,7 @@ import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
-import { shownAs } from '../../tables/index.ts'
+import { getTableTitle } from '../../tables/index.ts'
 import { formatIsoMillis } from '../../text/parse/time.ts'
 import { parseTransition, resolveChangeRange } from '../changes/range.ts'
 import { toDbState } from '../changes/table-changes.ts'
@@ -92,7 +92,7 @@ export class SqlLoader {
     health: StoreHealth,
     needed: readonly SqlView[],
   ): SqlLoadSummary {
-    const tables = new Set(needed.flatMap(({ table }) => (table ? [shownAs(table.name)] : [])))
+    const tables = new Set(needed.flatMap(({ table }) => (table ? [getTableTitle(table.name)] : [])))
     const unreadable = listUnreadableTables(agents).filter(({ table }) => tables.has(table))
     const notes = [
       ...buildReplicaWarnings(health, this.at),

@@ -1,7 +1,7 @@
 import type { ColumnType } from '../../model/queries/sql-column.ts'
 import { COUNTERS } from '../../stats/influx/constants.ts'
-import { type Table, typeOfField } from '../../tables/core/table.ts'
-import { shownAs, tables } from '../../tables/index.ts'
+import { getFieldType, type Table } from '../../tables/core/table.ts'
+import { getTableTitle, tables } from '../../tables/index.ts'
 
 /** In their order, with what their values are. */
 export type SqlViewFields = Readonly<Record<string, ColumnType>>
@@ -27,7 +27,7 @@ const keysOf = (table: Table) => ['hostname', ...table.keys]
 
 /** These fields of a table, with each of these endings. */
 const typed = (table: Table, fields: readonly string[], ends = ['']): SqlViewFields =>
-  Object.fromEntries(fields.flatMap((field) => ends.map((end) => [field + end, typeOfField(table, field)])))
+  Object.fromEntries(fields.flatMap((field) => ends.map((end) => [field + end, getFieldType(table, field)])))
 
 /** How the rows are. */
 function rowsOf(table: Table): SqlView {
@@ -35,7 +35,7 @@ function rowsOf(table: Table): SqlView {
     name: table.name.replaceAll('-', '_'),
     fields: { hostname: 'text', ...typed(table, table.fields), lastChanged: 'time' },
     keys: keysOf(table),
-    description: table.shows[0]?.summary ?? `what completes ${shownAs(table.name)}`,
+    description: table.shows[0]?.summary ?? `what completes ${getTableTitle(table.name)}`,
     table,
   }
 }

@@ -3,7 +3,7 @@ import { EXIT } from '../../model/messages/exit.ts'
 import { type Note, notesJson } from '../../model/messages/warnings.ts'
 import { ownLines } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
-import { macArgument, vlanArgument, word } from '../../tables/core/filters.ts'
+import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { Evidence } from '../checks/engine/snapshot.ts'
 import { buildHostWarnings, createHostFilter, type QueryHandler, type QueryParams } from '../core/handler.ts'
@@ -60,12 +60,16 @@ export const traceQuestion: QueryHandler = {
 }
 
 function wayOf({ args }: QueryParams): Way {
-  const [from, vrf, mac] = [word(args, 'source') ?? '', word(args, 'vrf'), macArgument(args)]
-  const ip = normalizeIp(word(args, 'ip') ?? '')
+  const [from, vrf, mac] = [
+    stringArgument(args, 'source') ?? '',
+    stringArgument(args, 'vrf'),
+    parseMacArgument(args),
+  ]
+  const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
   if (mac === undefined && !address) throw new Declined(refusals.of('no-ip', { word: ip }))
   if (address && !isRoutable(address)) throw new Declined(refusals.of('not-routed', { ip }))
-  const to = mac === undefined ? { ip } : { mac, vlan: vlanArgument(args)! }
+  const to = mac === undefined ? { ip } : { mac, vlan: parseVlanArgument(args)! }
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
 }
 

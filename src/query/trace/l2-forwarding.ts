@@ -1,6 +1,6 @@
-import { mac } from '../../tables/l2/mac.ts'
-import { vxlan } from '../../tables/l2/vxlan.ts'
-import { link } from '../../tables/link/link.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
 import { dropped, drops, gaps, open, remarked, remarks } from './dispositions.ts'
 import { entering, here, noted, type Path, seenAt, type Trail, through, type Ways } from './path.ts'
@@ -76,7 +76,7 @@ export class Bridging {
     if (frame.flooded?.has(place)) return
     frame.flooded?.add(place)
     const next = seenAt(trail, place)
-    const gap = this.network.gap(hostname, link, mac)
+    const gap = this.network.gap(hostname, linkTable, macTable)
     if (!next) yield dropped(trail, drops.of('bridging-loop', { hostname, bridge: bridge.name }))
     else if (gap) yield open(next, gap)
     else {
@@ -160,7 +160,7 @@ export class Bridging {
   ): Ways<Path | Reached> {
     const { hostname } = here(trail)
     const fromTunnel = from !== undefined && this.network.links(hostname).get(from)?.type === 'vxlan'
-    const gap = this.network.gap(hostname, vxlan)
+    const gap = this.network.gap(hostname, vxlanTable)
     for (const port of ports) {
       if (port.type !== 'vxlan') yield* this.outOf(port.name, vlan, frame, trail)
       // What came by a tunnel goes into no other: each VTEP floods to all others itself.
@@ -204,7 +204,7 @@ export class Bridging {
     frame: Frame,
     trail: Trail,
   ): Ways<Path | Reached> {
-    const gap = this.network.gap(end.hostname, link)
+    const gap = this.network.gap(end.hostname, linkTable)
     const peer = gap ? undefined : this.network.portCalled(end)
     const there = { hostname: end.hostname, interface: peer?.name ?? end.interface }
     if (gap) yield open(trail, gap)
@@ -254,7 +254,7 @@ export class Bridging {
     trail: Trail,
   ): Ways<Path | Reached> {
     const { hostname } = here(trail)
-    const gap = this.network.gap(hostname, vxlan)
+    const gap = this.network.gap(hostname, vxlanTable)
     const own = gap ? undefined : vniOf(this.network, hostname, name, vlan)
     if (gap || !own) {
       yield open(trail, gap ?? gaps.of('no-interface', { hostname, interface: name }))
@@ -273,7 +273,7 @@ export class Bridging {
   /** Out of a tunnel, at the node where it is. */
   private *emerge(vni: number, frame: Frame, trail: Trail): Ways<Path | Reached> {
     const { hostname } = here(trail)
-    const gap = this.network.gap(hostname, link, vxlan)
+    const gap = this.network.gap(hostname, linkTable, vxlanTable)
     if (gap) {
       yield open(trail, gap)
       return

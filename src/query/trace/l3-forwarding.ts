@@ -1,7 +1,7 @@
-import { neighbor } from '../../tables/l3/neighbor.ts'
-import { type Nexthop, route } from '../../tables/l3/route.ts'
-import { isKernels, rule } from '../../tables/l3/rule.ts'
-import { link } from '../../tables/link/link.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { type Nexthop, routeTable } from '../../tables/l3/route.ts'
+import { isDefaultRule, ruleTable } from '../../tables/l3/rule.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
 import { delivered, dropped, drops, gaps, open, remarked, remarks } from './dispositions.ts'
 import { Bridging, type Frame, type Reached } from './l2-forwarding.ts'
@@ -120,13 +120,13 @@ export class Walk {
     // An agent may have called anything a VTEP.
     const prefix = parsePrefix(ip)
     if (prefix && !this.routes.has(key))
-      this.routes.set(key, routeTo(this.network.rows(route, hostname), vrf, prefix))
+      this.routes.set(key, routeTo(this.network.rows(routeTable, hostname), vrf, prefix))
     return this.routes.get(key)
   }
 
   private neighbourOf(asked: { hostname: string; interface: string; ip: string }): string | undefined {
     const row = this.network
-      .rows(neighbor, asked.hostname)
+      .rows(neighborTable, asked.hostname)
       .find((one) => one.ipAddress === asked.ip && one.interface === asked.interface)
     return row && String(row.macAddress)
   }
@@ -136,7 +136,7 @@ export class Walk {
     const owners = this.network.withAddress(ip).filter((one) => one.hostname !== hostname)
     const addresses = owners.map(
       (one) =>
-        !this.network.gap(one.hostname, link) &&
+        !this.network.gap(one.hostname, linkTable) &&
         this.network.links(one.hostname).get(one.interface)?.macAddress,
     )
     const [first, ...others] = new Set(addresses)
@@ -145,7 +145,7 @@ export class Walk {
 
   /** Whether a node chooses routes by more than the kernel's own rules do. */
   private hasRules(hostname: string): boolean {
-    if (this.network.gap(hostname, rule)) return false
-    return this.network.rows(rule, hostname).some((row) => !isKernels(row))
+    if (this.network.gap(hostname, ruleTable)) return false
+    return this.network.rows(ruleTable, hostname).some((row) => !isDefaultRule(row))
   }
 }

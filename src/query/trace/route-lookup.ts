@@ -1,5 +1,5 @@
 import type { Row } from '../../tables/core/table.ts'
-import { type Nexthop, nexthopIn, prefixInKey } from '../../tables/l3/route.ts'
+import { type Nexthop, parseNexthop, parseRouteKeyPrefix } from '../../tables/l3/route.ts'
 import { containsPrefix, type IpPrefix, parsePrefix, toNetworkAddress } from '../../text/net/ip.ts'
 
 /** The route that the kernel takes to an address. */
@@ -44,7 +44,7 @@ export function leadingTo(ips: Iterable<string>): (key: string) => boolean {
   const wanted = [...ips].flatMap((ip) => parsePrefix(ip) ?? []).sort(inOrder)
   const known = new Map<string, boolean>()
   return (key) => {
-    const text = prefixInKey(key)
+    const text = parseRouteKeyPrefix(key)
     const leads = known.get(text) ?? isIn(parsePrefix(text), wanted)
     known.set(text, leads)
     return leads
@@ -71,7 +71,7 @@ function inOrder(a: IpPrefix, b: IpPrefix): number {
 
 /** Undefined where the kernel passes over the route, as all its ways are dead, or are for marked packets. */
 function waysOf({ nexthops }: Row): Route['ways'] | undefined {
-  const all = (Array.isArray(nexthops) ? (nexthops as readonly string[]) : []).map(nexthopIn)
+  const all = (Array.isArray(nexthops) ? (nexthops as readonly string[]) : []).map(parseNexthop)
   const used = all.filter((way) => !way?.isDead && !way?.isForTos)
   return all.length > 0 && used.length === 0 ? undefined : used
 }

@@ -1,6 +1,6 @@
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
-import { route } from '../../tables/l3/route.ts'
+import { routeTable } from '../../tables/l3/route.ts'
 import type { Evidence } from '../checks/engine/snapshot.ts'
 import { LONGEST_MS, MOST_MS, workedMs } from './budget.ts'
 import { leadingTo } from './route-lookup.ts'
@@ -79,7 +79,7 @@ export class Gathering {
     this.ips = new Set([...this.ips, ...ips])
     if (nodes.size > 0) this.evidence = await this.evidence.and(TABLES, [...nodes], this.store)
     if (routers.size > 0)
-      this.evidence = await this.evidence.and([route], [...routers], this.store, leadingTo(this.ips))
+      this.evidence = await this.evidence.and([routeTable], [...routers], this.store, leadingTo(this.ips))
     if (tables.size > 0)
       this.evidence = await this.evidence.and([...tables], this.evidence.hostnames, this.store)
     for (const hostname of nodes) this.nodes.add(hostname)

@@ -1,19 +1,29 @@
-import type { Row, StoredRow, Table, Value } from '../../tables/core/table.ts'
-import { clag } from '../../tables/l2/clag.ts'
-import { mac } from '../../tables/l2/mac.ts'
-import { stp } from '../../tables/l2/stp.ts'
-import { vxlan } from '../../tables/l2/vxlan.ts'
-import { address } from '../../tables/l3/address.ts'
-import { neighbor } from '../../tables/l3/neighbor.ts'
-import { route } from '../../tables/l3/route.ts'
-import { rule } from '../../tables/l3/rule.ts'
-import { link } from '../../tables/link/link.ts'
-import { lldp } from '../../tables/link/lldp.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../tables/core/table.ts'
+import { clagTable } from '../../tables/l2/clag.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { stpTable } from '../../tables/l2/stp.ts'
+import { vxlanTable } from '../../tables/l2/vxlan.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { neighborTable } from '../../tables/l3/neighbor.ts'
+import { routeTable } from '../../tables/l3/route.ts'
+import { ruleTable } from '../../tables/l3/rule.ts'
+import { linkTable } from '../../tables/link/link.ts'
+import { lldpTable } from '../../tables/link/lldp.ts'
 import type { Evidence } from '../checks/engine/snapshot.ts'
 import { type Gap, gaps, type Remark, remarks } from './dispositions.ts'
 
 /** The tables that are read of each node on the way; of its routes those alone that lead where it is sent. */
-export const TABLES: readonly Table[] = [address, clag, link, lldp, mac, neighbor, rule, stp, vxlan]
+export const TABLES: readonly Table[] = [
+  addressTable,
+  clagTable,
+  linkTable,
+  lldpTable,
+  macTable,
+  neighborTable,
+  ruleTable,
+  stpTable,
+  vxlanTable,
+]
 
 /** What a trace needs of an interface. Anybody can push a row that lacks what its table says. */
 export interface Link {
@@ -46,9 +56,9 @@ export interface Vni {
   readonly flooding: readonly string[]
 }
 
-const stringOrNull = (value: Value | undefined) => (typeof value === 'string' ? value : null)
-const numberOrNull = (value: Value | undefined) => (typeof value === 'number' ? value : null)
-const textsIn = (value: Value | undefined): readonly string[] => (Array.isArray(value) ? value : [])
+const stringOrNull = (value: FieldValue | undefined) => (typeof value === 'string' ? value : null)
+const numberOrNull = (value: FieldValue | undefined) => (typeof value === 'number' ? value : null)
+const textsIn = (value: FieldValue | undefined): readonly string[] => (Array.isArray(value) ? value : [])
 
 /** What is read already; what is not is read once it was asked for (Gathering). */
 export interface Reading {
@@ -87,7 +97,7 @@ export class Network {
   gapTo(ip: string, hostname: string): Gap | undefined {
     // Asked for first: what is missing of a node is read together.
     const isThere = !this.evidence.heard(hostname) || this.reading.hasRoutes(hostname, ip)
-    const gap = this.gap(hostname, link, route, neighbor)
+    const gap = this.gap(hostname, linkTable, routeTable, neighborTable)
     return gap ?? (isThere ? undefined : gaps.of('not-read', { hostname }))
   }
 
@@ -104,7 +114,7 @@ export class Network {
   links(hostname: string): ReadonlyMap<string, Link> {
     const known = this.known.get(hostname)
     if (known) return known
-    const links = new Map(this.rows(link, hostname).map((row) => [String(row.interface), linkOf(row)]))
+    const links = new Map(this.rows(linkTable, hostname).map((row) => [String(row.interface), linkOf(row)]))
     this.known.set(hostname, links)
     return links
   }
@@ -119,7 +129,9 @@ export class Network {
 
   /** What a bridge knows of an address. The VLAN of one behind a tunnel may not be known. */
   entryOf(hostname: string, { name }: Link, vlan: number | null, address: string): Row | undefined {
-    const rows = this.rows(mac, hostname).filter((row) => row.macAddress === address && row.bridge === name)
+    const rows = this.rows(macTable, hostname).filter(
+      (row) => row.macAddress === address && row.bridge === name,
+    )
     const own = this.isAware(hostname, name) ? vlan : null
     return rows.find((row) => row.vlan === own) ?? rows.find((row) => row.vlan === null)
   }
@@ -127,7 +139,8 @@ export class Network {
   /** Whether the spanning tree is known to let nothing through a port. */
   isBlocked(hostname: string, port: string): boolean {
     return (
-      !this.gap(hostname, stp) && this.rows(stp, hostname).some((row) => textsIn(row.blocked).includes(port))
+      !this.gap(hostname, stpTable) &&
+      this.rows(stpTable, hostname).some((row) => textsIn(row.blocked).includes(port))
     )
   }
 
@@ -151,7 +164,7 @@ export class Network {
   /** What a bond does without: some of its links, or the other switch of an MLAG pair. */
   lacking(hostname: string, { name, idle }: Link): Remark[] {
     const port = { hostname, interface: name }
-    const [pair] = this.gap(hostname, clag) ? [] : this.rows(clag, hostname)
+    const [pair] = this.gap(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
     const peer = String(pair?.peer ?? 'its peer')
     return [
       ...(textsIn(pair?.single).includes(name) ? [remarks.of('single-homed', { ...port, peer })] : []),
@@ -160,7 +173,7 @@ export class Network {
   }
 
   vnis(hostname: string): readonly Vni[] {
-    return this.rows(vxlan, hostname).map((row) => ({
+    return this.rows(vxlanTable, hostname).map((row) => ({
       vni: Number(row.vni),
       interface: String(row.interface),
       vlan: numberOrNull(row.vlan),
@@ -170,17 +183,17 @@ export class Network {
 
   /** Who is at the other end of a cable, by what either end hears. The interface may be a MAC address. */
   peerOf({ hostname, interface: name }: Port): Port | undefined {
-    const heard = this.evidence.rows(lldp, hostname)?.find(({ row }) => row.interface === name)?.row
+    const heard = this.evidence.rows(lldpTable, hostname)?.find(({ row }) => row.interface === name)?.row
     if (heard) {
       const peer = String(heard.peerHostname)
       return { hostname: this.hostCalled(peer) ?? peer, interface: String(heard.peerInterface) }
     }
-    if (!this.reading.hasAll(lldp)) return undefined
-    this.ends ??= this.everywhere(lldp, ({ row }) => {
+    if (!this.reading.hasAll(lldpTable)) return undefined
+    this.ends ??= this.everywhere(lldpTable, ({ row }) => {
       const peer = this.hostCalled(String(row.peerHostname))
       return peer === undefined ? undefined : [`${peer} ${row.peerInterface}`, String(row.interface)]
     })
-    const macAddress = this.evidence.rows(link, hostname) && this.links(hostname).get(name)?.macAddress
+    const macAddress = this.evidence.rows(linkTable, hostname) && this.links(hostname).get(name)?.macAddress
     return (this.ends.get(`${hostname} ${name}`) ?? this.ends.get(`${hostname} ${macAddress}`))?.[0]
   }
 
@@ -189,20 +202,20 @@ export class Network {
    * address on such a port, too; or else the one node that has the MAC address to which something is sent.
    */
   likelyPeers(own: Port, wanted: string | undefined): readonly Port[] {
-    if (!this.reading.hasAll(lldp) || !this.reading.hasAll(link, mac)) return []
+    if (!this.reading.hasAll(lldpTable) || !this.reading.hasAll(linkTable, macTable)) return []
     const isOther = ({ hostname }: Port) => hostname !== own.hostname
     const { macAddress } = this.links(own.hostname).get(own.interface)!
-    this.learned ??= this.everywhere(mac, ({ row }) =>
+    this.learned ??= this.everywhere(macTable, ({ row }) =>
       row.origin || row.remote || row.vtep ? undefined : [String(row.macAddress), String(row.egressPort)],
     )
     const behind = (this.learned.get(String(macAddress)) ?? []).flatMap(({ hostname, interface: name }) => {
-      const port = this.evidence.rows(link, hostname) && this.links(hostname).get(name)
+      const port = this.evidence.rows(linkTable, hostname) && this.links(hostname).get(name)
       const members = port?.active.length ? port.active : [name]
       return members.map((member) => ({ hostname, interface: member }))
     })
     const silent = behind.filter((port) => isOther(port) && !this.peerOf(port))
     if (silent.length > 0 || wanted === undefined) return silent
-    this.cards ??= this.everywhere(link, ({ row }) => [String(row.macAddress), String(row.interface)])
+    this.cards ??= this.everywhere(linkTable, ({ row }) => [String(row.macAddress), String(row.interface)])
     const owners = (this.cards.get(wanted) ?? []).filter(isOther)
     // A bond and its members have the same, and a bridge that of a port.
     const top = owners.find((port) => this.links(port.hostname).get(port.interface)?.master === null)
@@ -218,15 +231,15 @@ export class Network {
 
   /** The interfaces that have an IP address, as programs write it. */
   withAddress(ip: string): readonly Port[] {
-    if (!this.reading.hasAll(address)) return []
-    return this.portsIn(address, (row) => String(row.address).split('/')[0] === ip)
+    if (!this.reading.hasAll(addressTable)) return []
+    return this.portsIn(addressTable, (row) => String(row.address).split('/')[0] === ip)
   }
 
   /** Where an IP address is known as a neighbour's, but for what other switches tell. */
   withNeighbor(ip: string): readonly Port[] {
     // It is looked for where nobody has the address, and that has to be known first.
-    if (!this.reading.hasAll(address) || !this.reading.hasAll(neighbor)) return []
-    return this.portsIn(neighbor, (row) => row.ipAddress === ip && row.remote !== true)
+    if (!this.reading.hasAll(addressTable) || !this.reading.hasAll(neighborTable)) return []
+    return this.portsIn(neighborTable, (row) => row.ipAddress === ip && row.remote !== true)
   }
 
   /**
@@ -234,14 +247,17 @@ export class Network {
    * where no agent has it, those by which it is known as a neighbour.
    */
   withMac(macAddress: string): { readonly hostnames: readonly string[]; readonly ips: readonly string[] } {
-    if (!this.reading.hasAll(link, address)) return { hostnames: [], ips: [] }
+    if (!this.reading.hasAll(linkTable, addressTable)) return { hostnames: [], ips: [] }
     const isIt = (row: Row) => row.macAddress === macAddress
-    const own = this.portsIn(link, isIt)
-    const heard = own.length === 0 && this.reading.hasAll(neighbor) ? this.portsIn(neighbor, isIt) : []
+    const own = this.portsIn(linkTable, isIt)
+    const heard =
+      own.length === 0 && this.reading.hasAll(neighborTable) ? this.portsIn(neighborTable, isIt) : []
     const rows = [
-      ...own.flatMap((port) => this.evidence.rowsWith(address, port.hostname, 'interface', port.interface)),
+      ...own.flatMap((port) =>
+        this.evidence.rowsWith(addressTable, port.hostname, 'interface', port.interface),
+      ),
       ...hostsOf(heard).flatMap((hostname) =>
-        this.evidence.rowsWith(neighbor, hostname, 'macAddress', macAddress),
+        this.evidence.rowsWith(neighborTable, hostname, 'macAddress', macAddress),
       ),
     ]
     const ips = rows.map(({ row }) => String(row.address ?? row.ipAddress).split('/')[0]!)

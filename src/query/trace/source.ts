@@ -1,6 +1,6 @@
-import { mac } from '../../tables/l2/mac.ts'
-import { address } from '../../tables/l3/address.ts'
-import { link } from '../../tables/link/link.ts'
+import { macTable } from '../../tables/l2/mac.ts'
+import { addressTable } from '../../tables/l3/address.ts'
+import { linkTable } from '../../tables/link/link.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
@@ -41,7 +41,8 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
   const unknown = (why: Gap) => open(startAt(from), why)
   if (!parsePrefix(from)) {
     const hostname = network.hostCalled(from)
-    const why = hostname === undefined ? gaps.of('no-agent', { hostname: from }) : network.gap(hostname, link)
+    const why =
+      hostname === undefined ? gaps.of('no-agent', { hostname: from }) : network.gap(hostname, linkTable)
     if (hostname === undefined || why) return unknown(why!)
     const isThere = vrf === undefined || vrf === 'default' || network.links(hostname).get(vrf)?.type === 'vrf'
     if (!isThere) return unknown(gaps.of('no-vrf', { hostname, vrf }))
@@ -49,7 +50,7 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
   }
   const ip = normalizeIp(from)
   const vrfOf = (port: { hostname: string; interface: string }) =>
-    network.gap(port.hostname, link) ? undefined : network.links(port.hostname).get(port.interface)?.vrf
+    network.gap(port.hostname, linkTable) ? undefined : network.links(port.hostname).get(port.interface)?.vrf
   const starts = (
     ports: ReturnType<Network['withAddress']>,
     trailOf: (port: (typeof ports)[number]) => Trail,
@@ -73,7 +74,7 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
  * come in: it may be their destination, on the far side of the network.
  */
 function leadsToSwitch(network: Network, { hostname, interface: name }: Port): boolean {
-  if (network.gap(hostname, link)) return false
+  if (network.gap(hostname, linkTable)) return false
   const links = network.links(hostname)
   const below = links.get(name)?.parent ?? name
   const ports = [name, below, ...(links.get(below)?.active ?? [])]
@@ -83,7 +84,7 @@ function leadsToSwitch(network: Network, { hostname, interface: name }: Port): b
 /** The port of a bridge at the other end of a cable, which may be a bond. */
 function switchPortAt(network: Network, own: Port): Link | undefined {
   const peer = network.peerOf(own)
-  if (!peer || network.gap(peer.hostname, link)) return undefined
+  if (!peer || network.gap(peer.hostname, linkTable)) return undefined
   const masterOf = (one: Link | undefined) => network.links(peer.hostname).get(one?.master ?? '')
   const end = network.portCalled(peer)
   const port = masterOf(end)?.type === 'bond' ? masterOf(end) : end
@@ -95,8 +96,8 @@ function switchPortAt(network: Network, own: Port): Link | undefined {
  * its loopback, or of its VRF. Of several it is the lowest, as agents do not tell which was there first.
  */
 export function addressOf(network: Network, { hostname, vrf }: Start, out: string | null, version: 4 | 6) {
-  if (network.gap(hostname, address)) return undefined
-  const rows = network.rows(address, hostname).filter((row) => {
+  if (network.gap(hostname, addressTable)) return undefined
+  const rows = network.rows(addressTable, hostname).filter((row) => {
     const text = String(row.address)
     return parsePrefix(text)?.version === version && row.vrf === vrf && !isLinkLocal(text)
   })
@@ -127,9 +128,9 @@ export function interfacesIn(
     links.some((port) => (port.name === name || port.master === name) && isInRanges(port.vlans, vlan)),
   )
   if (aware.length > 0) return aware.map((out) => ({ out, tag: vlan }))
-  const knowing = network.gap(hostname, mac)
+  const knowing = network.gap(hostname, macTable)
     ? []
-    : network.rows(mac, hostname).filter((row) => row.macAddress === macAddress && row.vlan === null)
+    : network.rows(macTable, hostname).filter((row) => row.macAddress === macAddress && row.vlan === null)
   const plain = bridges.filter(({ name }) => knowing.some(({ bridge }) => bridge === name))
   const access = links.filter(
     (port) => port.master === null && port.type !== 'bridge' && isAccess(network, hostname, port, vlan),

@@ -10,7 +10,7 @@ import {
 } from '../../store/client/local-connection.ts'
 import { parseStoredRole } from '../../store/client/role.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
-import { shownAs, tables } from '../../tables/index.ts'
+import { getTableTitle, tables } from '../../tables/index.ts'
 import type { Figures } from './types.ts'
 
 /** How long the store is waited for, in milliseconds: to connect, for a command, and for all of an answer. */
@@ -156,7 +156,9 @@ function limitedIn(agents: readonly AgentRecord[], now: number): Record<string, 
  * Every table that operators know is there, so that an alert on one of them is possible before it happens.
  */
 function unreadableIn(agents: readonly AgentRecord[]): Record<string, number> {
-  const counts: Record<string, number> = Object.fromEntries(tables.map(({ name }) => [shownAs(name), 0]))
+  const counts: Record<string, number> = Object.fromEntries(
+    tables.map(({ name }) => [getTableTitle(name), 0]),
+  )
   for (const { info } of agents) {
     for (const table of Object.keys(info.unreadable ?? {})) {
       const name = Object.hasOwn(counts, table) ? table : 'other'

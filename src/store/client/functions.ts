@@ -26,7 +26,7 @@ const PARTS = [
 
 /** The library's text for this cluster. */
 export function buildLuaLibrary(prefix: string): string {
-  const told = tables.filter(({ happening }) => happening).map(({ name }) => `['${name}'] = true`)
+  const told = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
   const named = tables.map(({ name }) => `'${name}'`)
   return PARTS.join('\n')
     .replaceAll('@PREFIX@', prefix)

@@ -1,5 +1,5 @@
 import type { Stored } from '../../model/protocol/batch.ts'
-import type { Row, StoredRow, Value } from '../../tables/core/table.ts'
+import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 
 /**
  * A row as it is shown; undefined if what is stored is none. The store does not look into
@@ -29,7 +29,7 @@ export function parseJsonObject(json: string): Record<string, unknown> | undefin
   }
 }
 
-function isValue(value: unknown): value is Value {
+function isValue(value: unknown): value is FieldValue {
   if (Array.isArray(value)) return value.every((item) => typeof item === 'string')
   return value === null || ['string', 'number', 'boolean'].includes(typeof value)
 }

@@ -1,5 +1,5 @@
 import { truncatePrintable } from '../../text/format/table.ts'
-import type { EventType, Happening, Row } from './table.ts'
+import type { EventDraft, EventType, Row } from './table.ts'
 
 export { truncatePrintable }
 
@@ -8,7 +8,7 @@ export { truncatePrintable }
  * if it is missing or neither a text nor a number: rows come over the network, from agents of any version, or
  * from whoever can reach the store.
  */
-export function told(row: Row | undefined, field: string): string | undefined {
+export function fieldText(row: Row | undefined, field: string): string | undefined {
   const value: unknown = row?.[field]
   if (typeof value === 'number') return String(value)
   if (typeof value !== 'string' || value === '') return undefined
@@ -19,20 +19,20 @@ export function told(row: Row | undefined, field: string): string | undefined {
  * A field before and after, if both are known and it changed; a row that is new or gone has changed in no
  * field.
  */
-export function changed(
+export function fieldChange(
   { before, after }: { readonly before?: Row; readonly after?: Row },
   field: string,
 ): { readonly from: string; readonly to: string } | undefined {
-  const from = told(before, field)
-  const to = told(after, field)
+  const from = fieldText(before, field)
+  const to = fieldText(after, field)
   return from === undefined || to === undefined || from === to ? undefined : { from, to }
 }
 
 /** Makes a happening of how bad it is and what happened; `recovers`: it ends a trouble. */
-export type Tell = (severity: Happening['severity'], what: string, recovers?: boolean) => Happening
+export type EventBuilder = (severity: EventDraft['severity'], what: string, recovers?: boolean) => EventDraft
 
 /** @param beginning what all messages of this thing begin with, e.g. `LINK: leaf01 swp5` */
-export function teller(type: EventType, beginning: string, about: string): Tell {
+export function createEventBuilder(type: EventType, beginning: string, about: string): EventBuilder {
   return (severity, what, recovers = false) => ({
     type,
     severity,
@@ -43,6 +43,6 @@ export function teller(type: EventType, beginning: string, about: string): Tell 
 }
 
 /** A thing's VRF as it stands behind its name: nothing where it is the default one. */
-export function inVrf(vrf: string): string {
+export function formatVrfSuffix(vrf: string): string {
   return vrf === 'default' ? '' : ` vrf ${vrf}`
 }

@@ -1,12 +1,12 @@
 import { containsPrefix, hasHostBits, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
 import { compileGlob } from '../../text/parse/glob.ts'
-import type { Arguments, Table } from './table.ts'
+import type { QueryArguments, Table } from './table.ts'
 
 /** What each show of a table takes in its usage line: how it was at a moment, or what changed in a while. */
-export const THEN = '[around <text-time>|changes [between <text-time> and <text-endtime>]]'
+export const TIME_ARGS_USAGE = '[around <text-time>|changes [between <text-time> and <text-endtime>]]'
 
 /** The text of an argument, or undefined if it was not given. */
-export function word(args: Arguments, name: string): string | undefined {
+export function stringArgument(args: QueryArguments, name: string): string | undefined {
   const value = args[name]
   return typeof value === 'string' ? value : undefined
 }
@@ -15,8 +15,8 @@ export function word(args: Arguments, name: string): string | undefined {
 const LONGEST_NAME = 1000
 
 /** Whether a name is the one that was asked for, fits the pattern that was (text/parse/glob.ts), or none was. */
-export function nameAsked(args: Arguments, argument: string): (name: unknown) => boolean {
-  const pattern = word(args, argument)
+export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
+  const pattern = stringArgument(args, argument)
   if (pattern === undefined) return () => true
   const fits = compileGlob(pattern)
   return (name) => name === pattern || (typeof name === 'string' && name.length <= LONGEST_NAME && fits(name))
@@ -58,14 +58,17 @@ const NAMED: Readonly<Record<string, Named>> = {
 }
 
 /** What an argument names, and the field of a table that has it; undefined: none has. */
-export function namedBy(table: Table, argument: string): { what: string; field: string } | undefined {
+export function findArgumentField(
+  table: Table,
+  argument: string,
+): { what: string; field: string } | undefined {
   const named = Object.hasOwn(NAMED, argument) ? NAMED[argument] : undefined
   const field = named?.fields.find((one) => table.fields.includes(one))
   return named && field !== undefined ? { what: named.what, field } : undefined
 }
 
 /** Whether a value is the one that was asked for, or none was. */
-export function isAsked(asked: string | number | undefined, value: unknown): boolean {
+export function matchesFilter(asked: string | number | undefined, value: unknown): boolean {
   return asked === undefined || asked === value
 }
 
@@ -73,8 +76,8 @@ export function isAsked(asked: string | number | undefined, value: unknown): boo
  * The argument `<ip>` or `<ip/prefixlen>`, or undefined if neither was given.
  * Throws an Error with one sentence if it is not an address or prefix of this version.
  */
-export function prefixArgument(args: Arguments, version: 4 | 6): IpPrefix | undefined {
-  const text = word(args, 'ip') ?? word(args, 'ip/prefixlen')
+export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPrefix | undefined {
+  const text = stringArgument(args, 'ip') ?? stringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
   const prefix = parsePrefix(normalizeIp(text))
   if (!prefix)
@@ -92,7 +95,7 @@ export function prefixArgument(args: Arguments, version: 4 | 6): IpPrefix | unde
  * Whether an interface's address is asked for: an address (however long its prefix on the interface), an
  * address with its prefix length, or a prefix, which asks for every address in it.
  */
-export function addressIsAsked(asked: IpPrefix | undefined, address: IpPrefix): boolean {
+export function matchesAddressFilter(asked: IpPrefix | undefined, address: IpPrefix): boolean {
   if (!asked) return true
   if (hasHostBits(asked)) return asked.bits === address.bits && asked.length === address.length
   return containsPrefix(asked, { ...address, length: address.version === 4 ? 32 : 128 })
@@ -101,16 +104,16 @@ export function addressIsAsked(asked: IpPrefix | undefined, address: IpPrefix): 
 /**
  * The argument `<mac>` in the kernel's spelling. Throws an Error with one sentence if it is no MAC address.
  */
-export function macArgument(args: Arguments): string | undefined {
-  const text = word(args, 'mac')?.toLowerCase()
+export function parseMacArgument(args: QueryArguments): string | undefined {
+  const text = stringArgument(args, 'mac')?.toLowerCase()
   if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
     throw new Error(`"${text}" is not a MAC address such as 44:38:39:00:00:5d, so nothing was looked up`)
   return text
 }
 
 /** The argument `<1-4096>` of `vlan`. Throws an Error with one sentence if it is no such number. */
-export function vlanArgument(args: Arguments): number | undefined {
-  const text = word(args, '1-4096')
+export function parseVlanArgument(args: QueryArguments): number | undefined {
+  const text = stringArgument(args, '1-4096')
   if (text === undefined) return undefined
   const vlan = /^\d{1,4}$/.test(text) ? Number(text) : 0
   if (vlan < 1 || vlan > 4096)

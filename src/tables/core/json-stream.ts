@@ -1,4 +1,4 @@
-import { type Item, itemsOf } from './json.ts'
+import { type JsonObject, parseJsonObjects } from './json.ts'
 
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
@@ -11,7 +11,7 @@ const LONGEST = 16 << 20
  * Reads a program's JSON list of objects as it comes, so that never more than a piece of it is in memory.
  * What `itemsOf` bears and refuses is borne and refused here, too.
  */
-export class ItemStream {
+export class JsonArrayStream {
   private readonly argv: readonly string[]
   private readonly needed: readonly string[]
   private rest: Buffer = Buffer.alloc(0)
@@ -27,11 +27,11 @@ export class ItemStream {
   }
 
   /** The objects that end in this piece. Throws an Error with one sentence if it is something else. */
-  push(piece: Buffer): Item[] {
+  push(piece: Buffer): JsonObject[] {
     const bytes = this.rest.length === 0 ? piece : Buffer.concat([this.rest, piece])
     const end = this.lastEnd(bytes)
     if (end === 0) {
-      if (bytes.length > LONGEST) itemsOf(bytes.toString('utf8', 0, 1000), this.argv, this.needed)
+      if (bytes.length > LONGEST) parseJsonObjects(bytes.toString('utf8', 0, 1000), this.argv, this.needed)
       this.rest = Buffer.from(bytes)
       return []
     }
@@ -40,15 +40,15 @@ export class ItemStream {
     this.rest = Buffer.from(bytes.subarray(end))
     this.at -= end
     this.any = true
-    return itemsOf(`[${text}]`, this.argv, this.needed)
+    return parseJsonObjects(`[${text}]`, this.argv, this.needed)
   }
 
   /** The output has ended. Throws an Error with one sentence if it ended too early or was no list. */
   end(): void {
     const rest = this.rest.toString()
     // Nothing at all, an empty list, or something else.
-    if (!this.any) itemsOf(rest, this.argv, this.needed)
-    else if (rest.trim() !== ']') itemsOf(`[${rest}`, this.argv, this.needed)
+    if (!this.any) parseJsonObjects(rest, this.argv, this.needed)
+    else if (rest.trim() !== ']') parseJsonObjects(`[${rest}`, this.argv, this.needed)
   }
 
   /** Where the last object ends that is whole, 0 if none is. */

@@ -7,7 +7,7 @@
  * refused: a part of a list, taken for all of it, would be news of everything that it lacks. Throws an Error
  * if the text is something else.
  */
-export function parseLenient(text: string): unknown {
+export function parseLenientJson(text: string): unknown {
   const reader = new Reader(text)
   const value = reader.value(0)
   reader.end()

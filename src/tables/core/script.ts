@@ -1,21 +1,21 @@
-import type { Source } from './table.ts'
+import type { TableSource } from './table.ts'
 
 /** For what may be known half a minute late, so that the agent at rest stays below 1 % of a processor. */
-export const EVERY_OTHER = { oneIn: 2 }
+export const EVERY_SECOND_POLL = { oneIn: 2 }
 
 /**
  * A source that is a few lines for `sh`, with programs that every Debian has: for what no single program
  * prints. It exits with 127 where what it reads of is not installed.
  * @param name what it reads, for the log and the screens: `sh` gets it as its own name
  */
-export function scriptSource(name: string, text: string, more: Partial<Source> = {}): Source {
+export function scriptSource(name: string, text: string, more: Partial<TableSource> = {}): TableSource {
   return { argv: ['sh', '-c', text, name], triggers: [], ...more }
 }
 
 export const isScript = (argv: readonly string[]) => argv[0] === 'sh' && argv[3] !== undefined
 
 /** A daemon that is asked by a GET on its unix socket. */
-export interface Socket {
+export interface SocketEndpoint {
   /** Of the daemon, for the log and the screens. */
   readonly name: string
   readonly path: string
@@ -26,20 +26,23 @@ export interface Socket {
 const SOCKET = 'http+unix'
 
 /** A source that is what a daemon answers, for which no program is started; nothing while it is stopped. */
-export function socketSource({ name, path, socket, pidFile }: Socket, more: Partial<Source> = {}): Source {
+export function socketSource(
+  { name, path, socket, pidFile }: SocketEndpoint,
+  more: Partial<TableSource> = {},
+): TableSource {
   return { argv: [SOCKET, name, path, socket, pidFile], triggers: [], ...more }
 }
 
 /** Whom such a source asks, and for what; undefined: it is a program. */
-export function socketIn(argv: readonly string[]): Socket | undefined {
+export function socketIn(argv: readonly string[]): SocketEndpoint | undefined {
   const [kind, name = '', path = '', socket = '', pidFile = ''] = argv
   return kind === SOCKET ? { name, path, socket, pidFile } : undefined
 }
 
 /** Whom it is to be asked what is new, and how; undefined: nobody says that by himself. */
-export function newsSocketOf({ argv, newsPath }: Source): Socket | undefined {
+export function newsSocketOf({ argv, eventsPath }: TableSource): SocketEndpoint | undefined {
   const asked = socketIn(argv)
-  return asked && newsPath !== undefined ? { ...asked, path: newsPath } : undefined
+  return asked && eventsPath !== undefined ? { ...asked, path: eventsPath } : undefined
 }
 
 /** A source as an operator would type it; a script is called by the name that it was given. */

@@ -7,16 +7,16 @@
  */
 
 /** An object of a program's JSON output, not looked into yet. */
-export type Item = Readonly<Record<string, unknown>>
+export type JsonObject = Readonly<Record<string, unknown>>
 
 /** A value of a field. Rows are flat but for lists, so that equality is equality of their JSON text. */
-export type Value = string | number | boolean | readonly string[] | null
+export type FieldValue = string | number | boolean | readonly string[] | null
 
 /** What the values of a field are; a list is one of texts. */
 export type FieldType = 'text' | 'integer' | 'boolean' | 'list'
 
 /** A row as the agent makes it and the store keeps it: fields by their camelCase name, in declared order. */
-export type Row = Readonly<Record<string, Value>>
+export type Row = Readonly<Record<string, FieldValue>>
 
 /** A row as it comes back from the store, for one host. Times are milliseconds since the epoch. */
 export interface StoredRow {
@@ -33,15 +33,15 @@ export interface StoredRow {
 }
 
 /** Objects of which the kernel says by itself when one changes, and how it is now. */
-export type ObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
+export type KernelObjectKind = 'ipv4-route' | 'ipv6-route' | 'neighbor' | 'fdb'
 
 /** What the kernel says of one object. */
-export interface News {
-  readonly kind: ObjectKind
+export interface KernelEvent {
+  readonly kind: KernelObjectKind
   /** `replaced`: it takes the place of one that the kernel takes for the same. */
   readonly op: 'added' | 'replaced' | 'gone'
   /** As the program that lists these objects would print it; of an object that is gone, as it was. */
-  readonly item: Item
+  readonly item: JsonObject
 }
 
 /**
@@ -49,34 +49,34 @@ export interface News {
  * only the rows of what the kernel says has changed, and reads the whole table rarely. Sources that say what
  * they list (`Source.lists`) give the objects; the others are small and read whole.
  */
-export interface Followed {
+export interface IncrementalSpec {
   /** A table whose news are told first, as they are the cause. */
-  readonly hangsOn?: string
+  readonly dependsOn?: string
   /**
    * Objects of one name make their rows together, and no others have a part in these: a route's prefix, a MAC
    * address. Undefined: no row comes of this object, and it is not kept.
    */
-  nameOf(item: Item, kind: ObjectKind): string | undefined
+  groupKey(item: JsonObject, kind: KernelObjectKind): string | undefined
   /** Whether there is always room for it, however many others there are. */
-  isOwn?(item: Item): boolean
+  isEssential?(item: JsonObject): boolean
   /**
    * What there is under a name after the news; undefined where that does not follow from what there was: the
    * table is then read again.
    */
-  after(items: readonly Item[], news: News): readonly Item[] | undefined
+  applyEvent(items: readonly JsonObject[], news: KernelEvent): readonly JsonObject[] | undefined
   /**
    * What makes the rows of all objects of a name.
    * @param outputs of the table's sources in their places; those of objects are not there
    * @param listed all objects, where they are at hand
    */
-  rowsWith(
+  createRowBuilder(
     outputs: readonly (string | undefined)[],
-    listed: readonly Item[],
-  ): (name: string, items: readonly Item[]) => Row[]
+    listed: readonly JsonObject[],
+  ): (name: string, items: readonly JsonObject[]) => Row[]
 }
 
 /** A program that stays, and prints something whenever its daemon has news. */
-export interface Watch {
+export interface WatchCommand {
   readonly argv: readonly string[]
   /** Of the daemon: there while it runs. */
   readonly socket: string
@@ -86,7 +86,7 @@ export interface Watch {
  * One program whose output a table is read from. Two tables that name the same argv share one run of it.
  * A program that is not installed is reported once and its tables are left out; that is not an error.
  */
-export interface Source {
+export interface TableSource {
   readonly argv: readonly string[]
   /**
    * What of the kernel's network makes this source worth reading again when it changes: link, address, route,
@@ -97,37 +97,37 @@ export interface Source {
    * Whether the kernel tells of every change of what this prints, by the triggers. Then a periodic reading
    * every 5 minutes is enough while the kernel is heard.
    */
-  readonly isAnnounced?: true
+  readonly isEventDriven?: true
   /**
    * A table whose changes this program acts on, and how many milliseconds it takes for that. It is read then:
    * the session that a link has taken along is told soon, and after the link.
    */
-  readonly hangsOn?: { readonly table: string; readonly ms: number }
+  readonly dependsOn?: { readonly table: string; readonly ms: number }
   /**
    * Of a daemon that is asked on its socket: the path of the question that it answers with a line whenever
    * something changes. It is read then.
    */
-  readonly newsPath?: string
+  readonly eventsPath?: string
   /** What says by itself when that which this prints has changed. It is read then. */
-  readonly watch?: Watch
+  readonly watch?: WatchCommand
   /**
    * Periodic readings of which one runs it, default 1: for a program that costs much and whose news can wait.
    */
-  readonly oneIn?: number
+  readonly pollEvery?: number
   /**
    * For a table that is `followed`: it prints a list of such objects, each with a text in the `needed`
    * fields.
    */
-  readonly lists?: { readonly kind: ObjectKind; readonly needed: readonly string[] }
+  readonly lists?: { readonly kind: KernelObjectKind; readonly needed: readonly string[] }
 }
 
 /**
  * What a `show` command may filter and print, as the operator typed it: names are those of the usage line.
  */
-export type Arguments = Readonly<Record<string, string | true>>
+export type QueryArguments = Readonly<Record<string, string | true>>
 
 export interface Column {
-  readonly head: string
+  readonly header: string
   /** The cell's text. `now` (ms since the epoch) is given for ages. */
   cell(stored: StoredRow, now: number): string
 }
@@ -136,7 +136,7 @@ export interface Column {
  * How a question is asked: what the command `netq [<hostname>] show ...`, its help and its completion follow
  * from.
  */
-export interface QuestionLine {
+export interface QuerySpec {
   /**
    * Its name on the wires. Versions understand each other by it, so it stays when the usage changes.
    * [a-z][a-z0-9-]*
@@ -152,53 +152,53 @@ export interface QuestionLine {
    * Undefined: `now`. With `around`, `changes`, `explain` or `against` it is one of the past anyway, but for
    * SQL.
    */
-  readonly lane?: Lane
+  readonly queryClass?: QueryClass
 }
 
 /**
  * Questions of the past, those for which the rows of hosts are compared, and SQL may take long to answer.
  * Each kind has a lane of its own, so that nobody else waits for them.
  */
-export type Lane = 'now' | 'past' | 'compared' | 'queried'
+export type QueryClass = 'now' | 'past' | 'compared' | 'queried'
 
 /** A question about the rows of a table. */
-export interface Show extends QuestionLine {
+export interface TableQuerySpec extends QuerySpec {
   readonly columns: readonly Column[]
   /** The columns of what changed, where those of `columns` need the rows of other tables or hosts. */
-  readonly changes?: readonly Column[]
+  readonly changeColumns?: readonly Column[]
   /**
    * Reads the arguments once and returns whether a row is asked for. Without it, every row is.
    * Throws an Error with one clear sentence if an argument is not what it has to be.
    */
-  filter?(args: Arguments): (stored: StoredRow) => boolean
+  filter?(args: QueryArguments): (stored: StoredRow) => boolean
   /** What of the rows is asked for, where that is not the whole: the ports of one VLAN. */
-  part?(args: Arguments): (stored: StoredRow) => StoredRow
+  project?(args: QueryArguments): (stored: StoredRow) => StoredRow
   /**
    * Tables that have the keys of this one, too, and whose fields complete these rows, e.g. what changes too
    * often to be part of them. When they changed last does not count. A row that several complete is shown
    * with each.
    */
-  readonly completedBy?: readonly Table[]
+  readonly joins?: readonly Table[]
   /**
    * Further fields of a row that follow from the rows of all hosts, such as whose neighbour it is. Not for
    * filters.
    */
-  readonly relates?: {
+  readonly derived?: {
     readonly fields: readonly string[]
-    to(everyone: readonly StoredRow[]): (stored: StoredRow) => Row
+    compute(everyone: readonly StoredRow[]): (stored: StoredRow) => Row
   }
   /** Other columns of the same rows, by the word of the usage line that asks for them. */
-  readonly views?: Readonly<Record<string, Pick<Show, 'columns' | 'completedBy'>>>
+  readonly views?: Readonly<Record<string, Pick<TableQuerySpec, 'columns' | 'completedBy'>>>
 }
 
 /** A show with the columns that were asked for. */
-export function viewOf(show: Show, args: Arguments): Show {
+export function selectView(show: TableQuerySpec, args: QueryArguments): TableQuerySpec {
   const word = Object.keys(show.views ?? {}).find((one) => args[one] === true)
   return word === undefined ? show : { ...show, ...show.views![word] }
 }
 
 /** A row before and after a change; a row that is new or gone lacks one of them. */
-export interface Change {
+export interface TableChange {
   readonly hostname: string
   readonly before?: Row
   readonly after?: Row
@@ -226,7 +226,7 @@ export const EVENT_TYPES = [
 export type EventType = (typeof EVENT_TYPES)[number]
 
 /** What a change of a row means to an operator (notifier/channels/types.ts says more of each field). */
-export interface Happening {
+export interface EventDraft {
   readonly type: EventType
   readonly severity: 'INFO' | 'WARNING' | 'ERROR' | 'CRITICAL'
   /** One line, e.g. `LINK: leaf01 swp5: state changed from up to down`. */
@@ -244,7 +244,7 @@ export interface Table {
   readonly name: string
   /** What it is called on the screens and in JSON, where several tables are one thing to an operator. */
   readonly title?: string
-  readonly sources: readonly Source[]
+  readonly sources: readonly TableSource[]
   /** Field names in the order in which rows carry them; every row has exactly these. */
   readonly fields: readonly string[]
   /** The fields that are no texts, by what they are. Any field may be null. */
@@ -261,30 +261,30 @@ export interface Table {
   /**
    * For a table that may be large: what the agent needs to make again only the rows that a change concerns.
    */
-  readonly followed?: Followed
+  readonly incremental?: IncrementalSpec
   /**
    * Numbers that follow from ages, such as the time of something that was 17 s ago, and by how much two of
    * them may differ that mean the same.
    */
-  readonly approximate?: Readonly<Record<string, number>>
-  readonly shows: readonly Show[]
+  readonly tolerances?: Readonly<Record<string, number>>
+  readonly shows: readonly TableQuerySpec[]
   /** What an operator calls the thing that a row is of, where that is not its keys. */
-  called?(row: Row): string
+  displayName?(row: Row): string
   /**
    * What an operator is told of a change, if anything. Pure; must bear fields that are missing or of a wrong
    * type.
    */
-  happening?(change: Change): Happening | undefined
+  toEvent?(change: TableChange): EventDraft | undefined
 }
 
-export function typeOfField({ types = {} }: Table, field: string): FieldType {
+export function getFieldType({ types = {} }: Table, field: string): FieldType {
   return (['integer', 'boolean', 'list'] as const).find((type) => types[type]?.includes(field)) ?? 'text'
 }
 
 /**
  * The identity of a row on its host: its key fields joined by a space. Tabs and line ends never occur in it.
  */
-export function keyOf(table: Table, row: Row): string {
+export function formatRowKey(table: Table, row: Row): string {
   const key = table.keys.map((field) => String(row[field] ?? '')).join(' ')
   return key.replace(/[\x00-\x1f]/g, '?')
 }

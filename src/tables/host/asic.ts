@@ -35,7 +35,7 @@ const mellanox: Readonly<Record<string, string>> = {
  * that is known.
  * @param devices `0x14e4 0xb960`, vendor and device
  */
-export function asicOf(devices: readonly string[]): Asic | undefined {
+export function detectAsic(devices: readonly string[]): Asic | undefined {
   for (const line of devices) {
     const [vendor, device = ''] = line.split(' ')
     // The BCM56960 is 0xb960.
@@ -55,7 +55,7 @@ export function asicOf(devices: readonly string[]): Asic | undefined {
  * broken out counts as one; undefined where a line is not understood, as the sum would be wrong.
  * @param lines `1=100G`, `2=4x25G`, `3=40G/4` (one of four that are one of 40G), `4=disabled`
  */
-export function portsOf(lines: readonly string[]): string | undefined {
+export function summarizePorts(lines: readonly string[]): string | undefined {
   const kinds = new Map<string, number>()
   for (const line of lines) {
     const kind = portIn(line)

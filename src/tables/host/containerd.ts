@@ -1,8 +1,8 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { nameAsked, THEN } from '../core/filters.ts'
-import { unexpected } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { Row, Table } from '../core/table.ts'
 
 /**
@@ -24,7 +24,7 @@ for namespace in $namespaces; do
   echo "# $namespace"
   ctr --namespace "$namespace" containers list && ctr --namespace "$namespace" tasks list || exit
 done`,
-  EVERY_OTHER,
+  EVERY_SECOND_POLL,
 )
 const keys = ['namespace', 'name']
 
@@ -32,13 +32,13 @@ const keys = ['namespace', 'name']
  * The containers of containerd; those of Kubernetes are in the namespace `k8s.io`. `state` is that of its
  * task, and `stopped` without one. containerd knows of no networks.
  */
-export const containerd: Table = {
+export const containerdTable: Table = {
   name: 'containerd',
   sources: [source],
   fields: [...keys, 'state', 'image', 'runtime'],
   keys,
   parse: ([output = '']) =>
-    distinct(
+    uniqueRows(
       keys,
       output
         .split(/^(?=# )/m)
@@ -48,18 +48,20 @@ export const containerd: Table = {
   shows: [
     {
       name: 'containerd',
-      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${THEN} [count] [json]`,
+      usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: "containerd's containers, such as those of Kubernetes",
       columns: [
-        hostname,
-        column('Namespace', 'namespace'),
-        column('Name', 'name'),
-        column('State', 'state', '-'),
-        column('Image', 'image', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Namespace', 'namespace'),
+        fieldColumn('Name', 'name'),
+        fieldColumn('State', 'state', '-'),
+        fieldColumn('Image', 'image', '-'),
+        lastChangedColumn,
       ],
       filter(args) {
-        const asked = ['name', 'image', 'namespace'].map((field) => [field, nameAsked(args, field)] as const)
+        const asked = ['name', 'image', 'namespace'].map(
+          (field) => [field, createNameFilter(args, field)] as const,
+        )
         return ({ row }) => asked.every(([field, fits]) => fits(row[field]))
       },
     },
@@ -70,7 +72,8 @@ export const containerd: Table = {
 function rowsIn(text: string): Row[] {
   const [, namespace, containers = '', tasks = ''] =
     /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
-  if (namespace === undefined) throw unexpected(source.argv, `no containers but "${text.slice(0, 60)}"`)
+  if (namespace === undefined)
+    throw unexpectedOutputError(source.argv, `no containers but "${text.slice(0, 60)}"`)
   const states = new Map(listed(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
   return listed(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
     namespace,

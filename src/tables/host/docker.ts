@@ -1,19 +1,19 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { nameAsked, THEN, word } from '../core/filters.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import {
-  type Item,
-  itemsOf,
-  jsonOf,
-  numberOf,
-  objectOf,
-  objectsOf,
-  textOf,
-  textsOf,
-  unexpected,
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  getStrings,
+  type JsonObject,
+  parseJsonObjects,
+  parseJsonOutput,
+  unexpectedOutputError,
 } from '../core/json.ts'
-import { EVERY_OTHER, socketSource } from '../core/script.ts'
-import type { Arguments, StoredRow, Table } from '../core/table.ts'
+import { EVERY_SECOND_POLL, socketSource } from '../core/script.ts'
+import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
 
 /** Without those of programs that are run in a container: a health check is one each few seconds. */
 const EVENTS = {
@@ -28,7 +28,7 @@ const newsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENTS))}`
 const from = (path: string) =>
   socketSource(
     { name: 'docker', path, socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
-    { ...EVERY_OTHER, newsPath },
+    { ...EVERY_SECOND_POLL, eventsPath: newsPath },
   )
 const containerSource = from('/containers/json?all=1')
 const networkSource = from('/networks')
@@ -36,22 +36,28 @@ const serviceSource = from('/services?status=true')
 const infoSource = from('/info')
 
 /** The objects of a list; a Docker that is stopped or not installed has none. */
-function listOf(output: string | undefined, argv: readonly string[], needed: readonly string[]): Item[] {
-  return output ? itemsOf(output, argv, needed) : []
+function listOf(
+  output: string | undefined,
+  argv: readonly string[],
+  needed: readonly string[],
+): JsonObject[] {
+  return output ? parseJsonObjects(output, argv, needed) : []
 }
 
 const networksOf = (output: string | undefined) => listOf(output, networkSource.argv, ['Name'])
 
 /** Whether what leaves a network has its host's address: that of a bridge has, unless it is told not to. */
-function masquerades(network: Item | undefined): boolean {
-  if (!network || textOf(network, 'Driver') !== 'bridge' || network.Internal === true) return false
-  return textOf(objectOf(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
+function masquerades(network: JsonObject | undefined): boolean {
+  if (!network || getString(network, 'Driver') !== 'bridge' || network.Internal === true) return false
+  return (
+    getString(getObject(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
+  )
 }
 
 /** The networks that a container is in, with what it has there. */
-function attachments(container: Item): [string, Item][] {
-  const networks = objectOf(objectOf(container, 'NetworkSettings'), 'Networks')
-  return Object.keys(networks).map((name) => [name, objectOf(networks, name)])
+function attachments(container: JsonObject): [string, JsonObject][] {
+  const networks = getObject(getObject(container, 'NetworkSettings'), 'Networks')
+  return Object.keys(networks).map((name) => [name, getObject(networks, name)])
 }
 
 /**
@@ -65,71 +71,71 @@ const container: Table = {
   types: { boolean: ['ipMasq'], list: ['ip', 'network', 'ports'] },
   keys: ['name'],
   parse([containers, networks]) {
-    const byName = new Map(networksOf(networks).map((one) => [textOf(one, 'Name')!, one]))
+    const byName = new Map(networksOf(networks).map((one) => [getString(one, 'Name')!, one]))
     const rows = listOf(containers, containerSource.argv, ['Id']).map((item) => {
       const inside = attachments(item)
       // `/app/db` is what another container calls it, by --link.
-      const first = textsOf(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
+      const first = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
       return {
-        name: first?.replace(/^\//, '') || textOf(item, 'Id')!.slice(0, 12),
-        state: textOf(item, 'State') ?? null,
+        name: first?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
+        state: getString(item, 'State') ?? null,
         ip: inside.flatMap(([, one]) => addressesIn(one)).sort(),
         ipMasq: inside.some(([name]) => masquerades(byName.get(name))),
         network: inside.map(([name]) => name).sort(),
-        serviceName: textOf(objectOf(item, 'Labels'), 'com.docker.swarm.service.name') ?? null,
-        image: textOf(item, 'Image') ?? null,
-        ports: [...new Set(objectsOf(item, 'Ports').flatMap(portIn))].sort(),
+        serviceName: getString(getObject(item, 'Labels'), 'com.docker.swarm.service.name') ?? null,
+        image: getString(item, 'Image') ?? null,
+        ports: [...new Set(getObjects(item, 'Ports').flatMap(portIn))].sort(),
       }
     })
-    return distinct(['name'], rows)
+    return uniqueRows(['name'], rows)
   },
   shows: [
     {
       name: 'docker-container',
-      usage: `show docker container [name <name>|image <image>|network <network>] ${THEN} [count] [json]`,
+      usage: `show docker container [name <name>|image <image>|network <network>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: "Docker's containers: their addresses, networks and services",
       columns: [
-        hostname,
-        column('Name', 'name'),
-        column('State', 'state', '-'),
-        column('IP', 'ip', '-'),
-        column('IP Masq', 'ipMasq'),
-        column('Network', 'network', '-'),
-        column('Service Name', 'serviceName', '-'),
-        column('Image', 'image', '-'),
-        column('Ports', 'ports', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Name', 'name'),
+        fieldColumn('State', 'state', '-'),
+        fieldColumn('IP', 'ip', '-'),
+        fieldColumn('IP Masq', 'ipMasq'),
+        fieldColumn('Network', 'network', '-'),
+        fieldColumn('Service Name', 'serviceName', '-'),
+        fieldColumn('Image', 'image', '-'),
+        fieldColumn('Ports', 'ports', '-'),
+        lastChangedColumn,
       ],
       filter(args) {
-        const name = nameAsked(args, 'name')
-        const image = nameAsked(args, 'image')
-        const network = nameAsked(args, 'network')
+        const name = createNameFilter(args, 'name')
+        const image = createNameFilter(args, 'image')
+        const network = createNameFilter(args, 'network')
         return ({ row }) =>
           name(row.name) &&
           image(row.image) &&
-          (word(args, 'network') === undefined || [row.network].flat().some(network))
+          (stringArgument(args, 'network') === undefined || [row.network].flat().some(network))
       },
     },
   ],
 }
 
-function addressesIn(attachment: Item): string[] {
+function addressesIn(attachment: JsonObject): string[] {
   return (
     [
       ['IPAddress', 'IPPrefixLen'],
       ['GlobalIPv6Address', 'GlobalIPv6PrefixLen'],
     ] as const
   ).flatMap(([address, length]) => {
-    const text = textOf(attachment, address)
-    return text ? [`${text}/${numberOf(attachment, length) ?? ''}`] : []
+    const text = getString(attachment, address)
+    return text ? [`${text}/${getNumber(attachment, length) ?? ''}`] : []
   })
 }
 
 /** `5432->5432/tcp`, as `docker ps` has it; one that is not published has its own number alone. */
-function portIn(port: Item): string[] {
-  const [inside, outside] = [numberOf(port, 'PrivatePort'), numberOf(port, 'PublicPort')]
+function portIn(port: JsonObject): string[] {
+  const [inside, outside] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
   if (inside === undefined) return []
-  return [`${outside === undefined ? '' : `${outside}->`}${inside}/${textOf(port, 'Type') ?? 'tcp'}`]
+  return [`${outside === undefined ? '' : `${outside}->`}${inside}/${getString(port, 'Type') ?? 'tcp'}`]
 }
 
 const network: Table = {
@@ -140,41 +146,41 @@ const network: Table = {
   keys: ['name'],
   parse([networks, containers]) {
     const running = listOf(containers, containerSource.argv, ['Id']).filter(
-      (one) => textOf(one, 'State') === 'running',
+      (one) => getString(one, 'State') === 'running',
     )
     const inside = running.flatMap((one) => attachments(one).map(([name]) => name))
     const rows = networksOf(networks).map((item) => ({
-      name: textOf(item, 'Name')!,
-      driver: textOf(item, 'Driver') ?? null,
-      scope: textOf(item, 'Scope') ?? null,
-      subnets: objectsOf(objectOf(item, 'IPAM'), 'Config').flatMap((one) => textOf(one, 'Subnet') ?? []),
+      name: getString(item, 'Name')!,
+      driver: getString(item, 'Driver') ?? null,
+      scope: getString(item, 'Scope') ?? null,
+      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap((one) => getString(one, 'Subnet') ?? []),
       ipMasq: masquerades(item),
-      containers: inside.filter((name) => name === textOf(item, 'Name')).length,
+      containers: inside.filter((name) => name === getString(item, 'Name')).length,
     }))
-    return distinct(['name'], rows)
+    return uniqueRows(['name'], rows)
   },
   shows: [
     {
       name: 'docker-network',
-      usage: `show docker network [<name>] ${THEN} [count] [json]`,
+      usage: `show docker network [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: "Docker's networks, and how many containers run in each",
       columns: [
-        hostname,
-        column('Name', 'name'),
-        column('Driver', 'driver', '-'),
-        column('Scope', 'scope', '-'),
-        column('Subnets', 'subnets', '-'),
-        column('IP Masq', 'ipMasq'),
-        column('Containers', 'containers', '0'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Name', 'name'),
+        fieldColumn('Driver', 'driver', '-'),
+        fieldColumn('Scope', 'scope', '-'),
+        fieldColumn('Subnets', 'subnets', '-'),
+        fieldColumn('IP Masq', 'ipMasq'),
+        fieldColumn('Containers', 'containers', '0'),
+        lastChangedColumn,
       ],
       filter: named,
     },
   ],
 }
 
-function named(args: Arguments): (stored: StoredRow) => boolean {
-  const name = nameAsked(args, 'name')
+function named(args: QueryArguments): (stored: StoredRow) => boolean {
+  const name = createNameFilter(args, 'name')
   return ({ row }) => name(row.name)
 }
 
@@ -187,42 +193,43 @@ const service: Table = {
   keys: ['name'],
   parse([services]) {
     if (!services || isNoManager(services)) return []
-    const rows = itemsOf(services, serviceSource.argv, ['ID']).map((item) => {
-      const spec = objectOf(item, 'Spec')
-      const status = objectOf(item, 'ServiceStatus')
-      const [mode = null] = Object.keys(objectOf(spec, 'Mode'))
-      const replicas = numberOf(objectOf(objectOf(spec, 'Mode'), 'Replicated'), 'Replicas')
-      const ports = objectsOf(objectOf(item, 'Endpoint'), 'Ports').flatMap((port) => {
-        const [inside, outside] = [numberOf(port, 'TargetPort'), numberOf(port, 'PublishedPort')]
+    const rows = parseJsonObjects(services, serviceSource.argv, ['ID']).map((item) => {
+      const spec = getObject(item, 'Spec')
+      const status = getObject(item, 'ServiceStatus')
+      const [mode = null] = Object.keys(getObject(spec, 'Mode'))
+      const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
+      const ports = getObjects(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
+        const [inside, outside] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
         return inside === undefined
           ? []
-          : [`${outside ?? ''}->${inside}/${textOf(port, 'Protocol') ?? 'tcp'}`]
+          : [`${outside ?? ''}->${inside}/${getString(port, 'Protocol') ?? 'tcp'}`]
       })
       return {
-        name: textOf(spec, 'Name') ?? textOf(item, 'ID')!,
+        name: getString(spec, 'Name') ?? getString(item, 'ID')!,
         mode: mode?.toLowerCase() ?? null,
-        running: numberOf(status, 'RunningTasks') ?? null,
-        wanted: numberOf(status, 'DesiredTasks') ?? replicas ?? null,
+        running: getNumber(status, 'RunningTasks') ?? null,
+        wanted: getNumber(status, 'DesiredTasks') ?? replicas ?? null,
         image:
-          textOf(objectOf(objectOf(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')?.split('@')[0] ?? null,
+          getString(getObject(getObject(spec, 'TaskTemplate'), 'ContainerSpec'), 'Image')?.split('@')[0] ??
+          null,
         ports: ports.sort(),
       }
     })
-    return distinct(['name'], rows)
+    return uniqueRows(['name'], rows)
   },
   shows: [
     {
       name: 'docker-service',
-      usage: `show docker service [<name>] ${THEN} [count] [json]`,
+      usage: `show docker service [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'services of Docker swarms, and how much of each runs',
       columns: [
-        hostname,
-        column('Name', 'name'),
-        column('Mode', 'mode', '-'),
-        { head: 'Replicas', cell: ({ row }) => `${row.running ?? '?'}/${row.wanted ?? '?'}` },
-        column('Image', 'image', '-'),
-        column('Ports', 'ports', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Name', 'name'),
+        fieldColumn('Mode', 'mode', '-'),
+        { header: 'Replicas', cell: ({ row }) => `${row.running ?? '?'}/${row.wanted ?? '?'}` },
+        fieldColumn('Image', 'image', '-'),
+        fieldColumn('Ports', 'ports', '-'),
+        lastChangedColumn,
       ],
       filter: named,
     },
@@ -231,7 +238,7 @@ const service: Table = {
 
 /** A Docker that manages no swarm says that in a sentence. */
 function isNoManager(output: string): boolean {
-  const answer = jsonOf(output, serviceSource.argv)
+  const answer = parseJsonOutput(output, serviceSource.argv)
   const message = typeof answer === 'object' && answer !== null && 'message' in answer && answer.message
   return typeof message === 'string' && message.includes('swarm manager')
 }
@@ -244,38 +251,39 @@ const summary: Table = {
   keys: ['version'],
   parse([info]) {
     if (!info) return []
-    const item = objectOf({ info: jsonOf(info, infoSource.argv) }, 'info')
-    const version = textOf(item, 'ServerVersion')
-    if (version === undefined) throw unexpected(infoSource.argv, `no version but "${info.slice(0, 60)}"`)
-    const swarm = objectOf(item, 'Swarm')
+    const item = getObject({ info: parseJsonOutput(info, infoSource.argv) }, 'info')
+    const version = getString(item, 'ServerVersion')
+    if (version === undefined)
+      throw unexpectedOutputError(infoSource.argv, `no version but "${info.slice(0, 60)}"`)
+    const swarm = getObject(item, 'Swarm')
     const role = swarm.ControlAvailable === true ? 'manager' : 'worker'
     return [
       {
         version,
-        installed: numberOf(item, 'Containers') ?? null,
-        running: numberOf(item, 'ContainersRunning') ?? null,
-        images: numberOf(item, 'Images') ?? null,
-        swarm: textOf(swarm, 'LocalNodeState') === 'active' ? role : null,
+        installed: getNumber(item, 'Containers') ?? null,
+        running: getNumber(item, 'ContainersRunning') ?? null,
+        images: getNumber(item, 'Images') ?? null,
+        swarm: getString(swarm, 'LocalNodeState') === 'active' ? role : null,
       },
     ]
   },
   shows: [
     {
       name: 'docker-summary',
-      usage: `show docker summary ${THEN} [count] [json]`,
+      usage: `show docker summary ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'hosts with Docker: its version, and how many containers they have',
       columns: [
-        hostname,
-        column('Version', 'version'),
-        column('Installed', 'installed', '-'),
-        column('Running', 'running', '-'),
-        column('Images', 'images', '-'),
-        column('Swarm', 'swarm', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Version', 'version'),
+        fieldColumn('Installed', 'installed', '-'),
+        fieldColumn('Running', 'running', '-'),
+        fieldColumn('Images', 'images', '-'),
+        fieldColumn('Swarm', 'swarm', '-'),
+        lastChangedColumn,
       ],
     },
   ],
 }
 
 /** What Docker runs on the hosts, as it says on its socket. */
-export const docker: readonly Table[] = [summary, container, network, service]
+export const dockerTables: readonly Table[] = [summary, container, network, service]

@@ -1,4 +1,4 @@
-import { unexpected } from '../core/json.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
 
 /**
@@ -25,7 +25,7 @@ if command -v cl-license >/dev/null; then
   echo "license $code"
 fi
 :`,
-  { oneIn: 20 },
+  { pollEvery: 20 },
 )
 
 /**
@@ -41,23 +41,23 @@ command -v decode-syseeprom >/dev/null && timeout 5 decode-syseeprom 2>/dev/null
 command -v dmidecode >/dev/null && dmidecode -q -t 17 2>/dev/null | sed 's/^/memory /'
 sed -n 's/^MemTotal:/total &/p' /proc/meminfo
 :`,
-  { oneIn: 240 },
+  { pollEvery: 240 },
 )
 
 /**
  * The lines of a source, without their first word, by that. Throws an Error with one sentence if a line is
  * about something else; a source that printed nothing at all has no lines.
  */
-export function sections(output: string, known: readonly string[]): (name: string) => string[] {
+export function parseSections(output: string, known: readonly string[]): (name: string) => string[] {
   const byName = new Map(known.map((name) => [name, [] as string[]]))
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
     const lines = byName.get(name)
-    if (!lines) throw unexpected(['the inventory'], `nothing known but "${line.slice(0, 60)}"`)
+    if (!lines) throw unexpectedOutputError(['the inventory'], `nothing known but "${line.slice(0, 60)}"`)
     lines.push(rest)
   }
   return (name) => byName.get(name)!
 }
 
-export const INVENTORY_LINES = ['arch', 'os', 'debian', 'sonic', 'cpu', 'disk', 'pci', 'port', 'license']
-export const HARDWARE_LINES = ['dmi', 'model', 'eeprom', 'memory', 'total']
+export const INVENTORY_SECTIONS = ['arch', 'os', 'debian', 'sonic', 'cpu', 'disk', 'pci', 'port', 'license']
+export const HARDWARE_SECTIONS = ['dmi', 'model', 'eeprom', 'memory', 'total']

@@ -1,15 +1,15 @@
 import { compileGlob } from '../../text/parse/glob.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, THEN, word } from '../core/filters.ts'
-import type { Arguments, Column, Row, Source, StoredRow, Table } from '../core/table.ts'
-import { asicOf, portsOf } from './asic.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import type { Column, QueryArguments, Row, StoredRow, Table, TableSource } from '../core/table.ts'
+import { detectAsic, summarizePorts } from './asic.ts'
 import {
-  HARDWARE_LINES,
+  HARDWARE_SECTIONS,
   hardwareSource,
-  INVENTORY_LINES,
+  INVENTORY_SECTIONS,
   inventorySource,
-  sections,
+  parseSections,
 } from './inventory-source.ts'
 
 /** The lines about one thing. */
@@ -21,7 +21,7 @@ interface Part {
   readonly name: string
   readonly keys: readonly string[]
   readonly fields: readonly string[]
-  readonly sources?: readonly Source[]
+  readonly sources?: readonly TableSource[]
   /** Rows that may lack fields: those are not known. */
   rows(lines: Lines): Record<string, string | null | undefined>[]
   /** What may narrow it, in the usage line. */
@@ -35,7 +35,7 @@ const hardware = [hardwareSource]
 
 function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part): Table {
   const known = [...new Set(sources)].flatMap((one) =>
-    one === inventorySource ? INVENTORY_LINES : HARDWARE_LINES,
+    one === inventorySource ? INVENTORY_SECTIONS : HARDWARE_SECTIONS,
   )
   return {
     name,
@@ -44,23 +44,23 @@ function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part
     fields,
     keys,
     parse(outputs) {
-      const found = rows(sections(outputs.map((output) => output ?? '').join('\n'), known))
+      const found = rows(parseSections(outputs.map((output) => output ?? '').join('\n'), known))
       const whole = found.map((row): Row => Object.fromEntries(fields.map((one) => [one, row[one] ?? null])))
-      return distinct(keys, whole)
+      return uniqueRows(keys, whole)
     },
     shows: [
       {
         name: `inventory-${name === 'inventory' ? 'brief' : name}`,
-        usage: `show inventory ${name === 'inventory' ? 'brief' : name}${show.narrowed ? ` [${show.narrowed}]` : ''} ${THEN} [count] [json]`,
+        usage: `show inventory ${name === 'inventory' ? 'brief' : name}${show.narrowed ? ` [${show.narrowed}]` : ''} ${TIME_ARGS_USAGE} [count] [json]`,
         summary: show.summary,
-        columns: [hostname, ...show.columns],
+        columns: [hostnameColumn, ...show.columns],
         filter: asked,
       },
     ],
   }
 }
 
-const orDash = (head: string, field: string) => column(head, field, '-')
+const orDash = (head: string, field: string) => fieldColumn(head, field, '-')
 
 /** What may be asked for, as the screen has it, in capitals or not; and the field that it is. */
 const ARGUMENTS: Readonly<Record<string, string>> = {
@@ -74,9 +74,9 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   arch: 'arch',
 }
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
   const wanted = Object.entries(ARGUMENTS).flatMap(([argument, field]) => {
-    const text = word(args, argument)?.toLowerCase()
+    const text = stringArgument(args, argument)?.toLowerCase()
     if (text === undefined) return []
     // 3.6.1 is all of 3.6.1.x and their builds, and not 3.6.10.
     const fits = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
@@ -84,7 +84,7 @@ function asked(args: Arguments): (stored: StoredRow) => boolean {
   })
   const state = LICENSE_STATES.find((one) => args[one])
   return ({ row }) =>
-    isAsked(state, row.state) &&
+    matchesFilter(state, row.state) &&
     wanted.every(({ field, text, fits }) => {
       const value = String(row[field] ?? '').toLowerCase()
       return value === text || fits.some((one) => one(value))
@@ -113,14 +113,14 @@ function told(text: string | undefined): string | undefined {
   return trimmed === undefined || NOTHING.test(trimmed) ? undefined : trimmed
 }
 
-export const os = tableOf({
+export const osTable = tableOf({
   name: 'os',
   keys: ['name'],
   fields: ['name', 'version'],
   rows: (lines) => [systemOf(lines)].filter(({ name }) => name !== undefined),
   narrowed: 'version <version>|name <name>',
   summary: 'operating systems, and their versions',
-  columns: [orDash('Name', 'name'), orDash('Version', 'version'), lastChanged],
+  columns: [orDash('Name', 'name'), orDash('Version', 'version'), lastChangedColumn],
 })
 
 /** SONiC calls itself the Debian that it is made of; Debian leaves the point release to a file of its own. */
@@ -307,8 +307,8 @@ const asic = tableOf({
   keys: ['vendor', 'modelId'],
   fields: ['vendor', 'model', 'modelId', 'ports'],
   rows(lines) {
-    const found = asicOf(lines('pci'))
-    return found ? [{ ...found, ports: portsOf(lines('port')) }] : []
+    const found = detectAsic(lines('pci'))
+    return found ? [{ ...found, ports: summarizePorts(lines('port')) }] : []
   },
   narrowed: 'vendor <vendor>|model <model>|model-id <model-id>',
   summary: "the chips that switch packets, of Broadcom's and Mellanox's families",
@@ -322,36 +322,36 @@ const asic = tableOf({
 
 const LICENSE_STATES = ['ok', 'missing', 'invalid']
 
-export const license = tableOf({
+export const licenseTable = tableOf({
   name: 'license',
   keys: ['name'],
   fields: ['name', 'state'],
   rows: (lines) =>
     lines('license').map((code) => {
       // A virtual switch has no chip, and needs none.
-      const missing = asicOf(lines('pci')) ? 'missing' : undefined
+      const missing = detectAsic(lines('pci')) ? 'missing' : undefined
       const state = code === 'none' ? missing : ['0', '99'].includes(code) ? 'ok' : 'invalid'
       return { name: 'Cumulus Linux', state }
     }),
   narrowed: `status (${LICENSE_STATES.join('|')})`,
   summary: 'licenses of switches that need one',
-  columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChanged],
+  columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChangedColumn],
 })
 
-export const brief = tableOf({
+export const inventoryBriefTable = tableOf({
   name: 'inventory',
   sources: [...software, ...hardware],
   keys: ['cpu'],
   fields: ['switch', 'os', 'cpu', 'asic', 'ports'],
   rows: (lines) => {
-    const found = asicOf(lines('pci'))
+    const found = detectAsic(lines('pci'))
     const isSwitch = found !== undefined || lines('eeprom').length > 0
     return lines('arch').map((cpu) => ({
       switch: isSwitch ? boardOf(lines).model : undefined,
       os: systemOf(lines).name,
       cpu,
       asic: found?.model ?? found?.modelId,
-      ports: portsOf(lines('port')),
+      ports: summarizePorts(lines('port')),
     }))
   },
   summary: 'what each host is: its switch model, system, processor and ASIC',
@@ -365,4 +365,13 @@ export const brief = tableOf({
 })
 
 /** What the hosts are made of, in the order of the help. */
-export const inventory: readonly Table[] = [brief, asic, board, cpu, disk, license, memory, os]
+export const inventoryTables: readonly Table[] = [
+  inventoryBriefTable,
+  asic,
+  board,
+  cpu,
+  disk,
+  licenseTable,
+  memory,
+  osTable,
+]

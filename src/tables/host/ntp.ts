@@ -1,10 +1,10 @@
 import { isIP } from 'node:net'
-import { column, hostname } from '../core/columns.ts'
-import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { THEN } from '../core/filters.ts'
-import { unexpected } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
-import type { Change, Happening, Row, Table } from '../core/table.ts'
+import { fieldColumn, hostnameColumn } from '../core/columns.ts'
+import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 /**
  * All of them go on saying "in sync" for long after their servers are gone: chronyd until its own estimate of
@@ -33,11 +33,11 @@ fi
 has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
-const source = scriptSource('ntp', script, EVERY_OTHER)
+const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
 const named = ['the', 'time', 'daemon']
 
 /** Whether the host's clock follows a server: one row a host, none where no time daemon is installed. */
-export const ntp: Table = {
+export const ntpTable: Table = {
   name: 'ntp',
   sources: [source],
   fields: ['ntpApp', 'ntpSync', 'currentServer', 'stratum'],
@@ -47,14 +47,14 @@ export const ntp: Table = {
   shows: [
     {
       name: 'ntp',
-      usage: `show ntp [out-of-sync|in-sync] ${THEN} [count] [json]`,
+      usage: `show ntp [out-of-sync|in-sync] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'whether the clocks are in sync, and with what',
       columns: [
-        hostname,
-        column('NTP Sync', 'ntpSync'),
-        column('Current Server', 'currentServer', '-'),
-        column('Stratum', 'stratum', '-'),
-        column('NTP App', 'ntpApp'),
+        hostnameColumn,
+        fieldColumn('NTP Sync', 'ntpSync'),
+        fieldColumn('Current Server', 'currentServer', '-'),
+        fieldColumn('Stratum', 'stratum', '-'),
+        fieldColumn('NTP App', 'ntpApp'),
       ],
       filter: (args) => {
         const asked = args['in-sync'] ? 'yes' : args['out-of-sync'] ? 'no' : undefined
@@ -62,7 +62,7 @@ export const ntp: Table = {
       },
     },
   ],
-  happening,
+  toEvent: happening,
 }
 
 function ntpRows(output: string): Row[] {
@@ -72,7 +72,7 @@ function ntpRows(output: string): Row[] {
   if (app === 'chrony') return [rowOf(app, chrony(text))]
   if (app === 'ntp') return [rowOf(app, ntpq(text))]
   if (app === 'timesyncd') return [rowOf(app, timesyncd(text))]
-  throw unexpected(named, `no known time daemon but "${app.slice(0, 40)}"`)
+  throw unexpectedOutputError(named, `no known time daemon but "${app.slice(0, 40)}"`)
 }
 
 /** What the clock follows; undefined: nothing. */
@@ -117,7 +117,7 @@ function chrony(text: string): Followed | undefined {
   const fields = tracking.split(',')
   const [, server = '', stratum, setAt] = fields
   if (fields.length < 14 || !Number.isInteger(Number(stratum)))
-    throw unexpected(named, `no tracking of chrony but "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(named, `no tracking of chrony but "${text.slice(0, 60)}"`)
   // A clock that follows itself (`local`, 127.127.1.1) is synchronised with nothing.
   const itself = server === '' || server.startsWith('127.127.')
   const age = Number(now?.replace('now ', '')) - Number(setAt)
@@ -132,7 +132,7 @@ function chrony(text: string): Followed | undefined {
  */
 function ntpq(text: string): Followed | undefined {
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
-    throw unexpected(named, `no peers of ntpd but "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(named, `no peers of ntpd but "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
   if (!peer) return undefined
   const [, server = '', refid = '', stratum, reach] = peer
@@ -169,13 +169,13 @@ function secondsOf(span: string): number {
   return parts.reduce((sum, [, count, unit]) => sum + Number(count) * units[unit!]!, 0)
 }
 
-function happening(change: Change): Happening | undefined {
-  const sync = changed(change, 'ntpSync')
+function happening(change: TableChange): EventDraft | undefined {
+  const sync = fieldChange(change, 'ntpSync')
   if (!sync) return undefined
-  const app = told(change.after, 'ntpApp') ?? 'its time daemon'
-  const lost = told(change.before, 'currentServer')
-  const server = told(change.after, 'currentServer')
-  const tell = teller('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
+  const app = fieldText(change.after, 'ntpApp') ?? 'its time daemon'
+  const lost = fieldText(change.before, 'currentServer')
+  const server = fieldText(change.after, 'currentServer')
+  const tell = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
   if (sync.to === 'yes') {
     const by = server ? ` with ${server}` : ''
     return tell('INFO', `sync state changed from out of sync to in sync${by} (${app})`, true)

@@ -1,11 +1,11 @@
 import { compareStrings } from '../../text/format/natural-sort.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, nameAsked, THEN } from '../core/filters.ts'
-import { unexpected } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
-import type { Arguments, Row, StoredRow, Table } from '../core/table.ts'
-import { sensorsHappening } from './sensor-events.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { unexpectedOutputError } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
+import { toSensorEvent } from './sensor-events.ts'
 
 /** The kernel's own files, which every Linux has: no driver-specific program need be installed. */
 const source = scriptSource(
@@ -15,7 +15,7 @@ grep -sH . hwmon/hwmon*/name hwmon/hwmon*/temp*_* hwmon/hwmon*/fan*_* hwmon/hwmo
   hwmon/hwmon*/in*_*alarm hwmon/hwmon*/curr*_*alarm hwmon/hwmon*/power*_*alarm \
   power_supply/*/type power_supply/*/online power_supply/*/present power_supply/*/health
 [ $? -le 2 ]`,
-  EVERY_OTHER,
+  EVERY_SECOND_POLL,
 )
 const keys = ['type', 'name']
 
@@ -25,35 +25,35 @@ const keys = ['type', 'name']
  * differs at every reading, so that nothing but noise would be stored, and `Last Changed` would say nothing.
  * `message` gives the limits.
  */
-export const sensors: Table = {
+export const sensorsTable: Table = {
   name: 'sensors',
   sources: [source],
   fields: [...keys, 'description', 'state', 'message'],
   keys,
-  parse: ([output]) => (output === undefined ? [] : distinct(keys, sensorRows(output))),
+  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, sensorRows(output))),
   shows: [
     {
       name: 'sensors',
-      usage: `show sensors all|psu|temp|fan [<name>] ${THEN} [count] [json]`,
+      usage: `show sensors all|psu|temp|fan [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'temperatures, fans and power supplies: whether they are as they should be',
       columns: [
-        hostname,
-        column('Name', 'name'),
-        column('Description', 'description', '-'),
-        column('State', 'state'),
-        column('Message', 'message', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Name', 'name'),
+        fieldColumn('Description', 'description', '-'),
+        fieldColumn('State', 'state'),
+        fieldColumn('Message', 'message', '-'),
+        lastChangedColumn,
       ],
       filter: asked,
     },
   ],
-  happening: sensorsHappening,
+  toEvent: toSensorEvent,
 }
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
   const type = ['psu', 'temp', 'fan'].find((one) => args[one])
-  const name = nameAsked(args, 'name')
-  return ({ row }) => isAsked(type, row.type) && name(row.name)
+  const name = createNameFilter(args, 'name')
+  return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
 /** The values of one chip or supply, by the name of their file: `temp1_input` ... */
@@ -63,7 +63,8 @@ function sensorRows(output: string): Row[] {
   const devices = new Map<string, Map<string, string>>()
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const parts = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
-    if (!parts) throw unexpected(['the sensors'], `no value of a sensor but "${line.slice(0, 60)}"`)
+    if (!parts)
+      throw unexpectedOutputError(['the sensors'], `no value of a sensor but "${line.slice(0, 60)}"`)
     const values = devices.get(parts[1]!) ?? new Map<string, string>()
     devices.set(parts[1]!, values.set(parts[2]!, parts[3]!.trim()))
   }
@@ -82,9 +83,9 @@ function sensorRows(output: string): Row[] {
 }
 
 function chipRows(chip: string, values: Values): Row[] {
-  const sensors = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
+  const sensorsTable = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
   // One that was switched off is not there.
-  const used = sensors.filter((sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0')
+  const used = sensorsTable.filter((sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0')
   const rows = [...new Set(used as string[])].map((sensor): Row => {
     const number = (what: string) => numberIn(values, `${sensor}_${what}`)
     const type = sensor.startsWith('fan') ? 'fan' : 'temp'

@@ -1,5 +1,11 @@
-import { changed, inVrf, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import type { Change, Happening } from '../core/table.ts'
+import {
+  createEventBuilder,
+  fieldChange,
+  fieldText,
+  formatVrfSuffix,
+  truncatePrintable,
+} from '../core/event-builder.ts'
+import type { EventDraft, TableChange } from '../core/table.ts'
 
 /** What a status means to whoever is woken by it. */
 const meanings: Readonly<Record<string, string>> = {
@@ -9,18 +15,18 @@ const meanings: Readonly<Record<string, string>> = {
 }
 
 /** Services that stop or begin to be as they were configured, and those that were restarted. */
-export function servicesHappening(change: Change): Happening | undefined {
-  const name = told(change.after ?? change.before, 'service')
-  const was = told(change.before, 'status')
+export function toServiceEvent(change: TableChange): EventDraft | undefined {
+  const name = fieldText(change.after ?? change.before, 'service')
+  const was = fieldText(change.before, 'status')
   if (name === undefined || was === undefined) return undefined
-  const vrf = told(change.after ?? change.before, 'vrf') ?? 'default'
-  const tell = teller(
+  const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
+  const tell = createEventBuilder(
     'Services',
-    `SERVICES: ${truncatePrintable(change.hostname)} ${name}${inVrf(vrf)}`,
+    `SERVICES: ${truncatePrintable(change.hostname)} ${name}${formatVrfSuffix(vrf)}`,
     `${vrf} ${name}`,
   )
   if (!change.after) return tell('INFO', `is not there any more; its status was ${was}`, was !== 'ok')
-  const status = changed(change, 'status')
+  const status = fieldChange(change, 'status')
   if (status) {
     const meaning = meanings[status.to]
     const what = `status changed from ${status.from} to ${status.to}${meaning ? `: ${meaning}` : ''}`
@@ -28,6 +34,6 @@ export function servicesHappening(change: Change): Happening | undefined {
     return tell(status.to === 'warning' ? 'WARNING' : 'ERROR', what)
   }
   // It may have died and been started again between two readings: without this nobody would learn of it.
-  const pid = changed(change, 'pid')
+  const pid = fieldChange(change, 'pid')
   return pid && was === 'ok' ? tell('INFO', `was restarted (PID ${pid.from}, now ${pid.to})`) : undefined
 }

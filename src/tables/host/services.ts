@@ -1,11 +1,18 @@
 import { formatAge } from '../../text/format/duration.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, nameAsked, THEN } from '../core/filters.ts'
-import { jsonOf, numberOf, objectOf, objectsOf, textOf, unexpected } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
-import type { Arguments, Row, StoredRow, Table } from '../core/table.ts'
-import { servicesHappening } from './service-events.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, matchesFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
+import { toServiceEvent } from './service-events.ts'
 
 /** What a network's operator watches on switches and hosts; those that a host does not have are left out. */
 const units = [
@@ -52,7 +59,7 @@ done
 ${bootTime}
 exec systemctl show --no-pager -p ${properties} "$@"`,
   {
-    ...EVERY_OTHER,
+    ...EVERY_SECOND_POLL,
     // What systemd itself logs of these units. Instances of templates cannot be named before they are there.
     watch: {
       argv: [
@@ -91,14 +98,14 @@ for file in /etc/frr/daemons /etc/frr/*/daemons; do
   space=\${file#/etc/frr/} space=\${space%daemons}
   sed -nE "s|^[a-z0-9]+d(_instances)?=|$space&|p" "$file"
 done`,
-  EVERY_OTHER,
+  EVERY_SECOND_POLL,
 )
 
 /** What an operator has the agent run (agent/user-commands.ts), as it keeps it. */
 const commandSource = scriptSource(
   'user commands',
   '[ ! -e /var/lib/netq/agent/commands.json ] || exec cat /var/lib/netq/agent/commands.json',
-  EVERY_OTHER,
+  EVERY_SECOND_POLL,
 )
 
 const keys = ['service', 'vrf']
@@ -110,48 +117,48 @@ const keys = ['service', 'vrf']
  * `vrf` of a daemon of FRR with a pathspace is that. `since`: when it began to run, by the host's clock,
  * seconds since the epoch.
  */
-export const services: Table = {
+export const servicesTable: Table = {
   name: 'services',
   sources: [systemdSource, frrSource, commandSource],
   fields: [...keys, 'pid', 'enabled', 'active', 'monitored', 'status', 'since'],
   types: { integer: ['pid', 'since'], boolean: ['enabled', 'active', 'monitored'] },
   keys,
   parse: ([systemd, frr, commands]) =>
-    distinct(keys, [...unitRows(systemd ?? ''), ...frrRows(frr ?? ''), ...commandRows(commands ?? '')]),
+    uniqueRows(keys, [...unitRows(systemd ?? ''), ...frrRows(frr ?? ''), ...commandRows(commands ?? '')]),
   shows: [
     {
       name: 'services',
-      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${THEN} [count] [json]`,
+      usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'services: whether they run, since when, and whether they should',
       columns: [
-        hostname,
-        column('Service', 'service'),
-        column('PID', 'pid', '-'),
-        column('VRF', 'vrf'),
-        column('Enabled', 'enabled'),
-        column('Active', 'active'),
-        column('Monitored', 'monitored'),
-        column('Status', 'status'),
+        hostnameColumn,
+        fieldColumn('Service', 'service'),
+        fieldColumn('PID', 'pid', '-'),
+        fieldColumn('VRF', 'vrf'),
+        fieldColumn('Enabled', 'enabled'),
+        fieldColumn('Active', 'active'),
+        fieldColumn('Monitored', 'monitored'),
+        fieldColumn('Status', 'status'),
         {
-          head: 'Uptime',
+          header: 'Uptime',
           cell: ({ row }, now) => (typeof row.since === 'number' ? formatAge(now - row.since * 1000) : '-'),
         },
-        lastChanged,
+        lastChangedColumn,
       ],
       filter: asked,
     },
   ],
-  happening: servicesHappening,
+  toEvent: toServiceEvent,
 }
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
-  const name = nameAsked(args, 'name')
-  const vrf = nameAsked(args, 'vrf')
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+  const name = createNameFilter(args, 'name')
+  const vrf = createNameFilter(args, 'vrf')
   const status = args.status ? ['ok', 'warning', 'error', 'fail'].find((one) => args[one]) : undefined
   return ({ row }) =>
     (name(row.service) || name(String(row.service).split(':')[0])) &&
     vrf(row.vrf) &&
-    isAsked(status, row.status) &&
+    matchesFilter(status, row.status) &&
     (!args.active || row.active === true) &&
     (!args.monitored || row.monitored === true)
 }
@@ -159,9 +166,9 @@ function asked(args: Arguments): (stored: StoredRow) => boolean {
 /** Those that have run, and are meant to run now. */
 function commandRows(output: string): Row[] {
   if (output === '') return []
-  const answer = { file: jsonOf(output, commandSource.argv) }
-  return objectsOf(objectOf(answer, 'file'), 'commands').flatMap((one) => {
-    const [service, key, status] = ['service', 'key', 'status'].map((field) => textOf(one, field))
+  const answer = { file: parseJsonOutput(output, commandSource.argv) }
+  return getObjects(getObject(answer, 'file'), 'commands').flatMap((one) => {
+    const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(one, field))
     if (!service || !key || !status) return []
     const succeeds = status === 'ok'
     return [
@@ -173,7 +180,7 @@ function commandRows(output: string): Row[] {
         active: succeeds,
         monitored: false,
         status: succeeds ? 'ok' : 'error',
-        since: succeeds ? (numberOf(one, 'since') ?? null) : null,
+        since: succeeds ? (getNumber(one, 'since') ?? null) : null,
       },
     ]
   })
@@ -190,7 +197,10 @@ function unitRows(output: string): Row[] {
     const value = (name: string) => values.get(name)?.trim() ?? ''
     const id = /^([^@]+)(?:@(.*))?\.service$/.exec(value('Id'))
     if (!id || value('ActiveState') === '')
-      throw unexpected(['systemctl', 'show'], `no unit of systemd but "${block.trim().slice(0, 60)}"`)
+      throw unexpectedOutputError(
+        ['systemctl', 'show'],
+        `no unit of systemd but "${block.trim().slice(0, 60)}"`,
+      )
     if (value('LoadState') !== 'loaded') return []
     const active = value('ActiveState') === 'active'
     const instance = id[2] !== undefined
@@ -285,7 +295,7 @@ function frrRows(output: string): Row[] {
     else if (several) instances.set(several[1]!, several[2]!.match(/\d+/g) ?? [])
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
-    else throw unexpected(['the daemons of FRR'], `no daemon but "${line.slice(0, 60)}"`)
+    else throw unexpectedOutputError(['the daemons of FRR'], `no daemon but "${line.slice(0, 60)}"`)
   }
   const numbered = new Set([...files.keys()].map(withoutNumber))
   const wanted = [...configured].flatMap(([name, yes]) => {

@@ -1,11 +1,23 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { subtractList } from '../../text/parse/difference.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { changed, type Tell, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { THEN } from '../core/filters.ts'
-import { type Item, jsonOf, objectOf, textOf, unexpected } from '../core/json.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import {
+  createEventBuilder,
+  type EventBuilder,
+  fieldChange,
+  fieldText,
+  truncatePrintable,
+} from '../core/event-builder.ts'
+import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import {
+  getObject,
+  getString,
+  type JsonObject,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
-import type { Change, Column, Happening, Row, Show, Table } from '../core/table.ts'
+import type { Column, EventDraft, Row, Table, TableChange, TableQuerySpec } from '../core/table.ts'
 
 /**
  * Of clagd, then the members of bonds and the neighbours that lldpd hears: clagd knows its peer by an address
@@ -28,15 +40,18 @@ const HEARD = /^lldp\.(.+)\.chassis\.name=(.*)$/
 
 /** A name, with `(P)` behind that of the primary. */
 const marked = (name: unknown, role: unknown) => `${name}${role === 'primary' ? '(P)' : ''}`
-const own: Column = { head: hostname.head, cell: (stored) => marked(stored.hostname, stored.row.role) }
-const peer: Column = { head: 'Peer', cell: ({ row }) => (row.peer ? marked(row.peer, row.peerRole) : '-') }
+const own: Column = {
+  header: hostnameColumn.header,
+  cell: (stored) => marked(stored.hostname, stored.row.role),
+}
+const peer: Column = { header: 'Peer', cell: ({ row }) => (row.peer ? marked(row.peer, row.peerRole) : '-') }
 
 /**
  * Switches that are one to those behind them (MLAG). `dual` has the bonds and VNIs that both switches have,
  * `single` those that only this one has, `down` those that clagd keeps down, each with the reason if it says
  * one.
  */
-export const clag: Table = {
+export const clagTable: Table = {
   name: 'clag',
   sources: [source],
   fields: [
@@ -47,24 +62,24 @@ export const clag: Table = {
   keys: ['sysMac'],
   parse: ([output]) => (output === undefined ? [] : clagRows(output)),
   shows: [showOf('clag'), showOf('mlag')],
-  happening,
+  toEvent: happening,
 }
 
 /** Operators know them by both names. */
-function showOf(name: string): Show {
+function showOf(name: string): TableQuerySpec {
   return {
     name,
-    usage: `show ${name} ${THEN} [count] [json]`,
+    usage: `show ${name} ${TIME_ARGS_USAGE} [count] [json]`,
     summary: 'MLAG pairs: whether the peers see each other, and which bonds both have',
     columns: [
       own,
       peer,
-      column('SysMac', 'sysMac'),
-      column('State', 'state'),
-      column('Backup', 'backup', 'n/a'),
-      { head: '#Bonds', cell: ({ row }) => String(['dual', 'single', 'down'].flatMap(listIn(row)).length) },
-      { head: '#Dual', cell: ({ row }) => String(listIn(row)('dual').length) },
-      lastChanged,
+      fieldColumn('SysMac', 'sysMac'),
+      fieldColumn('State', 'state'),
+      fieldColumn('Backup', 'backup', 'n/a'),
+      { header: '#Bonds', cell: ({ row }) => String(['dual', 'single', 'down'].flatMap(listIn(row)).length) },
+      { header: '#Dual', cell: ({ row }) => String(listIn(row)('dual').length) },
+      lastChangedColumn,
     ],
   }
 }
@@ -77,32 +92,35 @@ const listIn = (row: Row | undefined) => (field: string) => {
 function clagRows(output: string): Row[] {
   const lines = output.split('\n')
   const isNote = (line: string) => MEMBERS.test(line) || HEARD.test(line)
-  const answer = jsonOf(lines.filter((line) => !isNote(line)).join('\n'), source.argv)
+  const answer = parseJsonOutput(lines.filter((line) => !isNote(line)).join('\n'), source.argv)
   if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
-    throw unexpected(source.argv, 'something that is not an object')
-  const status = objectOf(answer as Item, 'status')
-  const sysMac = textOf(status, 'sysMac')
+    throw unexpectedOutputError(source.argv, 'something that is not an object')
+  const status = getObject(answer as JsonObject, 'status')
+  const sysMac = getString(status, 'sysMac')
   if (sysMac === undefined) {
     if (Object.keys(answer).length === 0) return []
-    throw unexpected(source.argv, 'a status without "sysMac"')
+    throw unexpectedOutputError(source.argv, 'a status without "sysMac"')
   }
-  const ports = Object.entries(objectOf(answer as Item, 'clagIntfs'))
-    .map(([name, port]) => ({ name, state: textOf({ port: undefined, ...(port as Item) }, 'status') }))
+  const ports = Object.entries(getObject(answer as JsonObject, 'clagIntfs'))
+    .map(([name, port]) => ({
+      name,
+      state: getString({ port: undefined, ...(port as JsonObject) }, 'status'),
+    }))
     .sort((a, b) => naturalCompare(a.name, b.name))
   const named = (fits: (state: string | undefined) => boolean) => ports.filter(({ state }) => fits(state))
-  const peerInterface = textOf(status, 'peerIf') ?? null
+  const peerInterface = getString(status, 'peerIf') ?? null
   return [
     {
       sysMac,
-      role: textOf(status, 'ourRole') ?? null,
+      role: getString(status, 'ourRole') ?? null,
       state: status.peerAlive === true ? 'up' : 'down',
-      peer: heardOn(peerInterface?.split('.')[0], lines) ?? textOf(status, 'peerIp') ?? null,
-      peerRole: textOf(status, 'peerRole') ?? null,
+      peer: heardOn(peerInterface?.split('.')[0], lines) ?? getString(status, 'peerIp') ?? null,
+      peerRole: getString(status, 'peerRole') ?? null,
       peerInterface,
-      peerIp: textOf(status, 'peerIp') ?? null,
-      backup: textOf(status, 'backupIp') ? (status.backupActive === true ? 'up' : 'down') : null,
-      backupIp: textOf(status, 'backupIp') || null,
-      anycastIp: textOf(status, 'vxlanAnycast') ?? null,
+      peerIp: getString(status, 'peerIp') ?? null,
+      backup: getString(status, 'backupIp') ? (status.backupActive === true ? 'up' : 'down') : null,
+      backupIp: getString(status, 'backupIp') || null,
+      anycastIp: getString(status, 'vxlanAnycast') ?? null,
       dual: named((state) => state === 'dual').map(({ name }) => name),
       single: named((state) => state === 'single').map(({ name }) => name),
       down: named((state) => state !== 'dual' && state !== 'single').map(({ name, state }) =>
@@ -125,28 +143,32 @@ function heardOn(port: string | undefined, lines: readonly string[]): string | u
   return heard[0] || undefined
 }
 
-function happening(change: Change): Happening | undefined {
+function happening(change: TableChange): EventDraft | undefined {
   const host = truncatePrintable(change.hostname)
-  const tell = (about: string) => teller('ClagSession', `CLAG: ${host}`, about)
-  const was = told(change.before, 'state')
+  const tell = (about: string) => createEventBuilder('ClagSession', `CLAG: ${host}`, about)
+  const was = fieldText(change.before, 'state')
   if (was === undefined) return undefined
   if (!change.after)
     return tell('peer')('WARNING', `is no part of a pair any more: clagd does not run; its state was ${was}`)
-  const state = changed(change, 'state')
-  const other = told(change.after, 'peer') ?? told(change.before, 'peer') ?? 'the peer'
+  const state = fieldChange(change, 'state')
+  const other = fieldText(change.after, 'peer') ?? fieldText(change.before, 'peer') ?? 'the peer'
   if (state?.to === 'up') return tell('peer')('INFO', `${other} is there again`, true)
   if (state)
     return tell('peer')(
       'ERROR',
       `${other} is lost: it does not answer on the peer link${
-        told(change.after, 'backup') === 'up' ? ', but by its backup address' : ''
+        fieldText(change.after, 'backup') === 'up' ? ', but by its backup address' : ''
       }`,
     )
   return bondHappening(change, other, tell('bonds'))
 }
 
 /** Bonds that lose their links to one of the two, or have them back. */
-function bondHappening({ before, after }: Change, peer: string, tell: Tell): Happening | undefined {
+function bondHappening(
+  { before, after }: TableChange,
+  peer: string,
+  tell: EventBuilder,
+): EventDraft | undefined {
   const [dual, now] = [listIn(before)('dual'), listIn(after)]
   const single = new Set(now('single'))
   const lost = subtractList(dual, now('dual')).filter((name) => single.has(name))

@@ -1,40 +1,56 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, macArgument, nameAsked, THEN, vlanArgument } from '../core/filters.ts'
-import { parseWhole } from '../core/incremental.ts'
-import { type Item, numberOf, textOf, textsOf } from '../core/json.ts'
-import { isMac } from '../core/mac-address.ts'
-import type { Column, Followed, Row, Source, Table } from '../core/table.ts'
-import { membersOf, type NexthopObjects, nexthopObjects, nexthopSource } from '../l3/nexthops.ts'
-import { type Interface, interfaceSource, interfacesOf, vlanAware } from '../link/ip-link.ts'
-import { tunnelSource, type VlanOf, vlansOfVnis } from './vni-map.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import {
+  createNameFilter,
+  matchesFilter,
+  parseMacArgument,
+  parseVlanArgument,
+  TIME_ARGS_USAGE,
+} from '../core/filters.ts'
+import { createFullParser } from '../core/incremental.ts'
+import { getNumber, getString, getStrings, type JsonObject } from '../core/json.ts'
+import { isMacAddress } from '../core/mac-address.ts'
+import type { Column, IncrementalSpec, Row, Table, TableSource } from '../core/table.ts'
+import {
+  expandNexthopGroup,
+  indexNexthopObjects,
+  type NexthopObjects,
+  nexthopSource,
+} from '../l3/nexthops.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxInterface,
+  parseInterfaces,
+} from '../link/ip-link.ts'
+import { createVlanByVniLookup, type VlanByVniLookup, vlanTunnelSource } from './vni-map.ts'
 
-const source: Source = {
+const source: TableSource = {
   argv: ['bridge', '-d', '-j', 'fdb', 'show'],
   triggers: [],
   lists: { kind: 'fdb', needed: ['mac', 'ifname'] },
 }
-const sources: readonly Source[] = [source, interfaceSource, tunnelSource, nexthopSource]
+const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSource, nexthopSource]
 // A bridge knows an address once a VLAN. Without the port in the key, a move to another port is a change, not
 // two.
 const keys = ['macAddress', 'vlan', 'bridge']
 
-const followed: Followed = {
-  hangsOn: 'link',
-  nameOf: (item) => {
-    const address = textOf(item, 'mac')!
-    return isMac(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined
+const followed: IncrementalSpec = {
+  dependsOn: 'link',
+  groupKey: (item) => {
+    const address = getString(item, 'mac')!
+    return isMacAddress(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined
   },
-  after: (items, { op, item }) => {
+  applyEvent: (items, { op, item }) => {
     const others = items.filter((one) => placeOf(one) !== placeOf(item))
     return op === 'gone' ? others : [...others, item]
   },
-  rowsWith: (outputs) => {
-    const interfaces = interfacesOf(outputs[1] ?? '[]')
-    const aware = vlanAware(interfaces)
-    const vlanOf = vlansOfVnis(outputs[2], aware)
+  createRowBuilder: (outputs) => {
+    const interfaces = parseInterfaces(outputs[1] ?? '[]')
+    const aware = createVlanAwareLookup(interfaces)
+    const vlanOf = createVlanByVniLookup(outputs[2], aware)
     const vxlans = new Map(interfaces.filter(({ kind }) => kind === 'vxlan').map((one) => [one.name, one]))
-    const nexthops = nexthopObjects([], outputs[3])
+    const nexthops = indexNexthopObjects([], outputs[3])
     return (_, items) => macRows(items, { aware, vlanOf, vxlans, nexthops })
   },
 }
@@ -44,7 +60,7 @@ const followed: Followed = {
  * table is a filter of a network card. And kernels such as 6.1 tell of an entry of a VXLAN device twice, the
  * second time without its VTEP: that is no news.
  */
-function leadsSomewhere(item: Item): boolean {
+function leadsSomewhere(item: JsonObject): boolean {
   return ['master', 'dst', 'nhid'].some((way) => item[way] !== undefined)
 }
 
@@ -52,14 +68,14 @@ function leadsSomewhere(item: Item): boolean {
  * Where the kernel has an address once: in each VLAN of a bridge, whatever the port, as it may move there
  * without a word of the old one; and in an interface's own table once a VNI.
  */
-function placeOf(item: Item): string {
-  const master = textOf(item, 'master')
-  if (master !== undefined) return `${master} ${numberOf(item, 'vlan')}`
-  return `${textOf(item, 'ifname')} self ${numberOf(item, 'src_vni')}`
+function placeOf(item: JsonObject): string {
+  const master = getString(item, 'master')
+  if (master !== undefined) return `${master} ${getNumber(item, 'vlan')}`
+  return `${getString(item, 'ifname')} self ${getNumber(item, 'src_vni')}`
 }
 
 const egressPort: Column = {
-  head: 'Egress Port',
+  header: 'Egress Port',
   cell: ({ row }) => (row.vtep === null ? String(row.egressPort) : `${row.egressPort}:${row.vtep}`),
 }
 
@@ -68,35 +84,35 @@ const egressPort: Column = {
  * another VTEP, whose address is `vtep`. Left out: multicast groups, flooding lists, and the filters of
  * network cards.
  */
-export const mac: Table = {
+export const macTable: Table = {
   name: 'mac',
   sources,
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
   types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
   keys,
-  parse: parseWhole(followed, { sources, keys, needs: 1 }),
-  followed,
+  parse: createFullParser(followed, { sources, keys, needs: 1 }),
+  incremental: followed,
   shows: [
     {
       name: 'macs',
-      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${THEN} [count] [json]`,
+      usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'MAC addresses that bridges know; origin: those of the host itself',
       columns: [
-        column('Origin', 'origin'),
-        column('MAC Address', 'macAddress'),
-        column('VLAN', 'vlan', '-'),
-        hostname,
+        fieldColumn('Origin', 'origin'),
+        fieldColumn('MAC Address', 'macAddress'),
+        fieldColumn('VLAN', 'vlan', '-'),
+        hostnameColumn,
         egressPort,
-        column('Remote', 'remote'),
-        lastChanged,
+        fieldColumn('Remote', 'remote'),
+        lastChangedColumn,
       ],
       filter: (args) => {
-        const address = macArgument(args)
-        const vlan = vlanArgument(args)
-        const port = nameAsked(args, 'egress-port')
+        const address = parseMacArgument(args)
+        const vlan = parseVlanArgument(args)
+        const port = createNameFilter(args, 'egress-port')
         return ({ row }) =>
-          isAsked(address, row.macAddress) &&
-          isAsked(vlan, row.vlan) &&
+          matchesFilter(address, row.macAddress) &&
+          matchesFilter(vlan, row.vlan) &&
           port(row.egressPort) &&
           (args.origin !== true || row.origin === true)
       },
@@ -108,26 +124,28 @@ interface Entry {
   readonly macAddress: string
   readonly port: string
   readonly vlan: number | null
-  readonly item: Item
+  readonly item: JsonObject
 }
 
 interface Bridges {
   readonly aware: (port: string) => boolean
-  readonly vlanOf: VlanOf
-  readonly vxlans: ReadonlyMap<string, Interface>
+  readonly vlanOf: VlanByVniLookup
+  readonly vxlans: ReadonlyMap<string, LinuxInterface>
   readonly nexthops: NexthopObjects
 }
 
 /** The rows of an address from all entries of it. */
-function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Bridges): Row[] {
+function macRows(items: readonly JsonObject[], { aware, vlanOf, vxlans, nexthops }: Bridges): Row[] {
   const entries = items.map((item): Entry => {
-    const port = textOf(item, 'ifname')!
-    const vlan = aware(port) ? (numberOf(item, 'vlan') ?? null) : null
-    return { macAddress: textOf(item, 'mac')!, port, vlan, item }
+    const port = getString(item, 'ifname')!
+    const vlan = aware(port) ? (getNumber(item, 'vlan') ?? null) : null
+    return { macAddress: getString(item, 'mac')!, port, vlan, item }
   })
-  const bridged = entries.filter(({ item }) => textOf(item, 'master') !== undefined)
+  const bridged = entries.filter(({ item }) => getString(item, 'master') !== undefined)
   const vlans = Map.groupBy(bridged, identity)
-  const own = entries.filter(({ port, item }) => vxlans.has(port) && textsOf(item, 'flags').includes('self'))
+  const own = entries.filter(
+    ({ port, item }) => vxlans.has(port) && getStrings(item, 'flags').includes('self'),
+  )
   const tunnelled = [...Map.groupBy(own, identity)].flatMap(([key, same]) =>
     inTheirVlans(same, vlans.get(key) ?? [], vlanOf),
   )
@@ -135,7 +153,7 @@ function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Br
   const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(identity))
   const inBridge = new Set(bridged.map(identityInVlan))
   // An address that has moved may still be in the table of a VXLAN device: the bridge decides.
-  return distinct(keys, [
+  return uniqueRows(keys, [
     ...bridged
       // In a bridge with VLANs, a port's own address is listed once more without a VLAN.
       .filter((entry) => entry.vlan !== null || !inVlans.has(identity(entry)))
@@ -157,16 +175,16 @@ function macRows(items: readonly Item[], { aware, vlanOf, vxlans, nexthops }: Br
 
 function bridgedRow(
   entry: Entry,
-  vxlans: ReadonlyMap<string, Interface>,
+  vxlans: ReadonlyMap<string, LinuxInterface>,
   vteps: ReadonlyMap<string, string>,
 ): Row {
   const { macAddress, port, vlan, item } = entry
-  const own = textOf(item, 'state') === 'permanent' && !textsOf(item, 'flags').includes('extern_learn')
+  const own = getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
   const vtep = vteps.get(identityInVlan(entry)) ?? null
   return {
     macAddress,
     vlan,
-    bridge: textOf(item, 'master') ?? null,
+    bridge: getString(item, 'master') ?? null,
     origin: own && vtep === null,
     egressPort: port,
     vtep,
@@ -184,11 +202,11 @@ function bridgedRow(
  * number them: the VNI ends in the VLAN's number. That is said only if it leaves one possible VLAN for every
  * VNI of the address, and another one for each: otherwise the VLAN is not known.
  */
-function inTheirVlans(same: readonly Entry[], bridged: readonly Entry[], vlanOf: VlanOf): Entry[] {
-  const vnis = new Set(same.map(({ item }) => numberOf(item, 'src_vni')).filter((vni) => vni !== undefined))
+function inTheirVlans(same: readonly Entry[], bridged: readonly Entry[], vlanOf: VlanByVniLookup): Entry[] {
+  const vnis = new Set(same.map(({ item }) => getNumber(item, 'src_vni')).filter((vni) => vni !== undefined))
   const inferred = inferredVlans([...vnis], bridged)
   return same.flatMap((entry) => {
-    const vni = numberOf(entry.item, 'src_vni')
+    const vni = getNumber(entry.item, 'src_vni')
     if (vni === undefined)
       return bridged.length === 0 ? [entry] : bridged.map(({ vlan }) => ({ ...entry, vlan }))
     const said = vlanOf(entry.port, vni)
@@ -214,9 +232,10 @@ function vtepsOf(tunnelled: readonly Entry[], nexthops: NexthopObjects): Map<str
   const byEntry = Map.groupBy(tunnelled, identityInVlan)
   const vteps = [...byEntry].map(([key, same]): [string, string] => {
     const addresses = same.flatMap(({ item }) => {
-      const id = numberOf(item, 'nhid')
-      const several = id === undefined ? [] : membersOf(id, nexthops).map((hop) => textOf(hop, 'gateway'))
-      return [textOf(item, 'dst'), ...several].filter((address) => address !== undefined)
+      const id = getNumber(item, 'nhid')
+      const several =
+        id === undefined ? [] : expandNexthopGroup(id, nexthops).map((hop) => getString(hop, 'gateway'))
+      return [getString(item, 'dst'), ...several].filter((address) => address !== undefined)
     })
     return [key, [...new Set(addresses)].sort().join(' ')]
   })

@@ -1,12 +1,12 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { THEN } from '../core/filters.ts'
-import { type Item, itemsOf, numberOf, textOf } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
-import type { Change, Column, Happening, Row, Table } from '../core/table.ts'
-import { type Interface, interfaceSource, interfacesOf } from '../link/ip-link.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { getNumber, getString, type JsonObject, parseJsonObjects } from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
+import type { Column, EventDraft, Row, Table, TableChange } from '../core/table.ts'
+import { interfaceSource, type LinuxInterface, parseInterfaces } from '../link/ip-link.ts'
 
 /**
  * The bridges of mstpd, which speaks RSTP and MSTP in the kernel's place. The kernel then knows the states of
@@ -18,12 +18,12 @@ const mstpSource = scriptSource(
   `command -v mstpctl >/dev/null || exit 0
 left=$(grep -lsx 2 /sys/class/net/*/bridge/stp_state | cut -d/ -f5)
 mstpctl -f json showbridge $left || [ -z "$left" ]`,
-  { ...EVERY_OTHER, triggers: ['link'] },
+  { ...EVERY_SECOND_POLL, triggers: ['link'] },
 )
 const keys = ['bridge']
 
 const root: Column = {
-  head: 'Root',
+  header: 'Root',
   cell: ({ row }) =>
     row.rootId !== null && row.rootId === row.bridgeId ? 'this bridge' : String(row.rootId ?? '-'),
 }
@@ -32,7 +32,7 @@ const root: Column = {
  * Bridges that take part in a spanning tree: where its root is, and which ports are blocked, or not
  * forwarding yet. Ports without a carrier are in neither list. `topologyChanges` is counted by mstpd alone.
  */
-export const stp: Table = {
+export const stpTable: Table = {
   name: 'stp',
   sources: [interfaceSource, mstpSource],
   fields: [
@@ -42,43 +42,46 @@ export const stp: Table = {
   types: { integer: ['rootCost', 'topologyChanges'], list: ['forwarding', 'blocked'] },
   keys,
   parse: ([interfaces, mstp]) =>
-    interfaces === undefined ? [] : distinct(keys, stpRows(interfacesOf(interfaces), mstp ?? '')),
+    interfaces === undefined ? [] : uniqueRows(keys, stpRows(parseInterfaces(interfaces), mstp ?? '')),
   shows: [
     {
       name: 'stp-topology',
-      usage: `show stp topology ${THEN} [count] [json]`,
+      usage: `show stp topology ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'spanning trees: the root of each bridge, the way to it, and the ports that are blocked',
       columns: [
-        hostname,
-        column('Bridge', 'bridge'),
-        column('Protocol', 'protocol', '-'),
+        hostnameColumn,
+        fieldColumn('Bridge', 'bridge'),
+        fieldColumn('Protocol', 'protocol', '-'),
         root,
-        column('Root Port', 'rootPort', '-'),
-        column('Forwarding', 'forwarding', '-'),
-        column('Blocked', 'blocked', '-'),
-        lastChanged,
+        fieldColumn('Root Port', 'rootPort', '-'),
+        fieldColumn('Forwarding', 'forwarding', '-'),
+        fieldColumn('Blocked', 'blocked', '-'),
+        lastChangedColumn,
       ],
     },
   ],
-  happening,
+  toEvent: happening,
 }
 
-function stpRows(interfaces: readonly Interface[], output: string): Row[] {
+function stpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
   const trees = new Map(
-    (output.trim() ? itemsOf(output, mstpSource.argv, ['bridge']) : []).map((one) => [one.bridge, one]),
+    (output.trim() ? parseJsonObjects(output, mstpSource.argv, ['bridge']) : []).map((one) => [
+      one.bridge,
+      one,
+    ]),
   )
   return interfaces
-    .filter(({ kind, data }) => kind === 'bridge' && (numberOf(data, 'stp_state') ?? 0) !== 0)
+    .filter(({ kind, data }) => kind === 'bridge' && (getNumber(data, 'stp_state') ?? 0) !== 0)
     .map(({ name, data }) => {
       const ports = interfaces.filter((one) => one.master === name && one.masterKind !== 'vrf')
       const namesOf = (fits: (state: string | undefined) => boolean) =>
         ports
-          .filter(({ port }) => fits(textOf(port, 'state')))
+          .filter(({ port }) => fits(getString(port, 'state')))
           .map((one) => one.name)
           .sort(naturalCompare)
       return {
         bridge: name,
-        ...(numberOf(data, 'stp_state') === 1 ? treeOfKernel(data, ports) : treeOfMstpd(trees.get(name))),
+        ...(getNumber(data, 'stp_state') === 1 ? treeOfKernel(data, ports) : treeOfMstpd(trees.get(name))),
         forwarding: namesOf((state) => state === 'forwarding'),
         blocked: namesOf((state) => state !== undefined && state !== 'forwarding' && state !== 'disabled'),
         topologyChanges: countIn(trees.get(name), 'topology-change-count'),
@@ -90,34 +93,34 @@ function stpRows(interfaces: readonly Interface[], output: string): Row[] {
  * The root is what the port towards it says: iproute2 before 6.6 prints a bridge's own identity as that of
  * the root.
  */
-function treeOfKernel(data: Item, ports: readonly Interface[]): Row {
-  const number = numberOf(data, 'root_port') ?? 0
-  const port = ports.find((one) => number !== 0 && Number(textOf(one.port, 'no')) === number)
-  const own = identityOf(textOf(data, 'bridge_id'))
+function treeOfKernel(data: JsonObject, ports: readonly LinuxInterface[]): Row {
+  const number = getNumber(data, 'root_port') ?? 0
+  const port = ports.find((one) => number !== 0 && Number(getString(one.port, 'no')) === number)
+  const own = identityOf(getString(data, 'bridge_id'))
   return {
     protocol: 'stp',
     bridgeId: own,
-    rootId: number === 0 ? own : identityOf(port && textOf(port.port, 'root_id')),
+    rootId: number === 0 ? own : identityOf(port && getString(port.port, 'root_id')),
     rootPort: port?.name ?? null,
-    rootCost: numberOf(data, 'root_path_cost') ?? null,
+    rootCost: getNumber(data, 'root_path_cost') ?? null,
   }
 }
 
-function treeOfMstpd(tree: Item = {}): Row {
+function treeOfMstpd(tree: JsonObject = {}): Row {
   return {
-    protocol: textOf(tree, 'force-protocol-version') ?? null,
-    bridgeId: identityOf(textOf(tree, 'bridge-id')),
-    rootId: identityOf(textOf(tree, 'designated-root')),
+    protocol: getString(tree, 'force-protocol-version') ?? null,
+    bridgeId: identityOf(getString(tree, 'bridge-id')),
+    rootId: identityOf(getString(tree, 'designated-root')),
     // `swp1 (#1)`
-    rootPort: textOf(tree, 'root-port')?.split(' ')[0] || null,
+    rootPort: getString(tree, 'root-port')?.split(' ')[0] || null,
     rootCost: countIn(tree, 'path-cost'),
   }
 }
 
 /** mstpd puts its numbers between quotes. */
-function countIn(tree: Item = {}, field: string): number | null {
-  const text = textOf(tree, field)
-  return text !== undefined && /^\d+$/.test(text) ? Number(text) : (numberOf(tree, field) ?? null)
+function countIn(tree: JsonObject = {}, field: string): number | null {
+  const text = getString(tree, field)
+  return text !== undefined && /^\d+$/.test(text) ? Number(text) : (getNumber(tree, field) ?? null)
 }
 
 /**
@@ -131,21 +134,21 @@ function identityOf(text: string | undefined): string | null {
   return `${parts[1]}${parts[2]}.${address.join(':')}`.toLowerCase()
 }
 
-function happening(change: Change): Happening | undefined {
-  const bridge = told(change.after, 'bridge')
+function happening(change: TableChange): EventDraft | undefined {
+  const bridge = fieldText(change.after, 'bridge')
   if (bridge === undefined) return undefined
-  const tell = teller('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
+  const tell = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
   const [to, port, way] = [
-    changed(change, 'rootId'),
-    told(change.after, 'rootPort'),
-    changed(change, 'rootPort'),
+    fieldChange(change, 'rootId'),
+    fieldText(change.after, 'rootPort'),
+    fieldChange(change, 'rootPort'),
   ]
   if (to) {
     const now =
-      told(change.after, 'bridgeId') === to.to ? 'this bridge' : `${to.to}${port ? ` by ${port}` : ''}`
+      fieldText(change.after, 'bridgeId') === to.to ? 'this bridge' : `${to.to}${port ? ` by ${port}` : ''}`
     return tell('WARNING', `the root of the spanning tree changed from ${to.from} to ${now}`)
   }
   if (way)
     return tell('WARNING', `the way to the root of the spanning tree changed from ${way.from} to ${way.to}`)
-  return changed(change, 'topologyChanges') && tell('INFO', 'the topology of the spanning tree changed')
+  return fieldChange(change, 'topologyChanges') && tell('INFO', 'the topology of the spanning tree changed')
 }

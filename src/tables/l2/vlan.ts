@@ -1,11 +1,16 @@
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { THEN, vlanArgument } from '../core/filters.ts'
-import { numberOf } from '../core/json.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { parseVlanArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { getNumber } from '../core/json.ts'
 import type { Row, StoredRow, Table } from '../core/table.ts'
-import { type PortVlans, together, vlanSource, vlansOf } from '../link/bridge-vlans.ts'
-import { type Interface, interfaceSource, interfacesOf, vlanAware } from '../link/ip-link.ts'
+import { bridgeVlanSource, mergeVlanRanges, type PortVlans, parsePortVlans } from '../link/bridge-vlans.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxInterface,
+  parseInterfaces,
+} from '../link/ip-link.ts'
 
 const keys = ['interface']
 
@@ -14,52 +19,55 @@ const keys = ['interface']
  * itself is in by an interface of the bridge. `ports` has each port of a bridge with its VLANs: `swp1 1
  * 20-30`.
  */
-export const vlan: Table = {
+export const vlanTable: Table = {
   name: 'vlan',
-  sources: [interfaceSource, vlanSource],
+  sources: [interfaceSource, bridgeVlanSource],
   fields: ['interface', 'vlans', 'svis', 'ports'],
   types: { list: ['vlans', 'svis', 'ports'] },
   keys,
   parse: ([interfaces, vlans]) =>
     interfaces === undefined
       ? []
-      : distinct(keys, vlanRows(interfacesOf(interfaces), vlans === undefined ? new Map() : vlansOf(vlans))),
+      : uniqueRows(
+          keys,
+          vlanRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
+        ),
   shows: [
     {
       name: 'vlan',
-      usage: `show vlan ${THEN} [count] [json]`,
+      usage: `show vlan ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'VLANs of each host, and those in which it has an interface of its own',
       columns: [
-        hostname,
-        column('Interface', 'interface'),
-        column('VLANs', 'vlans'),
-        column('SVIs', 'svis', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Interface', 'interface'),
+        fieldColumn('VLANs', 'vlans'),
+        fieldColumn('SVIs', 'svis', '-'),
+        lastChangedColumn,
       ],
     },
     {
       name: 'vlan-ports',
-      usage: `show vlan <1-4096> ${THEN} [count] [json]`,
+      usage: `show vlan <1-4096> ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'the ports that are in a VLAN',
       columns: [
-        hostname,
-        column('Interface', 'interface'),
-        column('VLAN', 'vlans'),
-        column('Ports', 'ports', '-'),
-        { head: 'SVI', cell: ({ row }) => ((row.svis as readonly string[]).length > 0 ? 'yes' : 'no') },
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Interface', 'interface'),
+        fieldColumn('VLAN', 'vlans'),
+        fieldColumn('Ports', 'ports', '-'),
+        { header: 'SVI', cell: ({ row }) => ((row.svis as readonly string[]).length > 0 ? 'yes' : 'no') },
+        lastChangedColumn,
       ],
       filter: (args) => {
-        const number = vlanArgument(args)!
+        const number = parseVlanArgument(args)!
         return ({ row }) => isInRanges(row.vlans as readonly string[], number)
       },
-      part: (args) => (stored) => only(vlanArgument(args)!, stored),
+      project: (args) => (stored) => only(parseVlanArgument(args)!, stored),
     },
   ],
 }
 
-function vlanRows(interfaces: readonly Interface[], known: ReadonlyMap<string, PortVlans>): Row[] {
-  const aware = vlanAware(interfaces)
+function vlanRows(interfaces: readonly LinuxInterface[], known: ReadonlyMap<string, PortVlans>): Row[] {
+  const aware = createVlanAwareLookup(interfaces)
   const parents = Map.groupBy(
     interfaces.filter(({ kind }) => kind === 'vlan'),
     ({ parent }) => parent,
@@ -71,10 +79,10 @@ function vlanRows(interfaces: readonly Interface[], known: ReadonlyMap<string, P
       const vlans = known.get(port.name)?.vlans ?? []
       return vlans.length > 0 ? [{ port: port.name, vlans }] : []
     })
-    const own = (parents.get(name) ?? []).flatMap(({ data }) => numberOf(data, 'id') ?? [])
-    const above = together(own.map(String))
+    const own = (parents.get(name) ?? []).flatMap(({ data }) => getNumber(data, 'id') ?? [])
+    const above = mergeVlanRanges(own.map(String))
     const inBridge = isBridge && aware(name) ? (known.get(name)?.vlans ?? []) : []
-    const vlans = together([...above, ...inBridge, ...tagged.flatMap((port) => port.vlans)])
+    const vlans = mergeVlanRanges([...above, ...inBridge, ...tagged.flatMap((port) => port.vlans)])
     if (vlans.length === 0) return []
     return [
       {

@@ -1,19 +1,19 @@
-import { itemsOf, numberOf, objectsOf, textOf } from '../core/json.ts'
+import { getNumber, getObjects, getString, parseJsonObjects } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
 
 /**
  * Which VLAN is which VNI on a VXLAN interface that carries all VNIs. A `bridge` or a kernel that does not
  * know the question has no such interface.
  */
-export const tunnelSource = scriptSource(
+export const vlanTunnelSource = scriptSource(
   'vlan tunnels',
   `command -v bridge >/dev/null || exit 0
 bridge -compressvlans -j vlan tunnelshow 2>/dev/null || echo '[]'`,
-  { triggers: ['link'], isAnnounced: true },
+  { triggers: ['link'], isEventDriven: true },
 )
 
 /** VLANs and the VNIs that they are, one by one from the first of each. */
-export interface TunnelRange {
+export interface VlanVniRange {
   readonly port: string
   readonly vlan: number
   readonly vni: number
@@ -22,12 +22,12 @@ export interface TunnelRange {
 }
 
 /** From the output of `tunnelSource`. Throws an Error with one sentence if it is something else. */
-export function tunnelRanges(output: string | undefined): TunnelRange[] {
-  const ports = output?.trim() ? itemsOf(output, tunnelSource.argv, ['ifname']) : []
+export function parseVlanVniRanges(output: string | undefined): VlanVniRange[] {
+  const ports = output?.trim() ? parseJsonObjects(output, vlanTunnelSource.argv, ['ifname']) : []
   return ports.flatMap((port) =>
-    objectsOf(port, 'tunnels').map((tunnel) => {
-      const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => numberOf(tunnel, field))
-      return { port: textOf(port, 'ifname')!, vlan, vni, last: numberOf(tunnel, 'tunidEnd') ?? vni }
+    getObjects(port, 'tunnels').map((tunnel) => {
+      const [vlan = 0, vni = 0] = ['vlan', 'tunid'].map((field) => getNumber(tunnel, field))
+      return { port: getString(port, 'ifname')!, vlan, vni, last: getNumber(tunnel, 'tunidEnd') ?? vni }
     }),
   )
 }
@@ -36,11 +36,14 @@ export function tunnelRanges(output: string | undefined): TunnelRange[] {
  * The VLAN of a VNI on a VXLAN interface as the kernel says it; null: it has none; undefined: the kernel says
  * nothing.
  */
-export type VlanOf = (port: string, vni: number) => number | null | undefined
+export type VlanByVniLookup = (port: string, vni: number) => number | null | undefined
 
 /** From the output of `tunnelSource`. VLANs of a bridge that knows none are none. */
-export function vlansOfVnis(output: string | undefined, aware: (port: string) => boolean): VlanOf {
-  const ranges = tunnelRanges(output)
+export function createVlanByVniLookup(
+  output: string | undefined,
+  aware: (port: string) => boolean,
+): VlanByVniLookup {
+  const ranges = parseVlanVniRanges(output)
   return (port, vni) => {
     if (!aware(port)) return null
     const known = ranges.filter((range) => range.port === port)

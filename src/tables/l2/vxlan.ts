@@ -1,13 +1,18 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, THEN, word } from '../core/filters.ts'
-import { itemsOf, numberOf, objectsOf, textOf, unexpected } from '../core/json.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { getNumber, getObjects, getString, parseJsonObjects, unexpectedOutputError } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
 import type { Row, Table } from '../core/table.ts'
-import { vlanSource, vlansOf } from '../link/bridge-vlans.ts'
-import { type Interface, interfaceSource, interfacesOf, vlanAware } from '../link/ip-link.ts'
-import { tunnelRanges, tunnelSource } from './vni-map.ts'
+import { bridgeVlanSource, parsePortVlans } from '../link/bridge-vlans.ts'
+import {
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxInterface,
+  parseInterfaces,
+} from '../link/ip-link.ts'
+import { parseVlanVniRanges, vlanTunnelSource } from './vni-map.ts'
 
 /**
  * To whom a VXLAN interface floods what has no one address: its entries without an address. Out of all that a
@@ -29,33 +34,33 @@ const keys = ['vni', 'interface']
  * VNIs of this host's VXLAN interfaces, with the addresses that get what is flooded in each. `protocol` is
  * who fills that list. A bridge's port that does not learn by itself is EVPN's.
  */
-export const vxlan: Table = {
+export const vxlanTable: Table = {
   name: 'vxlan',
-  sources: [interfaceSource, vlanSource, tunnelSource, floodSource],
+  sources: [interfaceSource, bridgeVlanSource, vlanTunnelSource, floodSource],
   fields: ['vni', 'interface', 'protocol', 'vtepIp', 'vlan', 'replicationList'],
   types: { integer: ['vni', 'vlan'], list: ['replicationList'] },
   keys,
   parse: ([interfaces, vlans, tunnels, flooding]) =>
     interfaces === undefined
       ? []
-      : distinct(keys, vxlanRows(interfacesOf(interfaces), { vlans, tunnels, flooding })),
+      : uniqueRows(keys, vxlanRows(parseInterfaces(interfaces), { vlans, tunnels, flooding })),
   shows: [
     {
       name: 'vxlan',
-      usage: `show vxlan [vni <text-vni>] ${THEN} [count] [json]`,
+      usage: `show vxlan [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'VNIs: their VLAN, and the VTEPs that get what is flooded',
       columns: [
-        hostname,
-        column('VNI', 'vni'),
-        column('Protocol', 'protocol'),
-        column('VTEP IP', 'vtepIp', '-'),
-        column('VLAN', 'vlan', '-'),
-        column('Replication List', 'replicationList', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('VNI', 'vni'),
+        fieldColumn('Protocol', 'protocol'),
+        fieldColumn('VTEP IP', 'vtepIp', '-'),
+        fieldColumn('VLAN', 'vlan', '-'),
+        fieldColumn('Replication List', 'replicationList', '-'),
+        lastChangedColumn,
       ],
       filter: (args) => {
-        const vni = word(args, 'text-vni')
-        return ({ row }) => isAsked(vni, String(row.vni))
+        const vni = stringArgument(args, 'text-vni')
+        return ({ row }) => matchesFilter(vni, String(row.vni))
       },
     },
   ],
@@ -63,10 +68,10 @@ export const vxlan: Table = {
 
 type Outputs = Readonly<Record<'vlans' | 'tunnels' | 'flooding', string | undefined>>
 
-function vxlanRows(interfaces: readonly Interface[], { vlans, tunnels, flooding }: Outputs): Row[] {
-  const aware = vlanAware(interfaces)
-  const ports = vlans === undefined ? new Map() : vlansOf(vlans)
-  const ranges = tunnelRanges(tunnels)
+function vxlanRows(interfaces: readonly LinuxInterface[], { vlans, tunnels, flooding }: Outputs): Row[] {
+  const aware = createVlanAwareLookup(interfaces)
+  const ports = vlans === undefined ? new Map() : parsePortVlans(vlans)
+  const ranges = parseVlanVniRanges(tunnels)
   const { lists, vnis } = floodingOf(flooding ?? '')
   return interfaces
     .filter(({ kind }) => kind === 'vxlan')
@@ -77,11 +82,11 @@ function vxlanRows(interfaces: readonly Interface[], { vlans, tunnels, flooding 
         vni,
         interface: name,
         protocol: protocolOf(one),
-        vtepIp: textOf(data, 'local') ?? textOf(data, 'local6') ?? null,
+        vtepIp: getString(data, 'local') ?? getString(data, 'local6') ?? null,
         vlan,
         replicationList: [...new Set([...remotesOf(one), ...listed(vni)])].sort(naturalCompare),
       })
-      const id = numberOf(data, 'id')
+      const id = getNumber(data, 'id')
       if (data.external !== true)
         return id === undefined ? [] : [row(id, aware(name) ? (ports.get(name)?.pvid ?? null) : null)]
       const mapped = ranges.filter(({ port }) => port === name).flatMap(oneByOne)
@@ -99,11 +104,11 @@ function oneByOne({ vni, last, vlan }: { vni: number; last: number; vlan: number
 }
 
 /** One other end, or a group, that an interface was made with. */
-function remotesOf({ data }: Interface): string[] {
-  return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => textOf(data, field) ?? [])
+function remotesOf({ data }: LinuxInterface): string[] {
+  return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => getString(data, field) ?? [])
 }
 
-function protocolOf({ data, port, masterKind }: Interface): string {
+function protocolOf({ data, port, masterKind }: LinuxInterface): string {
   if ('group' in data || 'group6' in data) return 'multicast'
   // iproute2 5 says no more of a single device than that it is `external`.
   return (data.learning ?? port.learning) === false && masterKind === 'bridge' ? 'EVPN' : 'static'
@@ -123,18 +128,18 @@ function floodingOf(output: string): Flooding {
   for (const line of json < 0 ? lines : lines.slice(0, json)) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]
     if (port === undefined)
-      throw unexpected(floodSource.argv, `no entry of a flooding list but "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError(floodSource.argv, `no entry of a flooding list but "${line.slice(0, 60)}"`)
     const to = / dst (\S+)/.exec(line)?.[1]
     const vni = / src_vni (\d+)/.exec(line)?.[1]
     const key = vni === undefined ? port : `${port} ${vni}`
     if (to !== undefined) lists.set(key, [...(lists.get(key) ?? []), to])
   }
-  const ports = json < 0 ? [] : itemsOf(lines.slice(json).join('\n'), floodSource.argv, ['ifname'])
+  const ports = json < 0 ? [] : parseJsonObjects(lines.slice(json).join('\n'), floodSource.argv, ['ifname'])
   const vnis = ports.flatMap((port) =>
-    objectsOf(port, 'vnis').flatMap((range) => {
-      const vni = numberOf(range, 'vni')
-      const last = numberOf(range, 'vniEnd') ?? vni
-      return vni === undefined ? [] : [{ port: textOf(port, 'ifname')!, vni, last: last!, vlan: null }]
+    getObjects(port, 'vnis').flatMap((range) => {
+      const vni = getNumber(range, 'vni')
+      const last = getNumber(range, 'vniEnd') ?? vni
+      return vni === undefined ? [] : [{ port: getString(port, 'ifname')!, vni, last: last!, vlan: null }]
     }),
   )
   return { lists, vnis }

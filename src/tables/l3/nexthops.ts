@@ -1,4 +1,4 @@
-import { type Item, itemsOf, numberOf, objectOf, objectsOf } from '../core/json.ts'
+import { getNumber, getObject, getObjects, type JsonObject, parseJsonObjects } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
 
 /**
@@ -12,30 +12,33 @@ export const nexthopSource = scriptSource(
   `read -r compat 2>/dev/null </proc/sys/net/ipv4/nexthop_compat_mode
 [ "$compat" = 0 ] || only=fdb
 ip -j nexthop show $only 2>/dev/null || :`,
-  { triggers: ['nexthop'], isAnnounced: true },
+  { triggers: ['nexthop'], isEventDriven: true },
 )
 
 /** Next hops by their number: `gateway` and `dev`, or a `group` of numbers. */
-export type NexthopObjects = ReadonlyMap<number, Item>
+export type NexthopObjects = ReadonlyMap<number, JsonObject>
 
 /** Those that routes tell of, and those in the output of `nexthopSource`. */
-export function nexthopObjects(routes: readonly Item[], output: string | undefined): NexthopObjects {
-  const listed = output?.trim() ? itemsOf(output, nexthopSource.argv, []) : []
+export function indexNexthopObjects(
+  routes: readonly JsonObject[],
+  output: string | undefined,
+): NexthopObjects {
+  const listed = output?.trim() ? parseJsonObjects(output, nexthopSource.argv, []) : []
   return new Map(
-    [...routes.map((item) => objectOf(item, 'nh_info')), ...listed].flatMap((object) => {
-      const id = numberOf(object, 'id')
+    [...routes.map((item) => getObject(item, 'nh_info')), ...listed].flatMap((object) => {
+      const id = getNumber(object, 'id')
       return id === undefined ? [] : [[id, object]]
     }),
   )
 }
 
 /** One that nobody tells of has only its number. A group has no groups in it. */
-export function membersOf(id: number, objects: NexthopObjects): Item[] {
+export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObject[] {
   const object = objects.get(id) ?? { id }
-  const group = objectsOf(object, 'group')
+  const group = getObjects(object, 'group')
   if (group.length === 0) return [object]
   return group.map((member) => {
-    const [one, weight] = [numberOf(member, 'id'), numberOf(member, 'weight')]
+    const [one, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]
     const known = one === undefined ? undefined : objects.get(one)
     return { ...(known ?? { id: one }), ...(weight === undefined ? {} : { weight }) }
   })

@@ -1,34 +1,34 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { containsPrefix, type IpPrefix, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { inVrf } from '../core/event-builder.ts'
-import { nameAsked, prefixArgument, THEN, word } from '../core/filters.ts'
-import { parseWhole } from '../core/incremental.ts'
-import { type Item, numberOf, objectOf, objectsOf, textOf, textsOf } from '../core/json.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { formatVrfSuffix } from '../core/event-builder.ts'
+import { createNameFilter, parsePrefixArgument, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { createFullParser } from '../core/incremental.ts'
+import { getNumber, getObject, getObjects, getString, getStrings, type JsonObject } from '../core/json.ts'
 import type {
-  Arguments,
   Column,
-  Followed,
-  News,
-  ObjectKind,
+  IncrementalSpec,
+  KernelEvent,
+  KernelObjectKind,
+  QueryArguments,
   Row,
-  Show,
-  Source,
   StoredRow,
   Table,
+  TableQuerySpec,
+  TableSource,
 } from '../core/table.ts'
-import { interfaceSource, interfacesOf, vrfOfTable } from '../link/ip-link.ts'
-import { membersOf, type NexthopObjects, nexthopObjects, nexthopSource } from './nexthops.ts'
+import { createRouteTableVrfLookup, interfaceSource, parseInterfaces } from '../link/ip-link.ts'
+import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSource } from './nexthops.ts'
 
 // Each family by itself: without one, `table all` also lists what is no unicast IP route, such as MPLS
 // labels. The kernel says nothing of the IPv4 routes that go with an interface or an address, so that those
 // events make them be read again.
-const listing = (version: 4 | 6): Source => ({
+const listing = (version: 4 | 6): TableSource => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
   triggers: ['link', 'address'],
   lists: { kind: `ipv${version}-route`, needed: ['dst'] },
 })
-const sources: readonly Source[] = [listing(4), listing(6), interfaceSource, nexthopSource]
+const sources: readonly TableSource[] = [listing(4), listing(6), interfaceSource, nexthopSource]
 const keys = ['vrf', 'prefix', 'type', 'metric']
 
 /** Types of entries that are no routes of the operator's: the kernel makes them for every address. */
@@ -48,7 +48,7 @@ const usualMetrics: readonly unknown[] = [0, 1024]
 const givenMetrics: readonly unknown[] = [256, 20]
 
 const nexthops: Column = {
-  head: 'Nexthops',
+  header: 'Nexthops',
   cell: ({ row }) => {
     const nowhere = dead[String(row.type)]
     const to = nowhere ?? (row.nexthops as readonly string[]).join(', ')
@@ -58,19 +58,19 @@ const nexthops: Column = {
   },
 }
 
-const followed: Followed = {
-  hangsOn: 'link',
-  nameOf: (item, kind) => {
-    const dst = textOf(item, 'dst')!
+const followed: IncrementalSpec = {
+  dependsOn: 'link',
+  groupKey: (item, kind) => {
+    const dst = getString(item, 'dst')!
     if (noise.has(typeOf(item)) || isEverywhere(dst)) return undefined
-    const from = textOf(item, 'from')
+    const from = getString(item, 'from')
     return from === undefined ? prefixOf(dst, kind) : `${prefixOf(dst, kind)} from ${from}`
   },
-  isOwn: (item) => textOf(item, 'protocol') === 'kernel' || textOf(item, 'dst') === 'default',
-  after,
-  rowsWith: ([, , interfaces, nexthops], listed) => {
-    const vrf = vrfOfTable(interfacesOf(interfaces ?? '[]'))
-    const objects = nexthopObjects(listed, nexthops)
+  isEssential: (item) => getString(item, 'protocol') === 'kernel' || getString(item, 'dst') === 'default',
+  applyEvent: after,
+  createRowBuilder: ([, , interfaces, nexthops], listed) => {
+    const vrf = createRouteTableVrfLookup(parseInterfaces(interfaces ?? '[]'))
+    const objects = indexNexthopObjects(listed, nexthops)
     return (prefix, items) => merged(items.map((item) => routeRow(item, { prefix, vrf, objects })))
   },
 }
@@ -81,20 +81,20 @@ const followed: Followed = {
  * 2001:db8::/48`: whoever looks for a route to everywhere does not take it for one. Left out is what the
  * kernel has everywhere: multicast, broadcast, anycast, 127.0.0.0/8, ::1 and fe80::/10.
  */
-export const route: Table = {
+export const routeTable: Table = {
   name: 'route',
   sources,
   fields: ['vrf', 'prefix', 'type', 'metric', 'origin', 'protocol', 'nexthops'],
   types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
   keys,
-  parse: parseWhole(followed, { sources, keys, needs: 2 }),
-  followed,
+  parse: createFullParser(followed, { sources, keys, needs: 2 }),
+  incremental: followed,
   shows: [showOf('ip', 4), showOf('ipv6', 6)],
-  called: (row) => `${row.prefix}${inVrf(String(row.vrf))}`,
+  displayName: (row) => `${row.prefix}${formatVrfSuffix(String(row.vrf))}`,
 }
 
 /** The prefix of a route, out of its key (`keyOf`). */
-export function prefixInKey(key: string): string {
+export function parseRouteKeyPrefix(key: string): string {
   const begin = key.indexOf(' ') + 1
   const end = key.indexOf(' ', begin)
   return key.slice(begin, end < 0 ? undefined : end)
@@ -106,16 +106,16 @@ interface Around {
   readonly objects: NexthopObjects
 }
 
-function routeRow(item: Item, { prefix, vrf, objects }: Around): Row {
+function routeRow(item: JsonObject, { prefix, vrf, objects }: Around): Row {
   const hops = hopsOf(item, objects)
   const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : typeOf(item)
-  const protocol = textOf(item, 'protocol') ?? ''
-  const tos = textOf(item, 'tos')
+  const protocol = getString(item, 'protocol') ?? ''
+  const tos = getString(item, 'tos')
   return {
-    vrf: vrf(textOf(item, 'table') ?? 'main'),
+    vrf: vrf(getString(item, 'table') ?? 'main'),
     prefix,
     type,
-    metric: numberOf(item, 'metric') ?? 0,
+    metric: getNumber(item, 'metric') ?? 0,
     origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(isVia)),
     protocol,
     nexthops: dead[type] ? [] : hops.map((hop) => hopText(hop, tos)).sort(naturalCompare),
@@ -123,15 +123,15 @@ function routeRow(item: Item, { prefix, vrf, objects }: Around): Row {
 }
 
 /** Before iproute2 5.0 the type stood without its key. */
-function typeOf(item: Item): string {
-  return textOf(item, 'type') ?? textOf(item, '') ?? 'unicast'
+function typeOf(item: JsonObject): string {
+  return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
 }
 
 function isEverywhere(dst: string): boolean {
   return dst.startsWith('127.') || dst === '::1' || /^fe[89ab][\da-f]:/i.test(dst)
 }
 
-function prefixOf(dst: string, kind: ObjectKind): string {
+function prefixOf(dst: string, kind: KernelObjectKind): string {
   if (dst === 'default') return kind === 'ipv4-route' ? '0.0.0.0/0' : '::/0'
   return dst.includes('/') ? dst : `${dst}/${kind === 'ipv4-route' ? 32 : 128}`
 }
@@ -141,7 +141,10 @@ function prefixOf(dst: string, kind: ObjectKind): string {
  * same route, unless it was told to have them side by side. Of IPv6 it then says only what was added or taken
  * away, or all that is left: that is read again. What is not there any more was listed after it went.
  */
-function after(items: readonly Item[], { kind, op, item }: News): readonly Item[] | undefined {
+function after(
+  items: readonly JsonObject[],
+  { kind, op, item }: KernelEvent,
+): readonly JsonObject[] | undefined {
   const same = items.filter((one) => identity(one) === identity(item))
   const equal = same.find((one) => pathOf(one).join() === pathOf(item).join())
   const others = items.filter((one) => one !== equal)
@@ -157,41 +160,41 @@ function after(items: readonly Item[], { kind, op, item }: News): readonly Item[
   return kind === 'ipv4-route' ? [...items, item] : undefined
 }
 
-function identity(item: Item): string {
+function identity(item: JsonObject): string {
   return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
 }
 
 /** The ways that a route leads, without what is so only at the moment. */
-function pathOf(item: Item): string[] {
-  const what = `${typeOf(item)} ${textOf(item, 'protocol')}`
+function pathOf(item: JsonObject): string[] {
+  const what = `${typeOf(item)} ${getString(item, 'protocol')}`
   return hopsOf(item, new Map())
     .map((hop) => `${what} ${hopText({ ...hop, flags: [] }, undefined)}`)
     .sort()
 }
 
-function isVia(hop: Item): boolean {
+function isVia(hop: JsonObject): boolean {
   return 'gateway' in hop || 'via' in hop
 }
 
 /** The next hops of a route: its own, or those that the object whose number it has stands for. */
-function hopsOf(item: Item, objects: NexthopObjects): Item[] {
-  const several = objectsOf(item, 'nexthops')
+function hopsOf(item: JsonObject, objects: NexthopObjects): JsonObject[] {
+  const several = getObjects(item, 'nexthops')
   if (several.length > 0) return several
-  const id = numberOf(item, 'nhid')
+  const id = getNumber(item, 'nhid')
   if (id === undefined || 'dev' in item || isVia(item)) return [item]
-  return membersOf(id, objects.has(id) ? objects : nexthopObjects([item], undefined))
+  return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthopObjects([item], undefined))
 }
 
 /** `10.9.2.2: swp2` or `swp2`, with what is unusual about it: `10.9.2.2: swp2 (linkdown)`. */
-function hopText(hop: Item, tos: string | undefined): string {
-  const gateway = textOf(hop, 'gateway') ?? textOf(objectOf(hop, 'via'), 'host')
-  const weight = numberOf(hop, 'weight') ?? 1
-  const notes: string[] = textsOf(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
+function hopText(hop: JsonObject, tos: string | undefined): string {
+  const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
+  const weight = getNumber(hop, 'weight') ?? 1
+  const notes: string[] = getStrings(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
   if (weight !== 1) notes.push(`weight ${weight}`)
   notes.push(...encapOf(hop))
   if (tos) notes.push(`tos ${tos}`)
-  const known = [gateway, textOf(hop, 'dev')].filter((part) => part !== undefined).join(': ')
-  const id = numberOf(hop, 'id')
+  const known = [gateway, getString(hop, 'dev')].filter((part) => part !== undefined).join(': ')
+  const id = getNumber(hop, 'id')
   const to = known || (id === undefined ? '' : `nexthop ${id}`)
   return notes.length > 0 ? `${to} (${notes.join(', ')})` : to
 }
@@ -210,7 +213,7 @@ export interface Nexthop {
 }
 
 /** Undefined where the interface is not said. */
-export function nexthopIn(text: string): Nexthop | undefined {
+export function parseNexthop(text: string): Nexthop | undefined {
   const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
   if (name === undefined) return undefined
   const all = notes?.split(', ') ?? []
@@ -228,12 +231,12 @@ export function nexthopIn(text: string): Nexthop | undefined {
  * What packets are wrapped in on this way: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. An object of
  * its own since iproute2 6.3; before that its keys stand among those of the route or of the next hop.
  */
-function encapOf(hop: Item): string[] {
-  const own = objectOf(hop, 'encap')
-  const kind = textOf(own, 'encap_type')
-  const former = textOf(hop, 'encap')
-  const id = numberOf(own, 'id')
-  const to = kind ? textOf(own, 'dst') : textOf(hop, 'type' in hop ? 'dst#2' : 'dst')
+function encapOf(hop: JsonObject): string[] {
+  const own = getObject(hop, 'encap')
+  const kind = getString(own, 'encap_type')
+  const former = getString(hop, 'encap')
+  const id = getNumber(own, 'id')
+  const to = kind ? getString(own, 'dst') : getString(hop, 'type' in hop ? 'dst#2' : 'dst')
   if (kind === undefined && former === undefined) return []
   return [['encap', kind ?? former, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
 }
@@ -252,31 +255,31 @@ function merged(rows: readonly Row[]): Row[] {
   }))
 }
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
+function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-routes`,
-    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${THEN} [count] [json]`,
+    usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
     summary: `IPv${version} routes; of an address, all that cover it; of a prefix, those to just that; origin: the host's own`,
     columns: [
-      column('Origin', 'origin'),
-      column('VRF', 'vrf'),
-      column('Prefix', 'prefix'),
-      hostname,
+      fieldColumn('Origin', 'origin'),
+      fieldColumn('VRF', 'vrf'),
+      fieldColumn('Prefix', 'prefix'),
+      hostnameColumn,
       nexthops,
-      lastChanged,
+      lastChangedColumn,
     ],
     filter: (args) => asked(args, version),
   }
 }
 
-function asked(args: Arguments, version: 4 | 6): (stored: StoredRow) => boolean {
-  const prefix = prefixArgument(args, version)
-  const address = word(args, 'ip')
+function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
+  const prefix = parsePrefixArgument(args, version)
+  const address = stringArgument(args, 'ip')
   const exact = address === undefined
   // The default route would cover it, and is never taken.
   if (!exact && isEverywhere(normalizeIp(address)))
     throw new Error(`no route leads to ${address}, which stays on a host or a link, so nothing was looked up`)
-  const vrf = nameAsked(args, 'vrf')
+  const vrf = createNameFilter(args, 'vrf')
   const separator = version === 4 ? '.' : ':'
   return ({ row }) =>
     String(row.prefix).includes(separator) &&

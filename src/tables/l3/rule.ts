@@ -1,11 +1,11 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { THEN } from '../core/filters.ts'
-import { type Item, itemsOf, numberOf, textOf } from '../core/json.ts'
-import type { Row, Show, Source, Table } from '../core/table.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { TIME_ARGS_USAGE } from '../core/filters.ts'
+import { getNumber, getString, type JsonObject, parseJsonObjects } from '../core/json.ts'
+import type { Row, Table, TableQuerySpec, TableSource } from '../core/table.ts'
 
 /** The kernel tells of each change: reading them again is for what was missed. */
-const sources: readonly Source[] = ([4, 6] as const).map((version) => ({
+const sources: readonly TableSource[] = ([4, 6] as const).map((version) => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'rule', 'show'],
   triggers: ['rule'],
   isAnnounced: true,
@@ -13,36 +13,36 @@ const sources: readonly Source[] = ([4, 6] as const).map((version) => ({
 const keys = ['version', 'priority', 'packets', 'action']
 
 /** Which packets look for their route in which table: policy routing, in the order of the priorities. */
-export const rule: Table = {
+export const ruleTable: Table = {
   name: 'rule',
   sources,
   fields: ['version', 'priority', 'packets', 'action', 'protocol'],
   types: { integer: ['version', 'priority'] },
   keys,
   parse: (outputs) =>
-    distinct(
+    uniqueRows(
       keys,
       outputs.flatMap((output, i) =>
         output === undefined
           ? []
-          : itemsOf(output, sources[i]!.argv, ['src']).map((item) => ruleRow(item, i === 0 ? 4 : 6)),
+          : parseJsonObjects(output, sources[i]!.argv, ['src']).map((item) => ruleRow(item, i === 0 ? 4 : 6)),
       ),
     ),
   shows: [showOf('ip', 4), showOf('ipv6', 6)],
 }
 
 /** Whether a rule is one of those that the kernel makes: all packets look into these tables. */
-export function isKernels({ packets, action }: Row): boolean {
+export function isDefaultRule({ packets, action }: Row): boolean {
   return packets === 'from all' && /^lookup (local|main|default|\[l3mdev-table\])$/.test(String(action))
 }
 
-function ruleRow(item: Item, version: 4 | 6): Row {
+function ruleRow(item: JsonObject, version: 4 | 6): Row {
   return {
     version,
-    priority: numberOf(item, 'priority') ?? 0,
+    priority: getNumber(item, 'priority') ?? 0,
     packets: packetsOf(item),
     action: actionOf(item),
-    protocol: textOf(item, 'protocol') ?? null,
+    protocol: getString(item, 'protocol') ?? null,
   }
 }
 
@@ -72,10 +72,10 @@ const WHOLE: Readonly<Record<string, number>> = {
 }
 
 /** `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`, as `ip rule` prints it. */
-function packetsOf(item: Item): string {
+function packetsOf(item: JsonObject): string {
   const prefix = (field: 'src' | 'dst') => {
-    const length = numberOf(item, `${field}len`)
-    return `${textOf(item, field)}${length === undefined ? '' : `/${length}`}`
+    const length = getNumber(item, `${field}len`)
+    return `${getString(item, field)}${length === undefined ? '' : `/${length}`}`
   }
   const others = Object.entries(CONDITIONS).flatMap(([field, word]) => {
     const value = scalar(item[field])
@@ -84,33 +84,33 @@ function packetsOf(item: Item): string {
     return value === undefined ? [] : [`${word} ${value}${last === undefined ? '' : `${sign}${last}`}`]
   })
   const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
-  return [from, ...(textOf(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...others].join(' ')
+  return [from, ...(getString(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...others].join(' ')
 }
 
-function actionOf(item: Item): string {
-  const table = textOf(item, 'table')
+function actionOf(item: JsonObject): string {
+  const table = getString(item, 'table')
   const unless = (word: string, field = word) => (field in item ? ` ${word} ${scalar(item[field])}` : '')
   if (table !== undefined)
     return `lookup ${table}${unless('suppress_prefixlength', 'suppress_prefixlen')}${unless('suppress_ifgroup')}`
   if ('l3mdev' in item) return 'lookup [l3mdev-table]'
   const to = scalar(item.goto)
-  return to === undefined ? (textOf(item, 'action') ?? 'nop') : `goto ${to}`
+  return to === undefined ? (getString(item, 'action') ?? 'nop') : `goto ${to}`
 }
 
 const scalar = (value: unknown) =>
   typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): Show {
+function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-rules`,
-    usage: `show ${family} rules ${THEN} [count] [json]`,
+    usage: `show ${family} rules ${TIME_ARGS_USAGE} [count] [json]`,
     summary: `which IPv${version} packets look for their route in which table`,
     columns: [
-      column('Priority', 'priority', '0'),
-      hostname,
-      column('Packets', 'packets'),
-      column('Action', 'action'),
-      lastChanged,
+      fieldColumn('Priority', 'priority', '0'),
+      hostnameColumn,
+      fieldColumn('Packets', 'packets'),
+      fieldColumn('Action', 'action'),
+      lastChangedColumn,
     ],
     filter: () => (stored) => stored.row.version === version,
   }

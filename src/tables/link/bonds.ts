@@ -1,5 +1,5 @@
-import { numberOf, objectOf, textOf } from '../core/json.ts'
-import type { Interface } from './ip-link.ts'
+import { getNumber, getObject, getString } from '../core/json.ts'
+import type { LinuxInterface } from './ip-link.ts'
 
 /**
  * A port's bits in IEEE 802.3ad: in sync, collecting and distributing together; default values for a
@@ -12,15 +12,15 @@ const DEFAULTED = 0x40
  * How LACP stands with a member of a bond: `up` where both ends let traffic through, else why not; null where
  * there is no LACP. Of a link that is down the kernel keeps the last bits.
  */
-export function lacpOf(member: Interface, bond: Interface | undefined): string | null {
-  const own = numberOf(member.port, 'ad_actor_oper_port_state')
-  if (own === undefined || !bond || textOf(bond.data, 'mode') !== '802.3ad') return null
+export function getLacpState(member: LinuxInterface, bond: LinuxInterface | undefined): string | null {
+  const own = getNumber(member.port, 'ad_actor_oper_port_state')
+  if (own === undefined || !bond || getString(bond.data, 'mode') !== '802.3ad') return null
   if (!isUp(member)) return 'down'
-  const partner = numberOf(member.port, 'ad_partner_oper_port_state') ?? own
+  const partner = getNumber(member.port, 'ad_partner_oper_port_state') ?? own
   if ((own & DEFAULTED) !== 0 || partner === 0) return 'no partner'
-  const used = numberOf(objectOf(bond.data, 'ad_info'), 'aggregator')
+  const used = getNumber(getObject(bond.data, 'ad_info'), 'aggregator')
   // Another partner than that of the other members, or another speed: it waits as a group of its own.
-  if (used !== undefined && numberOf(member.port, 'ad_aggregator_id') !== used) return 'not aggregated'
+  if (used !== undefined && getNumber(member.port, 'ad_aggregator_id') !== used) return 'not aggregated'
   return (own & partner & CARRIES) === CARRIES ? 'up' : 'not in sync'
 }
 
@@ -28,11 +28,11 @@ export function lacpOf(member: Interface, bond: Interface | undefined): string |
  * Whether a member of a bond carries traffic, as the kernel has it. Where LACP finds no partner at all, one
  * member does without.
  */
-export function isActive(member: Interface): boolean {
-  return isUp(member) && textOf(member.port, 'state') !== 'BACKUP'
+export function isActiveBondMember(member: LinuxInterface): boolean {
+  return isUp(member) && getString(member.port, 'state') !== 'BACKUP'
 }
 
-function isUp({ port, flags }: Interface): boolean {
-  const state = textOf(port, 'mii_status')
+function isUp({ port, flags }: LinuxInterface): boolean {
+  const state = getString(port, 'mii_status')
   return state === undefined ? flags.includes('LOWER_UP') : state === 'UP'
 }

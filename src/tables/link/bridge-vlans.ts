@@ -1,11 +1,20 @@
-import { type Item, itemsOf, jsonOf, numberOf, objectsOf, textOf, textsOf, unexpected } from '../core/json.ts'
-import type { Source } from '../core/table.ts'
+import {
+  getNumber,
+  getObjects,
+  getString,
+  getStrings,
+  type JsonObject,
+  parseJsonObjects,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import type { TableSource } from '../core/table.ts'
 
 /** Ranges are kept as ranges: a trunk of 4,094 VLANs is one object a port, not 4,094. */
-export const vlanSource: Source = {
+export const bridgeVlanSource: TableSource = {
   argv: ['bridge', '-compressvlans', '-j', 'vlan', 'show'],
   triggers: ['link'],
-  isAnnounced: true,
+  isEventDriven: true,
 }
 
 export interface PortVlans {
@@ -18,35 +27,35 @@ export interface PortVlans {
 /**
  * The VLANs of bridge ports by interface. Throws an Error with one sentence if the output is something else.
  */
-export function vlansOf(output: string): Map<string, PortVlans> {
+export function parsePortVlans(output: string): Map<string, PortVlans> {
   const ports = portsOf(output).map((port): [string, PortVlans] => {
-    const entries = objectsOf(port, 'vlans')
+    const entries = getObjects(port, 'vlans')
       .map((entry) => ({
-        first: numberOf(entry, 'vlan') ?? 0,
-        last: numberOf(entry, 'vlanEnd'),
-        untagged: textsOf(entry, 'flags').includes('PVID'),
+        first: getNumber(entry, 'vlan') ?? 0,
+        last: getNumber(entry, 'vlanEnd'),
+        untagged: getStrings(entry, 'flags').includes('PVID'),
       }))
       .sort((a, b) => a.first - b.first)
     const vlans = entries.map(({ first, last }) => (last === undefined ? `${first}` : `${first}-${last}`))
-    return [textOf(port, 'ifname')!, { vlans, pvid: entries.find((one) => one.untagged)?.first ?? null }]
+    return [getString(port, 'ifname')!, { vlans, pvid: entries.find((one) => one.untagged)?.first ?? null }]
   })
   return new Map(ports)
 }
 
 /** Before iproute2 4.20 the ports were the keys of one object, and the VLANs their values. */
-function portsOf(output: string): Item[] {
-  const { argv } = vlanSource
-  const answer = jsonOf(output, argv)
+function portsOf(output: string): JsonObject[] {
+  const { argv } = bridgeVlanSource
+  const answer = parseJsonOutput(output, argv)
   if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
-    return itemsOf(output, argv, ['ifname'])
+    return parseJsonObjects(output, argv, ['ifname'])
   const ports = Object.entries(answer).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
   if (!ports.every(({ vlans }) => Array.isArray(vlans)))
-    throw unexpected(argv, 'something that is not a list of objects')
+    throw unexpectedOutputError(argv, 'something that is not a list of objects')
   return ports
 }
 
 /** VLANs of several ports as one list: what overlaps or follows is one range. */
-export function together(vlans: readonly string[]): string[] {
+export function mergeVlanRanges(vlans: readonly string[]): string[] {
   const ranges = vlans
     .map((text) => text.split('-').map(Number))
     .map(([first = 0, last = first]) => ({ first, last }))

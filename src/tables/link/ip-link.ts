@@ -1,16 +1,24 @@
-import { type Item, itemsOf, numberOf, objectOf, objectsOf, textOf, textsOf } from '../core/json.ts'
-import type { Source } from '../core/table.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  getStrings,
+  type JsonObject,
+  parseJsonObjects,
+} from '../core/json.ts'
+import type { TableSource } from '../core/table.ts'
 
 /**
  * The interfaces and their addresses. Every table that needs an interface's kind, master or VRF names this
  * same source, so that one run of `ip` serves all of them and they agree with one another.
  */
-export const interfaceSource: Source = {
+export const interfaceSource: TableSource = {
   argv: ['ip', '-d', '-j', 'addr', 'show'],
   triggers: ['link', 'address'],
 }
 
-export interface Interface {
+export interface LinuxInterface {
   readonly name: string
   /** Of a virtual interface, such as `bridge`; a physical one has none. */
   readonly kind: string | undefined
@@ -26,34 +34,34 @@ export interface Interface {
   /** The interface that it lies on, of a VLAN or MACVLAN interface. */
   readonly parent: string | null
   /** What is particular to its kind. */
-  readonly data: Item
+  readonly data: JsonObject
   /** What its master keeps of it, by the master's kind: its state in a bridge, or in a bond. */
-  readonly port: Item
-  readonly addresses: readonly Item[]
+  readonly port: JsonObject
+  readonly addresses: readonly JsonObject[]
 }
 
 /**
  * The interfaces from the output of `interfaceSource`. Throws an Error with one sentence if it is something
  * else.
  */
-export function interfacesOf(output: string): Interface[] {
-  return itemsOf(output, interfaceSource.argv, ['ifname']).map((item) => {
-    const info = objectOf(item, 'linkinfo')
-    const linkType = textOf(item, 'link_type')
+export function parseInterfaces(output: string): LinuxInterface[] {
+  return parseJsonObjects(output, interfaceSource.argv, ['ifname']).map((item) => {
+    const info = getObject(item, 'linkinfo')
+    const linkType = getString(item, 'link_type')
     return {
-      name: textOf(item, 'ifname')!,
-      kind: textOf(info, 'info_kind'),
+      name: getString(item, 'ifname')!,
+      kind: getString(info, 'info_kind'),
       linkType,
-      flags: textsOf(item, 'flags'),
-      operstate: textOf(item, 'operstate') ?? 'UNKNOWN',
-      mtu: numberOf(item, 'mtu') ?? null,
-      macAddress: linkType === 'ether' ? (textOf(item, 'address') ?? null) : null,
-      master: textOf(item, 'master') ?? null,
-      masterKind: textOf(info, 'info_slave_kind'),
-      parent: textOf(item, 'link') ?? null,
-      data: objectOf(info, 'info_data'),
-      port: objectOf(info, 'info_slave_data'),
-      addresses: objectsOf(item, 'addr_info'),
+      flags: getStrings(item, 'flags'),
+      operstate: getString(item, 'operstate') ?? 'UNKNOWN',
+      mtu: getNumber(item, 'mtu') ?? null,
+      macAddress: linkType === 'ether' ? (getString(item, 'address') ?? null) : null,
+      master: getString(item, 'master') ?? null,
+      masterKind: getString(info, 'info_slave_kind'),
+      parent: getString(item, 'link') ?? null,
+      data: getObject(info, 'info_data'),
+      port: getObject(info, 'info_slave_data'),
+      addresses: getObjects(item, 'addr_info'),
     }
   })
 }
@@ -62,11 +70,11 @@ export function interfacesOf(output: string): Interface[] {
  * Whether the VLANs that the kernel keeps of a bridge or of a port of one do anything. A bridge that does not
  * filter by them has VLAN 1 on each port all the same: that is not shown as if it did.
  */
-export function vlanAware(interfaces: readonly Interface[]): (name: string) => boolean {
+export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
   const byName = new Map(interfaces.map((one) => [one.name, one]))
   return (name) => {
     const bridge = byName.get(name)?.kind === 'bridge' ? name : byName.get(name)?.master
-    return Boolean(bridge) && numberOf(byName.get(bridge!)?.data ?? {}, 'vlan_filtering') !== 0
+    return Boolean(bridge) && getNumber(byName.get(bridge!)?.data ?? {}, 'vlan_filtering') !== 0
   }
 }
 
@@ -74,7 +82,7 @@ export function vlanAware(interfaces: readonly Interface[]): (name: string) => b
  * The VRF of each interface by its name. A VRF's own interface is in that VRF: so are the addresses on it,
  * which are the VRF's loopback addresses.
  */
-export function vrfsOf(interfaces: readonly Interface[]): (name: string) => string {
+export function createInterfaceVrfLookup(interfaces: readonly LinuxInterface[]): (name: string) => string {
   const vrfs = new Map<string, string>()
   for (const { name, kind, master, masterKind } of interfaces) {
     if (kind === 'vrf') vrfs.set(name, name)
@@ -88,7 +96,7 @@ export function vrfsOf(interfaces: readonly Interface[]): (name: string) => stri
  * VRF; others leave the number. A table of no VRF (policy routing) is called `table-<name>`: its routes are
  * not the default VRF's.
  */
-export function vrfOfTable(interfaces: readonly Interface[]): (table: string) => string {
+export function createRouteTableVrfLookup(interfaces: readonly LinuxInterface[]): (table: string) => string {
   const vrfs = new Map(['main', 'local'].map((table) => [table, 'default']))
   for (const { name, kind, data } of interfaces) {
     if (kind !== 'vrf') continue

@@ -1,5 +1,11 @@
-import { changed, type Tell, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import type { Change, Happening, Row } from '../core/table.ts'
+import {
+  createEventBuilder,
+  type EventBuilder,
+  fieldChange,
+  fieldText,
+  truncatePrintable,
+} from '../core/event-builder.ts'
+import type { EventDraft, Row, TableChange } from '../core/table.ts'
 
 /**
  * Interfaces of which an administrator expects that they stay; the others come and go with what uses them.
@@ -21,36 +27,36 @@ const plumbing =
   /^(azv|cali|eni[\da-f]{8}|fwln|fwpr|genev_sys|gke|lxc|macvtap|qg-|qr-|qv[bo]|tap|vboxnet|veth|vif\d|vmnet|vnet)/
 
 /** Whether ports are called so: where a whole node is a container, they are virtual, too. */
-export const isPortName = (name: string) => port.test(name)
+export const isPhysicalPortName = (name: string) => port.test(name)
 
 /** Whether it is the interface of a guest (a container, a virtual machine) and goes when that goes. */
 function isOfGuest(row: Row | undefined, name: string): boolean {
-  const kind = told(row, 'kind')
-  return plumbing.test(name) || (kind !== undefined && !builtIn.has(kind) && !isPortName(name))
+  const kind = fieldText(row, 'kind')
+  return plumbing.test(name) || (kind !== undefined && !builtIn.has(kind) && !isPhysicalPortName(name))
 }
 
 /**
  * Links that stop or begin to carry traffic. What was configured to be so is told, but is no trouble. An
  * interface that is new says nothing: the first reading of a host is all new ones.
  */
-export function linkHappening(change: Change): Happening | undefined {
-  const name = told(change.after ?? change.before, 'interface')
-  const was = told(change.before, 'state')
+export function toLinkEvent(change: TableChange): EventDraft | undefined {
+  const name = fieldText(change.after ?? change.before, 'interface')
+  const was = fieldText(change.before, 'state')
   if (name === undefined || was === undefined) return undefined
-  const tell = teller('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
+  const tell = createEventBuilder('Link', `LINK: ${truncatePrintable(change.hostname)} ${name}`, name)
   if (!change.after) return removed(change, name, was, tell)
 
-  const shut = changed(change, 'adminState')?.to === 'down'
-  const state = changed(change, 'state')
+  const shut = fieldChange(change, 'adminState')?.to === 'down'
+  const state = fieldChange(change, 'state')
   if (shut && was !== 'up') return tell('INFO', 'was shut down by configuration; it was down already', true)
   if (state?.to === 'up') return tell('INFO', `state changed from ${state.from} to up`, true)
   // Between down, dormant and testing nothing changes for the traffic.
   if (state?.from !== 'up') return state ? undefined : lacpHappening(change, tell)
   const what = `state changed from up to ${state.to}`
-  if (told(change.after, 'adminState') === 'down')
+  if (fieldText(change.after, 'adminState') === 'down')
     return tell('INFO', `${what}: it was shut down by configuration`)
   // The end of a guest takes the carrier a moment before it takes the interface.
-  const isConfigured = configured.has(told(change.after, 'type') ?? '') && !plumbing.test(name)
+  const isConfigured = configured.has(fieldText(change.after, 'type') ?? '') && !plumbing.test(name)
   return isOfGuest(change.after, name) && !isConfigured
     ? tell('INFO', `${what}: what uses it was stopped`)
     : tell('ERROR', `${what}, though it is configured to be up`)
@@ -60,18 +66,18 @@ export function linkHappening(change: Change): Happening | undefined {
  * A member of a bond that loses its partner or has it back while its link is up. With the link, it is the
  * link that is told.
  */
-function lacpHappening(change: Change, tell: Tell): Happening | undefined {
-  const lacp = changed(change, 'lacp')
-  const master = told(change.after, 'master')
-  if (!lacp || master === undefined || told(change.after, 'state') !== 'up') return undefined
+function lacpHappening(change: TableChange, tell: EventBuilder): EventDraft | undefined {
+  const lacp = fieldChange(change, 'lacp')
+  const master = fieldText(change.after, 'master')
+  if (!lacp || master === undefined || fieldText(change.after, 'state') !== 'up') return undefined
   if (lacp.to === 'up') return tell('INFO', `LACP of ${master} is up again`, true)
   if (lacp.from !== 'up') return undefined
   return tell('ERROR', `LACP of ${master} went down, though the link is up: ${lacp.to}`)
 }
 
-function removed({ before }: Change, name: string, was: string, tell: Tell): Happening {
+function removed({ before }: TableChange, name: string, was: string, tell: EventBuilder): EventDraft {
   // An interface that is gone is not down any more; one that was up and should have stayed is worth a look.
   if (was !== 'up') return tell('INFO', `is gone; it was ${was}`, true)
-  const missed = lasting.has(told(before, 'type') ?? '') && !isOfGuest(before, name)
+  const missed = lasting.has(fieldText(before, 'type') ?? '') && !isOfGuest(before, name)
   return tell(missed ? 'WARNING' : 'INFO', 'is gone; it was up')
 }

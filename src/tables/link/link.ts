@@ -1,13 +1,19 @@
 import { naturalCompare } from '../../text/format/natural-sort.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
-import { type Item, numberOf, textOf } from '../core/json.ts'
-import type { Arguments, Column, Row, StoredRow, Table } from '../core/table.ts'
-import { isActive, lacpOf } from './bonds.ts'
-import { type PortVlans, vlanSource, vlansOf } from './bridge-vlans.ts'
-import { type Interface, interfaceSource, interfacesOf, vlanAware, vrfsOf } from './ip-link.ts'
-import { isPortName, linkHappening } from './link-events.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { getNumber, getString, type JsonObject } from '../core/json.ts'
+import type { Column, QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
+import { getLacpState, isActiveBondMember } from './bonds.ts'
+import { bridgeVlanSource, type PortVlans, parsePortVlans } from './bridge-vlans.ts'
+import {
+  createInterfaceVrfLookup,
+  createVlanAwareLookup,
+  interfaceSource,
+  type LinuxInterface,
+  parseInterfaces,
+} from './ip-link.ts'
+import { isPhysicalPortName, toLinkEvent } from './link-events.ts'
 
 const types = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
@@ -19,17 +25,17 @@ const built = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
 const overlays: readonly unknown[] = ['vxlan', 'geneve']
 const keys = ['interface']
 /** What an interface's `state` can be. */
-export const STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
+export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
-const details: Column = { head: 'Details', cell: ({ row }) => detailsOf(row) }
+const details: Column = { header: 'Details', cell: ({ row }) => detailsOf(row) }
 const columns: readonly Column[] = [
-  hostname,
-  column('Interface', 'interface'),
-  column('Type', 'type'),
-  column('State', 'state'),
-  column('VRF', 'vrf'),
+  hostnameColumn,
+  fieldColumn('Interface', 'interface'),
+  fieldColumn('Type', 'type'),
+  fieldColumn('State', 'state'),
+  fieldColumn('VRF', 'vrf'),
   details,
-  lastChanged,
+  lastChangedColumn,
 ]
 
 /**
@@ -38,9 +44,9 @@ const columns: readonly Column[] = [
  * and `active` those of a bond's members that carry traffic. `vtep` is the own address of a VXLAN interface,
  * `local` that of another tunnel, and `remote` its other end.
  */
-export const link: Table = {
+export const linkTable: Table = {
   name: 'link',
-  sources: [interfaceSource, vlanSource],
+  sources: [interfaceSource, bridgeVlanSource],
   fields: [
     ...[
       'interface',
@@ -65,47 +71,49 @@ export const link: Table = {
   keys,
   parse: ([interfaces, vlans]) => {
     if (interfaces === undefined) return []
-    return distinct(
+    return uniqueRows(
       keys,
-      linkRows(interfacesOf(interfaces), vlans === undefined ? new Map() : vlansOf(vlans)),
+      linkRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
     )
   },
   shows: [
     {
       name: 'interfaces',
-      usage: `show interfaces [<remote-interface>] [state <state>] ${THEN} [count] [json]`,
+      usage: `show interfaces [<remote-interface>] [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'interfaces: their type, state, VRF and settings',
       columns,
       filter: asked,
     },
     {
       name: 'interfaces-type',
-      usage: `show interfaces type (${types.join('|')}|<kind>) [state <state>] ${THEN} [count] [json]`,
+      usage: `show interfaces type (${types.join('|')}|<kind>) [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: "interfaces of one type, or of one of the kernel's other kinds",
       columns,
       filter: asked,
     },
   ],
-  happening: linkHappening,
+  toEvent: toLinkEvent,
 }
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
-  const name = nameAsked(args, 'remote-interface')
-  const state = word(args, 'state')?.toLowerCase()
-  const type = types.find((one) => args[one] === true) ?? word(args, 'kind')
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+  const name = createNameFilter(args, 'remote-interface')
+  const state = stringArgument(args, 'state')?.toLowerCase()
+  const type = types.find((one) => args[one] === true) ?? stringArgument(args, 'kind')
   return ({ row }) =>
-    name(row.interface) && isAsked(state, row.state) && (isAsked(type, row.type) || row.kind === type)
+    name(row.interface) &&
+    matchesFilter(state, row.state) &&
+    (matchesFilter(type, row.type) || row.kind === type)
 }
 
-function linkRows(interfaces: readonly Interface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
-  const vrf = vrfsOf(interfaces)
+function linkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
+  const vrf = createInterfaceVrfLookup(interfaces)
   const members = membersOf(interfaces)
-  const aware = vlanAware(interfaces)
+  const aware = createVlanAwareLookup(interfaces)
   const byName = new Map(interfaces.map((one) => [one.name, one]))
   return interfaces.map((one) => {
     const port = aware(one.name) ? ports.get(one.name) : undefined
     const own = members.get(one.name) ?? []
-    const id = numberOf(one.data, 'id')
+    const id = getNumber(one.data, 'id')
     return {
       interface: one.name,
       type: typeOf(one),
@@ -122,11 +130,11 @@ function linkRows(interfaces: readonly Interface[], ports: ReadonlyMap<string, P
       pvid: port?.pvid ?? null,
       vni: overlays.includes(one.kind) && one.data.external !== true ? (id ?? null) : null,
       vtep: one.kind === 'vxlan' ? addressIn(one.data, 'local', 'local6') : null,
-      mode: textOf(one.data, 'mode') ?? null,
-      tableId: one.kind === 'vrf' ? (numberOf(one.data, 'table') ?? null) : null,
+      mode: getString(one.data, 'mode') ?? null,
+      tableId: one.kind === 'vrf' ? (getNumber(one.data, 'table') ?? null) : null,
       kind: one.kind ?? null,
-      lacp: one.masterKind === 'bond' && one.master ? lacpOf(one, byName.get(one.master)) : null,
-      active: one.kind === 'bond' ? own.filter((name) => isActive(byName.get(name)!)) : [],
+      lacp: one.masterKind === 'bond' && one.master ? getLacpState(one, byName.get(one.master)) : null,
+      active: one.kind === 'bond' ? own.filter((name) => isActiveBondMember(byName.get(name)!)) : [],
       local: one.kind === 'vxlan' ? null : addressIn(one.data, 'local', 'local6'),
       remote: addressIn(one.data, 'remote', 'remote6', 'group', 'group6'),
       learning: typeof one.data.learning === 'boolean' ? one.data.learning : null,
@@ -134,7 +142,7 @@ function linkRows(interfaces: readonly Interface[], ports: ReadonlyMap<string, P
   })
 }
 
-function membersOf(interfaces: readonly Interface[]): Map<string, string[]> {
+function membersOf(interfaces: readonly LinuxInterface[]): Map<string, string[]> {
   const members = new Map<string, string[]>()
   for (const { name, master } of interfaces) {
     if (master) members.set(master, [...(members.get(master) ?? []), name])
@@ -144,22 +152,23 @@ function membersOf(interfaces: readonly Interface[]): Map<string, string[]> {
 }
 
 /** The address of a tunnel's end in one of these fields; null: any. */
-function addressIn(data: Item, ...fields: readonly string[]): string | null {
-  const address = fields.map((field) => textOf(data, field)).find((text) => text !== undefined)
+function addressIn(data: JsonObject, ...fields: readonly string[]): string | null {
+  const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
   return address === undefined || address === 'any' ? null : address
 }
 
 /** The kernel's own kind, but for ports: those of a node that is a container are virtual, too. */
-function typeOf({ name, kind, linkType }: Interface): string {
+function typeOf({ name, kind, linkType }: LinuxInterface): string {
   if (linkType === 'loopback') return 'loopback'
-  if (kind !== undefined && (built.has(kind) || linkType !== 'ether' || !isPortName(name))) return kind
+  if (kind !== undefined && (built.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
+    return kind
   return linkType === 'ether' ? (name.startsWith('swp') ? 'swp' : 'eth') : (linkType ?? 'unknown')
 }
 
 /**
  * Drivers without a carrier to report (loopback, VXLAN) say UNKNOWN; the flag tells whether traffic can pass.
  */
-function stateOf({ operstate, flags }: Interface): string {
+function stateOf({ operstate, flags }: LinuxInterface): string {
   if (operstate === 'UP') return 'up'
   if (operstate === 'UNKNOWN') return flags.includes('LOWER_UP') ? 'up' : 'down'
   return operstate === 'TESTING' || operstate === 'DORMANT' ? operstate.toLowerCase() : 'down'

@@ -1,8 +1,14 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { nameAsked, THEN } from '../core/filters.ts'
-import { type Item, jsonOf, objectsOf, textOf, unexpected } from '../core/json.ts'
-import { EVERY_OTHER, scriptSource } from '../core/script.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import {
+  getObjects,
+  getString,
+  type JsonObject,
+  parseJsonOutput,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import { EVERY_SECOND_POLL, scriptSource } from '../core/script.ts'
 import type { Row, Table } from '../core/table.ts'
 
 /**
@@ -18,9 +24,9 @@ case $out in
   *) exec lldpcli -f json show neighbors ;;
 esac`,
   {
-    ...EVERY_OTHER,
+    ...EVERY_SECOND_POLL,
     // lldpd waits for a second before it acts on what the kernel says of links.
-    hangsOn: { table: 'link', ms: 1100 },
+    dependsOn: { table: 'link', ms: 1100 },
     // A neighbour is heard when it speaks, and that may be long after the link came up.
     watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
   },
@@ -29,26 +35,26 @@ const named = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
 const keys = ['interface', 'peerHostname', 'peerInterface']
 
 /** Who is at the other end of the cable, as lldpd heard it. */
-export const lldp: Table = {
+export const lldpTable: Table = {
   name: 'lldp',
   sources: [source],
   fields: keys,
   keys,
-  parse: ([output]) => (output === undefined ? [] : distinct(keys, lldpRows(output))),
+  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, lldpRows(output))),
   shows: [
     {
       name: 'lldp',
-      usage: `show lldp [<remote-physical-interface>] ${THEN} [count] [json]`,
+      usage: `show lldp [<remote-physical-interface>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'neighbours at the other end of the cable, by LLDP',
       columns: [
-        hostname,
-        column('Interface', 'interface'),
-        column('Peer Hostname', 'peerHostname'),
-        column('Peer Interface', 'peerInterface'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Interface', 'interface'),
+        fieldColumn('Peer Hostname', 'peerHostname'),
+        fieldColumn('Peer Interface', 'peerInterface'),
+        lastChangedColumn,
       ],
       filter: (args) => {
-        const name = nameAsked(args, 'remote-physical-interface')
+        const name = createNameFilter(args, 'remote-physical-interface')
         return ({ row }) => name(row.interface)
       },
     },
@@ -56,9 +62,9 @@ export const lldp: Table = {
 }
 
 function lldpRows(output: string): Row[] {
-  const answer = jsonOf(output, named)
+  const answer = parseJsonOutput(output, named)
   if (typeof answer !== 'object' || answer === null || !('lldp' in answer))
-    throw unexpected(named, 'JSON without the list "lldp"')
+    throw unexpectedOutputError(named, 'JSON without the list "lldp"')
   const interfaces = itemsIn(answer.lldp).flatMap((part) => namedIn(part.interface, 'port'))
   const rows = interfaces.flatMap((heard) => {
     const name = textIn(heard.name)
@@ -68,7 +74,7 @@ function lldpRows(output: string): Row[] {
     return [{ interface: name, peerHostname: peerName, peerInterface: peerInterface(objectIn(heard.port)) }]
   })
   if (rows.length === 0 && interfaces.length > 0)
-    throw unexpected(
+    throw unexpectedOutputError(
       named,
       `neighbours without a name or a chassis (${JSON.stringify(interfaces[0]).slice(0, 60)})`,
     )
@@ -76,7 +82,7 @@ function lldpRows(output: string): Row[] {
 }
 
 /** A neighbour need not tell its name; its chassis is always identified. */
-function peerHostname(chassis: Item): string {
+function peerHostname(chassis: JsonObject): string {
   return textIn(chassis.name) || textIn(chassis.id)
 }
 
@@ -85,25 +91,25 @@ function peerHostname(chassis: Item): string {
  * making. Hosts give a MAC address, and others a number, with the name as description; elsewhere that is what
  * an operator wrote there.
  */
-function peerInterface(port: Item): string {
+function peerInterface(port: JsonObject): string {
   const id = textIn(port.id)
-  const type = textOf(objectIn(port.id), 'type')
+  const type = getString(objectIn(port.id), 'type')
   const isName = type === 'ifname' || (type === 'local' && /[g-z]/i.test(id) && !/^0x/i.test(id))
   return isName ? id : textIn(port.descr) || id
 }
 
 /** What json0 has as a list of objects, and json as an object if there is one of it. */
-function itemsIn(value: unknown): Item[] {
+function itemsIn(value: unknown): JsonObject[] {
   const list: unknown[] = Array.isArray(value) ? value : [value]
-  return objectsOf({ list }, 'list')
+  return getObjects({ list }, 'list')
 }
 
-function objectIn(value: unknown): Item {
+function objectIn(value: unknown): JsonObject {
   return itemsIn(value)[0] ?? {}
 }
 
 /** Where json0 has an object with a `name`, json has one under its name; `known`: a field that each has. */
-function namedIn(value: unknown, known: string): Item[] {
+function namedIn(value: unknown, known: string): JsonObject[] {
   return itemsIn(value).flatMap((item) => {
     if (known in item || 'name' in item) return [item]
     return Object.entries(item).flatMap(([name, one]) => itemsIn(one).map((inner) => ({ name, ...inner })))
@@ -113,5 +119,5 @@ function namedIn(value: unknown, known: string): Item[] {
 /** `"text"`, `{"value": "text"}`, or a list of them, of which the first counts. */
 function textIn(field: unknown): string {
   const first: unknown = Array.isArray(field) ? field[0] : field
-  return typeof first === 'string' ? first : (textOf(objectIn(first), 'value') ?? '')
+  return typeof first === 'string' ? first : (getString(objectIn(first), 'value') ?? '')
 }

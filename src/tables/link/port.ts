@@ -1,11 +1,11 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
-import { unexpected } from '../core/json.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { unexpectedOutputError } from '../core/json.ts'
 import { scriptSource } from '../core/script.ts'
-import type { Arguments, Change, Happening, Row, StoredRow, Table } from '../core/table.ts'
-import { lldp } from './lldp.ts'
+import type { EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { lldpTable } from './lldp.ts'
 
 /**
  * Interfaces with hardware behind them. Carrier and speed cannot be read while one is shut down, hence `-s`,
@@ -17,7 +17,7 @@ const linkSource = scriptSource(
 for port in *; do [ -e "$port/device" ] && set -- "$@" "$port/operstate" "$port/carrier" "$port/speed"; done
 [ $# = 0 ] || grep -sH . "$@"
 [ $? -le 2 ]`,
-  { triggers: ['link'], isAnnounced: true },
+  { triggers: ['link'], isEventDriven: true },
 )
 
 /**
@@ -36,7 +36,7 @@ for port in *; do
   ethtool -m "$port" 2>&1 | grep -E '^\\s*(Identifier|Connector|Transceiver type|Length .*|Vendor name|Vendor PN|Vendor SN)\\s*:|rror:|annot|not supported'
 done
 :`,
-  { oneIn: 4 },
+  { pollEvery: 4 },
 )
 
 const keys = ['interface']
@@ -45,7 +45,7 @@ const keys = ['interface']
  * Physical ports. `module` is what is in the cage: its type, `empty`, `RJ45`, or null where a port cannot
  * tell.
  */
-export const port: Table = {
+export const portTable: Table = {
   name: 'port',
   sources: [linkSource, moduleSource],
   fields: [
@@ -53,65 +53,65 @@ export const port: Table = {
     ...['transceiver', 'connector', 'length'],
   ],
   keys,
-  parse: ([links, modules]) => distinct(keys, portRows(links ?? '', modules ?? '')),
+  parse: ([links, modules]) => uniqueRows(keys, portRows(links ?? '', modules ?? '')),
   shows: [
     {
       name: 'interfaces-physical',
-      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${THEN} [count] [json]`,
+      usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'physical ports: their speed, and the modules plugged into them; who is at the other end',
       columns: [
-        hostname,
-        column('Interface', 'interface'),
-        column('State', 'state'),
-        column('Speed', 'speed', '-'),
-        column('AutoNeg', 'autoneg', '-'),
-        column('Module', 'module', '-'),
-        column('Vendor', 'vendor', '-'),
-        column('Model', 'model', '-'),
-        lastChanged,
+        hostnameColumn,
+        fieldColumn('Interface', 'interface'),
+        fieldColumn('State', 'state'),
+        fieldColumn('Speed', 'speed', '-'),
+        fieldColumn('AutoNeg', 'autoneg', '-'),
+        fieldColumn('Module', 'module', '-'),
+        fieldColumn('Vendor', 'vendor', '-'),
+        fieldColumn('Model', 'model', '-'),
+        lastChangedColumn,
       ],
       views: {
         peer: {
-          completedBy: [lldp],
+          joins: [lldpTable],
           columns: [
-            hostname,
-            column('Interface', 'interface'),
-            column('Peer Hostname', 'peerHostname', '-'),
-            column('Peer Interface', 'peerInterface', '-'),
-            column('State', 'state'),
-            { head: 'Message', cell: ({ row }) => aboutPeer(row) },
+            hostnameColumn,
+            fieldColumn('Interface', 'interface'),
+            fieldColumn('Peer Hostname', 'peerHostname', '-'),
+            fieldColumn('Peer Interface', 'peerInterface', '-'),
+            fieldColumn('State', 'state'),
+            { header: 'Message', cell: ({ row }) => aboutPeer(row) },
           ],
         },
         module: {
           columns: [
-            hostname,
-            column('Interface', 'interface'),
-            column('Module', 'module', '-'),
-            column('Vendor', 'vendor', '-'),
-            column('Model', 'model', '-'),
-            column('Serial', 'serial', '-'),
-            column('Transceiver', 'transceiver', '-'),
-            column('Connector', 'connector', '-'),
-            column('Length', 'length', '-'),
-            lastChanged,
+            hostnameColumn,
+            fieldColumn('Interface', 'interface'),
+            fieldColumn('Module', 'module', '-'),
+            fieldColumn('Vendor', 'vendor', '-'),
+            fieldColumn('Model', 'model', '-'),
+            fieldColumn('Serial', 'serial', '-'),
+            fieldColumn('Transceiver', 'transceiver', '-'),
+            fieldColumn('Connector', 'connector', '-'),
+            fieldColumn('Length', 'length', '-'),
+            lastChangedColumn,
           ],
         },
       },
       filter: asked,
     },
   ],
-  happening,
+  toEvent: happening,
 }
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
-  const name = nameAsked(args, 'physical-port')
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+  const name = createNameFilter(args, 'physical-port')
   const lower = (text: unknown) => (typeof text === 'string' ? text.toLowerCase() : undefined)
-  const vendor = lower(word(args, 'vendor'))
-  const model = lower(word(args, 'model'))
+  const vendor = lower(stringArgument(args, 'vendor'))
+  const model = lower(stringArgument(args, 'model'))
   return ({ row }) =>
     name(row.interface) &&
-    isAsked(vendor, lower(row.vendor)) &&
-    isAsked(model, lower(row.model)) &&
+    matchesFilter(vendor, lower(row.vendor)) &&
+    matchesFilter(model, lower(row.model)) &&
     (!args.empty || row.module === 'empty') &&
     (!args.plugged || (row.module !== 'empty' && row.module !== null))
 }
@@ -127,7 +127,7 @@ function portRows(links: string, modules: string): Row[] {
   const ports = new Map<string, Map<string, string>>()
   for (const line of linesOf(links)) {
     const parts = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
-    if (!parts) throw unexpected(['the ports'], `no state of a port but "${line.slice(0, 60)}"`)
+    if (!parts) throw unexpectedOutputError(['the ports'], `no state of a port but "${line.slice(0, 60)}"`)
     const values = ports.get(parts[1]!) ?? new Map<string, string>()
     ports.set(parts[1]!, values.set(parts[2]!, parts[3]!))
   }
@@ -170,7 +170,8 @@ function modulesOf(output: string): Map<string, Record<string, string>> {
     if (start) {
       facts = {}
       ports.set(start[1]!, facts)
-    } else if (ports.size === 0) throw unexpected(['ethtool'], `no port but "${line.slice(0, 60)}"`)
+    } else if (ports.size === 0)
+      throw unexpectedOutputError(['ethtool'], `no port but "${line.slice(0, 60)}"`)
     else if (value) note(facts, value[1]!, value[2]!)
   }
   return ports
@@ -215,12 +216,14 @@ function linesOf(output: string): string[] {
   return output.split('\n').filter((line) => line !== '')
 }
 
-function happening(change: Change): Happening | undefined {
-  const name = told(change.after, 'interface')
-  const module = changed(change, 'module')
+function happening(change: TableChange): EventDraft | undefined {
+  const name = fieldText(change.after, 'interface')
+  const module = fieldChange(change, 'module')
   if (name === undefined || !module) return undefined
-  const tell = teller('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
-  const details = ['vendor', 'model', 'serial'].flatMap((field) => told(change.after, field) ?? []).join(' ')
+  const tell = createEventBuilder('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
+  const details = ['vendor', 'model', 'serial']
+    .flatMap((field) => fieldText(change.after, field) ?? [])
+    .join(' ')
   if (module.to === 'empty') return tell('WARNING', `unplugged: the ${module.from} module is gone`)
   const what = `${module.to} module${details ? ` (${details})` : ''}`
   if (module.from === 'empty') return tell('INFO', `plugged: ${what}`, true)

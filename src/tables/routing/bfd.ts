@@ -1,12 +1,18 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { changed, inVrf, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { nameAsked, THEN } from '../core/filters.ts'
-import { answersOf, daemonSource, vrfIn, WITH_LINKS } from '../core/frr.ts'
-import { type Item, numberOf, objectsOf, textOf, unexpected } from '../core/json.ts'
-import type { Change, Happening, Row, Table } from '../core/table.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import {
+  createEventBuilder,
+  fieldChange,
+  fieldText,
+  formatVrfSuffix,
+  truncatePrintable,
+} from '../core/event-builder.ts'
+import { createNameFilter, TIME_ARGS_USAGE } from '../core/filters.ts'
+import { AFTER_LINK_CHANGE, parseFrrResponses, qualifyVrf, vtySource } from '../core/frr.ts'
+import { getNumber, getObjects, getString, type JsonObject, unexpectedOutputError } from '../core/json.ts'
+import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
-const source = daemonSource('bfdd', 'show bfd peers json', WITH_LINKS)
+const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
 const ends = ['vrf', 'interface', 'localAddress', 'peer']
 const keys = [...ends, 'multihop']
 
@@ -15,7 +21,7 @@ const keys = [...ends, 'multihop']
  * says it, `peerDiagnostic` as the other does. Intervals are milliseconds: how often packets are sent, and
  * wanted. `detectionTime` is after how long without any the session is down; null while it is.
  */
-export const bfd: Table = {
+export const bfdTable: Table = {
   name: 'bfd',
   sources: [source],
   fields: [
@@ -28,13 +34,14 @@ export const bfd: Table = {
   },
   keys,
   parse: ([output]) =>
-    distinct(
+    uniqueRows(
       keys,
-      answersOf(output, source).flatMap((answer) => {
-        if (!Array.isArray(answer.value)) throw unexpected(source.argv, 'JSON that is not a list of peers')
-        return objectsOf({ peers: answer.value }, 'peers').flatMap((item) => {
-          const peer = textOf(item, 'peer')
-          const vrf = vrfIn(answer, textOf(item, 'vrf') ?? 'default')
+      parseFrrResponses(output, source).flatMap((answer) => {
+        if (!Array.isArray(answer.value))
+          throw unexpectedOutputError(source.argv, 'JSON that is not a list of peers')
+        return getObjects({ peers: answer.value }, 'peers').flatMap((item) => {
+          const peer = getString(item, 'peer')
+          const vrf = qualifyVrf(answer, getString(item, 'vrf') ?? 'default')
           return peer ? [{ vrf, ...sessionOf(peer, item) }] : []
         })
       }),
@@ -42,39 +49,39 @@ export const bfd: Table = {
   shows: [
     {
       name: 'bfd',
-      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${THEN} [count] [json]`,
+      usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'BFD sessions: whether they are up, why not, and how soon they notice',
       columns: [
-        hostname,
-        column('Peer', 'peer'),
-        column('Interface', 'interface', '-'),
-        column('VRF', 'vrf'),
-        { head: 'State', cell: ({ row }) => stateText(row) },
+        hostnameColumn,
+        fieldColumn('Peer', 'peer'),
+        fieldColumn('Interface', 'interface', '-'),
+        fieldColumn('VRF', 'vrf'),
+        { header: 'State', cell: ({ row }) => stateText(row) },
         {
-          head: 'Detection',
+          header: 'Detection',
           cell: ({ row }) => (row.detectionTime === null ? '-' : `${row.detectionTime} ms`),
         },
-        lastChanged,
+        lastChangedColumn,
       ],
       filter: (args) => {
-        const peer = nameAsked(args, 'bfd-peer')
-        const vrf = nameAsked(args, 'vrf')
+        const peer = createNameFilter(args, 'bfd-peer')
+        const vrf = createNameFilter(args, 'vrf')
         return ({ row }) => [row.peer, row.interface].some(peer) && vrf(row.vrf)
       },
     },
   ],
-  happening,
+  toEvent: happening,
 }
 
-function sessionOf(peer: string, item: Item): Row {
-  const state = textOf(item, 'status') ?? 'unknown'
-  const number = (field: string) => numberOf(item, field) ?? null
+function sessionOf(peer: string, item: JsonObject): Row {
+  const state = getString(item, 'status') ?? 'unknown'
+  const number = (field: string) => getNumber(item, field) ?? null
   // The time that the other end may take, times how many of its packets may be missing.
   const wait = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
   const times = number('remote-detect-multiplier')
   return {
-    interface: textOf(item, 'interface') ?? null,
-    localAddress: textOf(item, 'local') ?? null,
+    interface: getString(item, 'interface') ?? null,
+    localAddress: getString(item, 'local') ?? null,
     peer,
     state,
     diagnostic: complaintIn(item, 'diagnostic'),
@@ -88,14 +95,14 @@ function sessionOf(peer: string, item: Item): Row {
 }
 
 /** Also of a session that never was up FRR says that all is `ok`. */
-function complaintIn(item: Item, field: string): string | null {
-  const text = textOf(item, field)
+function complaintIn(item: JsonObject, field: string): string | null {
+  const text = getString(item, field)
   return text === undefined || text === 'ok' ? null : text
 }
 
 /** Why a session is down, if either end says so. */
 function whyDown(row: Row): string | undefined {
-  return told(row, 'diagnostic') ?? told(row, 'peerDiagnostic')
+  return fieldText(row, 'diagnostic') ?? fieldText(row, 'peerDiagnostic')
 }
 
 function stateText(row: Row): string {
@@ -103,21 +110,21 @@ function stateText(row: Row): string {
   return `${row.state}${why ? ` (${why})` : ''}`
 }
 
-function happening(change: Change): Happening | undefined {
+function happening(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const peer = told(row, 'peer')
-  const was = told(change.before, 'state')
+  const peer = fieldText(row, 'peer')
+  const was = fieldText(change.before, 'state')
   if (!row || peer === undefined || was === undefined) return undefined
-  const [vrf, at] = [told(row, 'vrf') ?? 'default', told(row, 'interface')]
+  const [vrf, at] = [fieldText(row, 'vrf') ?? 'default', fieldText(row, 'interface')]
   const about = `${at === undefined ? '' : `${at} `}${peer}`
-  const tell = teller(
+  const tell = createEventBuilder(
     'BFD',
-    `BFD: ${truncatePrintable(change.hostname)} ${about}${inVrf(vrf)}`,
+    `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`,
     `${vrf} ${about}`,
   )
   // Whoever asked for it, such as bgpd, has no use for it any more.
   if (!change.after) return tell('INFO', `session is gone; it was ${was}`, true)
-  const state = changed(change, 'state')
+  const state = fieldChange(change, 'state')
   if (!state) return undefined
   const what = `session state changed from ${state.from} to ${state.to}`
   if (state.to === 'up') return tell('INFO', what, true)

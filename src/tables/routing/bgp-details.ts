@@ -1,14 +1,21 @@
-import { distinct } from '../core/dedupe.ts'
-import { answersOf, daemonSource, vrfIn } from '../core/frr.ts'
-import { type Item, isItem, numberOf, objectOf, textOf, unexpected } from '../core/json.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { parseFrrResponses, qualifyVrf, vtySource } from '../core/frr.ts'
+import {
+  getNumber,
+  getObject,
+  getString,
+  isJsonObject,
+  type JsonObject,
+  unexpectedOutputError,
+} from '../core/json.ts'
 import type { Row, Table } from '../core/table.ts'
-import { reasonIn } from './bgp-sessions.ts'
+import { getResetReason } from './bgp-sessions.ts'
 
 /**
  * Asked each minute only: of 300 sessions bgpd needs 32 ms for it, and 8 ms for the summary (measured: FRR
  * 8.4.4, three address families each).
  */
-const source = daemonSource('bgpd', 'show bgp vrf all neighbors json', { oneIn: 4 })
+const source = vtySource('bgpd', 'show bgp vrf all neighbors json', { pollEvery: 4 })
 const keys = ['vrf', 'peerName']
 
 /**
@@ -17,7 +24,7 @@ const keys = ['vrf', 'peerName']
  * `keepalive`), those that are configured here and `stalePathTimes` are seconds; `lastReset` is seconds since
  * the epoch. Families are null where no OPEN message has told of them.
  */
-export const bgpDetails: Table = {
+export const bgpDetailsTable: Table = {
   name: 'bgp-details',
   sources: [source],
   fields: [
@@ -40,30 +47,31 @@ export const bgpDetails: Table = {
   },
   keys,
   // FRR tells how long ago that was, in whole seconds.
-  approximate: { lastReset: 5 },
+  tolerances: { lastReset: 5 },
   parse: ([output], at = Date.now()) =>
-    distinct(
+    uniqueRows(
       keys,
-      answersOf(output, source).flatMap((answer) => {
+      parseFrrResponses(output, source).flatMap((answer) => {
         const vrfs = answer.value
-        if (!isItem(vrfs)) throw unexpected(source.argv, 'JSON that is not an object of VRFs')
+        if (!isJsonObject(vrfs))
+          throw unexpectedOutputError(source.argv, 'JSON that is not an object of VRFs')
         return Object.keys(vrfs).flatMap((name) => {
-          const neighbors = objectOf(vrfs, name)
-          const vrf = vrfIn(answer, name)
+          const neighbors = getObject(vrfs, name)
+          const vrf = qualifyVrf(answer, name)
           return Object.keys(neighbors)
-            .filter((peerName) => isItem(neighbors[peerName]))
-            .map((peerName) => ({ vrf, peerName, ...detailsOf(objectOf(neighbors, peerName), at) }))
+            .filter((peerName) => isJsonObject(neighbors[peerName]))
+            .map((peerName) => ({ vrf, peerName, ...detailsOf(getObject(neighbors, peerName), at) }))
         })
       }),
     ),
   shows: [],
 }
 
-function detailsOf(peer: Item, at: number): Row {
-  const seconds = (field: string) => secondsOf(numberOf(peer, field))
-  const capabilities = objectOf(peer, 'neighborCapabilities').multiprotocolExtensions
-  const restart = objectOf(peer, 'gracefulRestartInfo')
-  const up = textOf(peer, 'bgpState') === 'Established'
+function detailsOf(peer: JsonObject, at: number): Row {
+  const seconds = (field: string) => secondsOf(getNumber(peer, field))
+  const capabilities = getObject(peer, 'neighborCapabilities').multiprotocolExtensions
+  const restart = getObject(peer, 'gracefulRestartInfo')
+  const up = getString(peer, 'bgpState') === 'Established'
   const sinceReset = withDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
   return {
     routerId: known(peer, 'localRouterId'),
@@ -77,14 +85,14 @@ function detailsOf(peer: Item, at: number): Row {
     sentFamilies: familiesIn(capabilities, /^advertised/),
     receivedFamilies: familiesIn(capabilities, /received$/i),
     stalePathTimes: Object.keys(restart).flatMap((family) => {
-      const time = numberOf(objectOf(objectOf(restart, family), 'timers'), 'stalePathTimer')
+      const time = getNumber(getObject(getObject(restart, family), 'timers'), 'stalePathTimer')
       return time === undefined ? [] : [`${family}: ${time}`]
     }),
-    timesEstablished: numberOf(peer, 'connectionsEstablished') ?? null,
-    timesDropped: numberOf(peer, 'connectionsDropped') ?? null,
+    timesEstablished: getNumber(peer, 'connectionsEstablished') ?? null,
+    timesDropped: getNumber(peer, 'connectionsDropped') ?? null,
     lastReset: sinceReset === null ? null : Math.round(at / 1000 - sinceReset),
-    lastResetReason: reasonIn(peer) ?? null,
-    bfd: textOf(objectOf(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
+    lastResetReason: getResetReason(peer) ?? null,
+    bfd: getString(getObject(peer, 'peerBfdInfo'), 'status')?.toLowerCase() ?? null,
   }
 }
 
@@ -102,15 +110,15 @@ function withDays(sinceReset: number | null, up: number): number | null {
 const secondsOf = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
 
 /** An address, or null where FRR writes that it knows none. */
-function known(peer: Item, field: string): string | null {
-  const text = textOf(peer, field)
+function known(peer: JsonObject, field: string): string | null {
+  const text = getString(peer, field)
   return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
 }
 
 /** The families that one side has told the other of: `advertisedAndReceived`, or one of the two. */
 function familiesIn(capabilities: unknown, told: RegExp): string[] | null {
-  if (!isItem(capabilities)) return null
+  if (!isJsonObject(capabilities)) return null
   return Object.keys(capabilities).filter((family) =>
-    Object.keys(objectOf(capabilities, family)).some((how) => told.test(how)),
+    Object.keys(getObject(capabilities, family)).some((how) => told.test(how)),
   )
 }

@@ -1,17 +1,31 @@
-import { type Answer, answersIfKnown, answersOf, daemonSource, vrfIn, WITH_LINKS } from '../core/frr.ts'
-import { type Item, isItem, numberOf, objectOf, textOf, unexpected } from '../core/json.ts'
+import {
+  AFTER_LINK_CHANGE,
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyVrf,
+  vtySource,
+} from '../core/frr.ts'
+import {
+  getNumber,
+  getObject,
+  getString,
+  isJsonObject,
+  type JsonObject,
+  unexpectedOutputError,
+} from '../core/json.ts'
 
-export const summarySource = daemonSource('bgpd', 'show bgp vrf all summary json', WITH_LINKS)
+export const summarySource = vtySource('bgpd', 'show bgp vrf all summary json', AFTER_LINK_CHANGE)
 /** FRR before 7.5 does not know it. It is about the sessions that are not established, so it costs little. */
-export const failedSource = daemonSource('bgpd', 'show bgp vrf all summary failed json', WITH_LINKS)
+export const failedSource = vtySource('bgpd', 'show bgp vrf all summary failed json', AFTER_LINK_CHANGE)
 
 /** Those whose prefixes have a place in `pfxRx`, in its order. A session may have any others. */
 const counted = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
 
 /** The `state` of a session that is off by configuration. */
-export const SHUT_DOWN = 'shut down'
+export const BGP_STATE_SHUT_DOWN = 'shut down'
 
-export interface Session {
+export interface BgpSession {
   readonly vrf: string
   readonly peerName: string
   readonly peerHostname: string | null
@@ -27,27 +41,34 @@ export interface Session {
  * The sessions of every VRF of every bgpd; a peer of several address families is one session. A bgpd that
  * knows of no neighbour prints an empty object.
  */
-export function sessionsOf(output: string | undefined): Session[] {
-  if (output?.trim() === '') throw unexpected(summarySource.argv, 'nothing')
-  return answersOf(output, summarySource).flatMap((answer) => {
+export function parseSessions(output: string | undefined): BgpSession[] {
+  if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'nothing')
+  return parseFrrResponses(output, summarySource).flatMap((answer) => {
     const vrfs = vrfsOf(answer)
-    const filled = Object.entries(answer.value as Item).find(([, one]) => isItem(one) && hasFields(one))
+    const filled = Object.entries(answer.value as JsonObject).find(
+      ([, one]) => isJsonObject(one) && hasFields(one),
+    )
     if (filled && !vrfs.some(({ families }) => families.size > 0))
-      throw unexpected(summarySource.argv, `a VRF "${filled[0].slice(0, 30)}" without address families`)
+      throw unexpectedOutputError(
+        summarySource.argv,
+        `a VRF "${filled[0].slice(0, 30)}" without address families`,
+      )
     return vrfs.flatMap(({ vrf, families }) => {
-      const names = [...families.values()].flatMap((family) => Object.keys(objectOf(family, 'peers')))
+      const names = [...families.values()].flatMap((family) => Object.keys(getObject(family, 'peers')))
       return [...new Set(names)].map((name) => sessionOf(vrf, name, families))
     })
   })
 }
 
 /** Why a session is not established, in the words of FRR; undefined: it does not say. */
-export function reasonsOf(output: string | undefined): (vrf: string, peerName: string) => string | undefined {
+export function parseFailureReasons(
+  output: string | undefined,
+): (vrf: string, peerName: string) => string | undefined {
   const reasons = new Map<string, string>()
-  for (const { vrf, families } of answersIfKnown(output, failedSource).flatMap(vrfsOf)) {
-    for (const peers of [...families.values()].map((family) => objectOf(family, 'peers'))) {
+  for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(vrfsOf)) {
+    for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
       for (const name of Object.keys(peers)) {
-        const reason = reasonIn(objectOf(peers, name))
+        const reason = getResetReason(getObject(peers, name))
         if (reason !== undefined) reasons.set(`${vrf} ${name}`, reason)
       }
     }
@@ -60,8 +81,8 @@ export function reasonsOf(output: string | undefined): (vrf: string, peerName: s
  * what the operator at the other end wrote to it (RFC 8203). FRR 10.7 tells apart what ended a session and
  * what keeps it from coming up: of one that never was up there is only the latter.
  */
-export function reasonIn(peer: Item): string | undefined {
-  const text = (field: string) => textOf(peer, field)?.trim() || undefined
+export function getResetReason(peer: JsonObject): string | undefined {
+  const text = (field: string) => getString(peer, field)?.trim() || undefined
   const due = text('lastResetDueTo') ?? text('downLastResetDueTo')
   if (!due || !/notification/i.test(due)) return due
   const written = text('lastShutdownDescription')
@@ -69,60 +90,64 @@ export function reasonIn(peer: Item): string | undefined {
 }
 
 /** An AS number; with `bgp as-notation dot` FRR writes it as a text, `1.10` for 65546. */
-function asnOf(item: Item, field: string): number | undefined {
-  const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(textOf(item, field) ?? '') ?? []
-  return numberOf(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
+function asnOf(item: JsonObject, field: string): number | undefined {
+  const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(getString(item, field) ?? '') ?? []
+  return getNumber(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
 }
 
 interface Vrf {
   readonly vrf: string
   /** Its address families, by name. FRR has 15, and newer ones may have more. */
-  readonly families: ReadonlyMap<string, Item>
+  readonly families: ReadonlyMap<string, JsonObject>
 }
 
-function vrfsOf(answer: Answer): Vrf[] {
-  if (!isItem(answer.value)) throw unexpected(summarySource.argv, 'JSON that is not an object of VRFs')
+function vrfsOf(answer: FrrResponse): Vrf[] {
+  if (!isJsonObject(answer.value))
+    throw unexpectedOutputError(summarySource.argv, 'JSON that is not an object of VRFs')
   const vrfs = answer.value
   return Object.keys(vrfs).map((vrf) => {
-    const summary = objectOf(vrfs, vrf)
-    const families = Object.keys(summary).map((name): [string, Item] => [name, objectOf(summary, name)])
+    const summary = getObject(vrfs, vrf)
+    const families = Object.keys(summary).map((name): [string, JsonObject] => [
+      name,
+      getObject(summary, name),
+    ])
     const real = families.filter(([name, family]) => counted.includes(name) || 'peers' in family)
-    return { vrf: vrfIn(answer, vrf), families: new Map(real) }
+    return { vrf: qualifyVrf(answer, vrf), families: new Map(real) }
   })
 }
 
-const hasFields = (item: Item) => Object.keys(item).length > 0
+const hasFields = (item: JsonObject) => Object.keys(item).length > 0
 
-function sessionOf(vrf: string, peerName: string, families: ReadonlyMap<string, Item>): Session {
+function sessionOf(vrf: string, peerName: string, families: ReadonlyMap<string, JsonObject>): BgpSession {
   const all = [...families].flatMap(([family, { peers, as }]) => {
-    const known = isItem(peers) && Object.hasOwn(peers, peerName)
-    return known ? [{ ...objectOf(peers, peerName), as, family }] : []
+    const known = isJsonObject(peers) && Object.hasOwn(peers, peerName)
+    return known ? [{ ...getObject(peers, peerName), as, family }] : []
   })
-  const first: Item = all[0] ?? {}
-  const states = all.map((peer) => textOf(peer, 'state') ?? '')
+  const first: JsonObject = all[0] ?? {}
+  const states = all.map((peer) => getString(peer, 'state') ?? '')
   const established = states.includes('Established')
   const shut = states.some((state) => /\((Admin|PG)\)/.test(state))
   const received = new Map(all.map((peer) => [peer.family, prefixesOf(peer)]))
   return {
     vrf,
     peerName,
-    peerHostname: textOf(first, 'hostname') ?? null,
+    peerHostname: getString(first, 'hostname') ?? null,
     // Before FRR 8 a peer did not tell with which AS number it is spoken to: it is that of the instance.
     asn: asnOf(first, 'localAs') ?? asnOf(first, 'as') ?? null,
     peerAsn: asnOf(first, 'remoteAs') ?? null,
-    state: established ? 'established' : shut ? SHUT_DOWN : 'failed',
+    state: established ? 'established' : shut ? BGP_STATE_SHUT_DOWN : 'failed',
     pfxRx: counted.map((name) => received.get(name) ?? '-').join('/'),
     prefixes: [...received].flatMap(([name, count]) => (count === undefined ? [] : [`${name}: ${count}`])),
   }
 }
 
 /** Before FRR 7 the field had another name. */
-function prefixesOf(peer: Item): number | undefined {
-  return numberOf(peer, 'pfxRcd') ?? numberOf(peer, 'prefixReceivedCount')
+function prefixesOf(peer: JsonObject): number | undefined {
+  return getNumber(peer, 'pfxRcd') ?? getNumber(peer, 'prefixReceivedCount')
 }
 
 /** What is received of address families that have no place in `pfxRx`. */
-export function otherPrefixes(prefixes: unknown): string[] {
+export function getExtraPrefixCounts(prefixes: unknown): string[] {
   const all = Array.isArray(prefixes) ? prefixes.map(String) : []
   return all.filter((one) => !counted.includes(one.split(':')[0]!))
 }

@@ -1,20 +1,26 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { inVrf, told } from '../core/event-builder.ts'
-import { nameAsked, THEN, word } from '../core/filters.ts'
-import type { Arguments, Column, Row, StoredRow, Table } from '../core/table.ts'
-import { bgpDetails } from './bgp-details.ts'
-import { bgpHappening } from './bgp-events.ts'
-import { failedSource, otherPrefixes, reasonsOf, sessionsOf, summarySource } from './bgp-sessions.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { fieldText, formatVrfSuffix } from '../core/event-builder.ts'
+import { createNameFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import type { Column, QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
+import { bgpDetailsTable } from './bgp-details.ts'
+import { toBgpEvent } from './bgp-events.ts'
+import {
+  failedSource,
+  getExtraPrefixCounts,
+  parseFailureReasons,
+  parseSessions,
+  summarySource,
+} from './bgp-sessions.ts'
 
 const keys = ['vrf', 'peerName']
 
 const session: readonly Column[] = [
-  hostname,
-  { head: 'Neighbor', cell: ({ row }) => peerText(row) },
-  column('VRF', 'vrf'),
-  column('ASN', 'asn'),
-  column('Peer ASN', 'peerAsn'),
+  hostnameColumn,
+  { header: 'Neighbor', cell: ({ row }) => peerText(row) },
+  fieldColumn('VRF', 'vrf'),
+  fieldColumn('ASN', 'asn'),
+  fieldColumn('Peer ASN', 'peerAsn'),
 ]
 
 /**
@@ -22,16 +28,16 @@ const session: readonly Column[] = [
  * numbers change with every route in the network, and as part of the session they would make its
  * `Last Changed` meaningless and hide the changes of its state among them.
  */
-export const bgpPrefixes: Table = {
+export const bgpPrefixesTable: Table = {
   name: 'bgp-prefixes',
   sources: [summarySource],
   fields: [...keys, 'pfxRx', 'prefixes'],
   types: { list: ['prefixes'] },
   keys,
   parse: ([output]) =>
-    distinct(
+    uniqueRows(
       keys,
-      sessionsOf(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
+      parseSessions(output).map(({ vrf, peerName, pfxRx, prefixes }) => ({ vrf, peerName, pfxRx, prefixes })),
     ),
   shows: [],
 }
@@ -41,17 +47,17 @@ export const bgpPrefixes: Table = {
  * established goes through Idle, Connect and Active every few seconds, which is no news. `reason` is why it
  * failed, in the words of FRR.
  */
-export const bgp: Table = {
+export const bgpTable: Table = {
   name: 'bgp',
   sources: [summarySource, failedSource],
   fields: [...keys, 'peerHostname', 'asn', 'peerAsn', 'state', 'reason'],
   types: { integer: ['asn', 'peerAsn'] },
   keys,
   parse: ([output, failed]) => {
-    const reasonOf = reasonsOf(failed)
-    return distinct(
+    const reasonOf = parseFailureReasons(failed)
+    return uniqueRows(
       keys,
-      sessionsOf(output).map(({ pfxRx, prefixes, ...session }) => ({
+      parseSessions(output).map(({ pfxRx, prefixes, ...session }) => ({
         ...session,
         reason: session.state === 'failed' ? (reasonOf(session.vrf, session.peerName) ?? null) : null,
       })),
@@ -60,30 +66,30 @@ export const bgp: Table = {
   shows: [
     {
       name: 'bgp',
-      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${THEN} [count] [json]`,
+      usage: `show bgp [<bgp-session>|asn <number-asn>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'BGP sessions: peers, AS numbers and received prefixes (IPv4/IPv6/EVPN)',
       columns: [
         ...session,
         {
-          head: 'PfxRx',
+          header: 'PfxRx',
           cell: ({ row }) => (row.state === 'established' ? prefixText(row) : stateText(row)),
         },
-        lastChanged,
+        lastChangedColumn,
       ],
-      changes: [...session, { head: 'State', cell: ({ row }) => stateText(row) }],
-      completedBy: [bgpPrefixes, bgpDetails],
+      changeColumns: [...session, { header: 'State', cell: ({ row }) => stateText(row) }],
+      joins: [bgpPrefixesTable, bgpDetailsTable],
       filter: asked,
     },
   ],
-  called: (row) => `${peerText(row)}${inVrf(String(row.vrf))}`,
-  happening: bgpHappening,
+  displayName: (row) => `${peerText(row)}${formatVrfSuffix(String(row.vrf))}`,
+  toEvent: toBgpEvent,
 }
 
 /** A neighbour is asked for by its interface or address, its host name, or as the screen has it. */
-function asked(args: Arguments): (stored: StoredRow) => boolean {
-  const session = nameAsked(args, 'bgp-session')
-  const vrf = nameAsked(args, 'vrf')
-  const asn = word(args, 'number-asn')
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+  const session = createNameFilter(args, 'bgp-session')
+  const vrf = createNameFilter(args, 'vrf')
+  const asn = stringArgument(args, 'number-asn')
   if (asn !== undefined && !/^\d{1,10}$/.test(asn))
     throw new Error(`"${asn}" is not an AS number such as 65020, so nothing was looked up`)
   return ({ row }) =>
@@ -98,12 +104,12 @@ function peerText(row: Row): string {
 
 /** `7/-/24` is IPv4, IPv6 and EVPN; a session may have others, such as VPNs, alone or beside them. */
 function prefixText(row: Row): string {
-  const others = otherPrefixes(row.prefixes)
-  const first = told(row, 'pfxRx') ?? '-'
+  const others = getExtraPrefixCounts(row.prefixes)
+  const first = fieldText(row, 'pfxRx') ?? '-'
   return others.length > 0 && /^[-/]+$/.test(first) ? others.join(', ') : [first, ...others].join(', ')
 }
 
 function stateText(row: Row): string {
-  const state = told(row, 'state') ?? '-'
-  return row.reason ? `${state} (${told(row, 'reason')})` : state
+  const state = fieldText(row, 'state') ?? '-'
+  return row.reason ? `${state} (${fieldText(row, 'reason')})` : state
 }

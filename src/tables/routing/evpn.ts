@@ -1,33 +1,49 @@
 import { subtractList } from '../../text/parse/difference.ts'
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { isAsked, THEN, word } from '../core/filters.ts'
-import { type Answer, answersIfKnown, answersOf, daemonIn, daemonSource, vrfIn } from '../core/frr.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
 import {
-  type Item,
-  isItem,
-  numberOf,
-  objectOf,
-  objectsOf,
-  textOf,
-  textsOf,
-  unexpected,
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyDaemon,
+  qualifyVrf,
+  vtySource,
+} from '../core/frr.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  getStrings,
+  isJsonObject,
+  type JsonObject,
+  unexpectedOutputError,
 } from '../core/json.ts'
-import { EVERY_OTHER } from '../core/script.ts'
-import type { Arguments, Change, Column, Happening, Row, Source, StoredRow, Table } from '../core/table.ts'
+import { EVERY_SECOND_POLL } from '../core/script.ts'
+import type {
+  Column,
+  EventDraft,
+  QueryArguments,
+  Row,
+  StoredRow,
+  Table,
+  TableChange,
+  TableSource,
+} from '../core/table.ts'
 
-const zebraSource = daemonSource('zebra', 'show evpn vni detail json')
-const bgpSource = daemonSource('bgpd', 'show bgp l2vpn evpn vni json')
+const zebraSource = vtySource('zebra', 'show evpn vni detail json')
+const bgpSource = vtySource('bgpd', 'show bgp l2vpn evpn vni json')
 /** Out of all addresses that zebra knows, so more rarely. */
-const macSource = daemonSource('zebra', 'show evpn mac vni all duplicate json', EVERY_OTHER)
-const ipSource = daemonSource('zebra', 'show evpn arp-cache vni all duplicate json', EVERY_OTHER)
+const macSource = vtySource('zebra', 'show evpn mac vni all duplicate json', EVERY_SECOND_POLL)
+const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json', EVERY_SECOND_POLL)
 const keys = ['daemon', 'vni']
 
-const vniColumns: readonly Column[] = [hostname, column('VNI', 'vni')]
-const asked = (args: Arguments) => {
-  const vni = word(args, 'text-vni')
-  return ({ row }: StoredRow) => isAsked(vni, String(row.vni))
+const vniColumns: readonly Column[] = [hostnameColumn, fieldColumn('VNI', 'vni')]
+const asked = (args: QueryArguments) => {
+  const vni = stringArgument(args, 'text-vni')
+  return ({ row }: StoredRow) => matchesFilter(vni, String(row.vni))
 }
 
 /**
@@ -35,7 +51,7 @@ const asked = (args: Arguments) => {
  * the kernel has an interface for it. `vtepIp` is this host's end, `remoteVteps` are the others of an L2 VNI.
  * `duplicates` are MAC and IP addresses that moved between VTEPs so often that EVPN takes them for two.
  */
-export const evpn: Table = {
+export const evpnTable: Table = {
   name: 'evpn',
   sources: [zebraSource, bgpSource, macSource, ipSource],
   fields: [
@@ -51,18 +67,21 @@ export const evpn: Table = {
   parse: ([vnis, told, macs, ips]) => {
     const routed = routedIn(told)
     const duplicates = [...duplicatesIn(macs, macSource), ...duplicatesIn(ips, ipSource)]
-    const known = answersOf(vnis, zebraSource).flatMap((answer) => {
+    const known = parseFrrResponses(vnis, zebraSource).flatMap((answer) => {
       // FRR 9 and later print `{}` where EVPN is off, as on every spine.
-      const all = isItem(answer.value) && Object.keys(answer.value).length === 0 ? [] : answer.value
-      if (!Array.isArray(all)) throw unexpected(zebraSource.argv, 'JSON that is not a list of VNIs')
-      return objectsOf({ all }, 'all').flatMap((item) => {
-        const vni = numberOf(item, 'vni')
-        return vni === undefined ? [] : [{ daemon: daemonIn(answer, 'zebra'), vni, answer, item }]
+      const all = isJsonObject(answer.value) && Object.keys(answer.value).length === 0 ? [] : answer.value
+      if (!Array.isArray(all))
+        throw unexpectedOutputError(zebraSource.argv, 'JSON that is not a list of VNIs')
+      return getObjects({ all }, 'all').flatMap((item) => {
+        const vni = getNumber(item, 'vni')
+        return vni === undefined ? [] : [{ daemon: qualifyDaemon(answer, 'zebra'), vni, answer, item }]
       })
     })
     const isNew = (one: Routed) => !known.some(({ daemon, vni }) => daemon === one.daemon && vni === one.vni)
-    const unknown = routed.filter(isNew).map((one) => ({ ...one, item: { type: textOf(one.item, 'type') } }))
-    return distinct(
+    const unknown = routed
+      .filter(isNew)
+      .map((one) => ({ ...one, item: { type: getString(one.item, 'type') } }))
+    return uniqueRows(
       keys,
       [...known, ...unknown].map(({ daemon, vni, answer, item }) => {
         const isThis = (one: { daemon: string; vni: number }) => one.daemon === daemon && one.vni === vni
@@ -74,69 +93,75 @@ export const evpn: Table = {
   shows: [
     {
       name: 'evpn',
-      usage: `show evpn [vni <text-vni>] ${THEN} [count] [json]`,
+      usage: `show evpn [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'EVPN: VNIs, their route targets, and whether the kernel has them',
       columns: [
         ...vniColumns,
-        column('VTEP IP', 'vtepIp', '-'),
-        column('In Kernel', 'inKernel'),
-        column('Export RT', 'exportRt', '-'),
-        column('Import RT', 'importRt', '-'),
-        lastChanged,
+        fieldColumn('VTEP IP', 'vtepIp', '-'),
+        fieldColumn('In Kernel', 'inKernel'),
+        fieldColumn('Export RT', 'exportRt', '-'),
+        fieldColumn('Import RT', 'importRt', '-'),
+        lastChangedColumn,
       ],
       filter: asked,
     },
     {
       name: 'evpn-duplicates',
-      usage: `show evpn duplicates [vni <text-vni>] ${THEN} [count] [json]`,
+      usage: `show evpn duplicates [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'MAC and IP addresses that EVPN has found in two places',
-      columns: [...vniColumns, column('VRF', 'vrf', '-'), column('Duplicates', 'duplicates'), lastChanged],
+      columns: [
+        ...vniColumns,
+        fieldColumn('VRF', 'vrf', '-'),
+        fieldColumn('Duplicates', 'duplicates'),
+        lastChangedColumn,
+      ],
       filter: (args) => {
         const fits = asked(args)
         return (stored) => fits(stored) && listOf(stored.row, 'duplicates').length > 0
       },
     },
   ],
-  called: (row) => `VNI ${row.vni}`,
-  happening,
+  displayName: (row) => `VNI ${row.vni}`,
+  toEvent: happening,
 }
 
-function vniOf(answer: Answer, item: Item, routed: Routed | undefined): Row {
+function vniOf(answer: FrrResponse, item: JsonObject, routed: Routed | undefined): Row {
   const { item: route, advertiseAll } = routed ?? { item: {}, advertiseAll: null }
   const given = (...fields: string[]) =>
-    fields.map((field) => real(textOf(item, field))).find(Boolean) ?? null
+    fields.map((field) => real(getString(item, field))).find(Boolean) ?? null
   const vrf = given('vrf', 'tenantVrf')
   // bgpd says `True` of every L3 VNI; zebra says `None` of one without an interface.
-  const isSaid = item.vxlanIntf === undefined && textOf(route, 'inKernel') === 'True'
+  const isSaid = item.vxlanIntf === undefined && getString(route, 'inKernel') === 'True'
   return {
-    type: textOf(item, 'type') ?? null,
-    vrf: vrf === null ? null : vrfIn(answer, vrf),
+    type: getString(item, 'type') ?? null,
+    vrf: vrf === null ? null : qualifyVrf(answer, vrf),
     interface: given('vxlanInterface', 'vxlanIntf'),
     svi: given('sviInterface', 'sviIntf'),
-    vtepIp: given('vtepIp', 'localVtepIp') ?? real(textOf(route, 'originatorIp')) ?? null,
+    vtepIp: given('vtepIp', 'localVtepIp') ?? real(getString(route, 'originatorIp')) ?? null,
     inKernel: given('vxlanInterface', 'vxlanIntf') !== null || isSaid,
-    rd: textOf(route, 'rd') ?? null,
+    rd: getString(route, 'rd') ?? null,
     exportRt: targetsIn(route, 'exportRTs', 'exportRts'),
     importRt: targetsIn(route, 'importRTs', 'importRts'),
     remoteVteps: vtepsIn(item),
-    multicastGroup: real(textOf(item, 'mcastGroup')) ?? null,
-    routerMac: real(textOf(item, 'routerMac')) ?? null,
+    multicastGroup: real(getString(item, 'mcastGroup')) ?? null,
+    routerMac: real(getString(item, 'routerMac')) ?? null,
     advertiseAll,
-    advertiseGateway: flagIn(textOf(item, 'advertiseGatewayMacip')),
+    advertiseGateway: flagIn(getString(item, 'advertiseGatewayMacip')),
   }
 }
 
 /** FRR up to 9 has the addresses below the name of their number; newer ones have objects with `ip`. */
-function vtepsIn(item: Item): string[] {
+function vtepsIn(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
-  const texts = lists.flatMap((field) => textsOf(item, field))
+  const texts = lists.flatMap((field) => getStrings(item, field))
   return [
     ...texts,
-    ...lists.flatMap((field) => objectsOf(item, field)).flatMap((one) => textOf(one, 'ip') ?? []),
+    ...lists.flatMap((field) => getObjects(item, field)).flatMap((one) => getString(one, 'ip') ?? []),
   ]
 }
 
-const targetsIn = (item: Item, ...fields: string[]) => fields.flatMap((field) => textsOf(item, field)).sort()
+const targetsIn = (item: JsonObject, ...fields: string[]) =>
+  fields.flatMap((field) => getStrings(item, field)).sort()
 
 /** What FRR writes where it has no address or name is none. */
 function real(text: string | undefined): string | undefined {
@@ -152,38 +177,38 @@ function flagIn(text: string | undefined): boolean | null {
 interface Routed {
   readonly daemon: string
   readonly vni: number
-  readonly answer: Answer
-  readonly item: Item
+  readonly answer: FrrResponse
+  readonly item: JsonObject
   readonly advertiseAll: boolean | null
 }
 
 /** What bgpd says of each VNI. */
 function routedIn(output: string | undefined): Routed[] {
-  return answersOf(output, bgpSource).flatMap((answer) => {
+  return parseFrrResponses(output, bgpSource).flatMap((answer) => {
     const all = answer.value
-    if (!isItem(all)) throw unexpected(bgpSource.argv, 'JSON that is not an object of VNIs')
-    const advertiseAll = flagIn(textOf(all, 'advertiseAllVnis'))
+    if (!isJsonObject(all)) throw unexpectedOutputError(bgpSource.argv, 'JSON that is not an object of VNIs')
+    const advertiseAll = flagIn(getString(all, 'advertiseAllVnis'))
     return Object.keys(all)
-      .map((name) => objectOf(all, name))
+      .map((name) => getObject(all, name))
       .flatMap((item) => {
-        const vni = numberOf(item, 'vni')
+        const vni = getNumber(item, 'vni')
         return vni === undefined
           ? []
-          : [{ daemon: daemonIn(answer, 'zebra'), vni, answer, item, advertiseAll }]
+          : [{ daemon: qualifyDaemon(answer, 'zebra'), vni, answer, item, advertiseAll }]
       })
   })
 }
 
 /** MAC addresses stand below `macs`, IP addresses beside the number of them. */
-function duplicatesIn(output: string | undefined, source: Source) {
-  return answersIfKnown(output, source).flatMap((answer) => {
-    const vnis = isItem(answer.value) ? answer.value : {}
+function duplicatesIn(output: string | undefined, source: TableSource) {
+  return parseOptionalFrrResponses(output, source).flatMap((answer) => {
+    const vnis = isJsonObject(answer.value) ? answer.value : {}
     return Object.keys(vnis).flatMap((name) => {
-      const vni = objectOf(vnis, name)
-      const all = isItem(vni.macs) ? vni.macs : vni
+      const vni = getObject(vnis, name)
+      const all = isJsonObject(vni.macs) ? vni.macs : vni
       return Object.keys(all)
-        .filter((address) => isItem(all[address]))
-        .map((address) => ({ daemon: daemonIn(answer, 'zebra'), vni: Number(name), address }))
+        .filter((address) => isJsonObject(all[address]))
+        .map((address) => ({ daemon: qualifyDaemon(answer, 'zebra'), vni: Number(name), address }))
     })
   })
 }
@@ -194,11 +219,11 @@ function listOf(row: Row | undefined, field: string): string[] {
 }
 
 /** An address that is in two places: whoever has it is reached now and then only. */
-function happening({ hostname, before, after }: Change): Happening | undefined {
-  const vni = told(after ?? before, 'vni')
+function happening({ hostname, before, after }: TableChange): EventDraft | undefined {
+  const vni = fieldText(after ?? before, 'vni')
   if (vni === undefined) return undefined
   const [was, is] = [listOf(before, 'duplicates'), listOf(after, 'duplicates')]
-  const tell = teller('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
+  const tell = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
   const found = subtractList(is, was)
   if (found.length > 0)
     return tell(

@@ -1,21 +1,29 @@
 import {
-  type Answer,
-  answersIfKnown,
-  answersOf,
-  daemonIn,
-  daemonSource,
-  vrfIn,
-  WITH_LINKS,
+  AFTER_LINK_CHANGE,
+  type FrrResponse,
+  parseFrrResponses,
+  parseOptionalFrrResponses,
+  qualifyDaemon,
+  qualifyVrf,
+  vtySource,
 } from '../core/frr.ts'
-import { type Item, isItem, numberOf, objectOf, objectsOf, textOf, unexpected } from '../core/json.ts'
-import type { Row, Source } from '../core/table.ts'
+import {
+  getNumber,
+  getObject,
+  getObjects,
+  getString,
+  isJsonObject,
+  type JsonObject,
+  unexpectedOutputError,
+} from '../core/json.ts'
+import type { Row, TableSource } from '../core/table.ts'
 
 /** What the rows of OSPF are made of: version 2 and, where FRR is 8.2 or newer, version 3. */
 export const ospfSources = {
-  interfaces: daemonSource('ospfd', 'show ip ospf vrf all interface json', WITH_LINKS),
-  neighbors: daemonSource('ospfd', 'show ip ospf vrf all neighbor detail json', WITH_LINKS),
-  interfaces6: daemonSource('ospf6d', 'show ipv6 ospf6 vrf all interface json', WITH_LINKS),
-  neighbors6: daemonSource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', WITH_LINKS),
+  interfaces: vtySource('ospfd', 'show ip ospf vrf all interface json', AFTER_LINK_CHANGE),
+  neighbors: vtySource('ospfd', 'show ip ospf vrf all neighbor detail json', AFTER_LINK_CHANGE),
+  interfaces6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all interface json', AFTER_LINK_CHANGE),
+  neighbors6: vtySource('ospf6d', 'show ipv6 ospf6 vrf all neighbor detail json', AFTER_LINK_CHANGE),
 }
 
 interface Neighbor {
@@ -28,53 +36,53 @@ interface Neighbor {
 }
 
 /** One row for each interface on which ospfd, or one of its instances, speaks OSPF. */
-export function interfacesOf2(interfaces: string | undefined, neighbors: string | undefined): Row[] {
+export function parseOspfv2Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const known = neighborsOf2(neighbors)
   return vrfsOf(interfaces, ospfSources.interfaces).flatMap(({ daemon, vrf, value }) => {
-    const all = objectOf(value, 'interfaces')
+    const all = getObject(value, 'interfaces')
     return Object.keys(all)
-      .map((name) => ({ name, item: objectOf(all, name) }))
+      .map((name) => ({ name, item: getObject(all, name) }))
       .filter(({ item }) => item.ospfEnabled === true)
       .map(({ name, item }) =>
         rowOf(daemon, name, known, {
           vrf,
-          area: areaIn(textOf(item, 'area')),
-          type: typeOf(textOf(item, 'networkType')),
+          area: areaIn(getString(item, 'area')),
+          type: typeOf(getString(item, 'networkType')),
           up: item.ifUp !== false && item.ifDown !== true,
           passive: item.timerPassiveIface === true,
-          routerId: textOf(item, 'routerId') ?? null,
-          address: textOf(item, 'ipAddress') ?? null,
-          cost: numberOf(item, 'cost') ?? null,
-          mtu: numberOf(item, 'mtuBytes') ?? null,
-          hello: secondsOf(numberOf(item, 'timerMsecs')),
+          routerId: getString(item, 'routerId') ?? null,
+          address: getString(item, 'ipAddress') ?? null,
+          cost: getNumber(item, 'cost') ?? null,
+          mtu: getNumber(item, 'mtuBytes') ?? null,
+          hello: secondsOf(getNumber(item, 'timerMsecs')),
           // Before FRR 7.3 in milliseconds, by another name.
-          dead: numberOf(item, 'timerDeadSecs') ?? secondsOf(numberOf(item, 'timerDeadMsecs')),
+          dead: getNumber(item, 'timerDeadSecs') ?? secondsOf(getNumber(item, 'timerDeadMsecs')),
         }),
       )
   })
 }
 
 /** The same of OSPFv3. ospf6d does not tell the names of its VRFs, nor of an interface its router id. */
-export function interfacesOf3(interfaces: string | undefined, neighbors: string | undefined): Row[] {
+export function parseOspfv3Interfaces(interfaces: string | undefined, neighbors: string | undefined): Row[] {
   const known = neighborsOf3(neighbors)
-  return answersIfKnown(interfaces, ospfSources.interfaces6).flatMap((answer) => {
+  return parseOptionalFrrResponses(interfaces, ospfSources.interfaces6).flatMap((answer) => {
     const all = itemIn(answer, ospfSources.interfaces6)
     return Object.keys(all)
-      .map((name) => ({ name, item: objectOf(all, name) }))
+      .map((name) => ({ name, item: getObject(all, name) }))
       .filter(({ item }) => item.attachedToArea === true)
       .map(({ name, item }) =>
-        rowOf(daemonIn(answer, 'ospf6d'), name, known, {
+        rowOf(qualifyDaemon(answer, 'ospf6d'), name, known, {
           vrf: null,
-          area: areaIn(textOf(item, 'areaId')),
-          type: typeOf(textOf(item, 'operatingAsType') ?? textOf(item, 'type')),
-          up: textOf(item, 'status') !== 'down',
+          area: areaIn(getString(item, 'areaId')),
+          type: typeOf(getString(item, 'operatingAsType') ?? getString(item, 'type')),
+          up: getString(item, 'status') !== 'down',
           passive: item.timerPassiveIface === true,
           routerId: null,
           address: linkLocalOf(item),
-          cost: numberOf(item, 'cost') ?? null,
-          mtu: numberOf(item, 'interfaceMtu') ?? null,
-          hello: numberOf(item, 'timerIntervalsConfigHello') ?? null,
-          dead: numberOf(item, 'timerIntervalsConfigDead') ?? null,
+          cost: getNumber(item, 'cost') ?? null,
+          mtu: getNumber(item, 'interfaceMtu') ?? null,
+          hello: getNumber(item, 'timerIntervalsConfigHello') ?? null,
+          dead: getNumber(item, 'timerIntervalsConfigDead') ?? null,
         }),
       )
   })
@@ -119,13 +127,13 @@ function rowOf(daemon: string, name: string, all: readonly Neighbor[], known: Kn
 function neighborsOf2(output: string | undefined): Neighbor[] {
   return vrfsOf(output, ospfSources.neighbors).flatMap(({ daemon, value }) => {
     // Before FRR 7.5 the neighbours stood beside the name of the VRF, each as one object.
-    const byId = isItem(value.neighbors) ? value.neighbors : value
+    const byId = isJsonObject(value.neighbors) ? value.neighbors : value
     return Object.keys(byId).flatMap((id) => {
-      const items = Array.isArray(byId[id]) ? objectsOf(byId, id) : [objectOf(byId, id)]
+      const items = Array.isArray(byId[id]) ? getObjects(byId, id) : [getObject(byId, id)]
       return items.flatMap((item) => {
-        const [name, state] = [textOf(item, 'ifaceName'), textOf(item, 'nbrState')]
+        const [name, state] = [getString(item, 'ifaceName'), getString(item, 'nbrState')]
         if (!name || !state) return []
-        const address = textOf(item, 'ifaceAddress') ?? null
+        const address = getString(item, 'ifaceAddress') ?? null
         return [{ place: `${daemon} ${name}`, id, address, state: withoutPart(state) }]
       })
     })
@@ -139,33 +147,33 @@ const AS_OF_2 = new Map([
 ])
 
 function neighborsOf3(output: string | undefined): Neighbor[] {
-  return answersIfKnown(output, ospfSources.neighbors6).flatMap((answer) => {
+  return parseOptionalFrrResponses(output, ospfSources.neighbors6).flatMap((answer) => {
     const all = itemIn(answer, ospfSources.neighbors6)
     return Object.keys(all).flatMap((key) => {
-      const item = objectOf(all, key)
-      const [name, state] = [textOf(item, 'interface'), textOf(item, 'neighborState')]
+      const item = getObject(all, key)
+      const [name, state] = [getString(item, 'interface'), getString(item, 'neighborState')]
       if (!name || !state) return []
-      const place = `${daemonIn(answer, 'ospf6d')} ${name}`
-      const address = textOf(item, 'linkLocalAddress') ?? null
+      const place = `${qualifyDaemon(answer, 'ospf6d')} ${name}`
+      const address = getString(item, 'linkLocalAddress') ?? null
       return [{ place, id: key.split('%')[0]!, address, state: AS_OF_2.get(state) ?? withoutPart(state) }]
     })
   })
 }
 
 /** The VRFs of each ospfd; an instance is called as its process: `ospfd-1`. */
-function vrfsOf(output: string | undefined, source: Source) {
-  return answersOf(output, source).flatMap((answer) => {
+function vrfsOf(output: string | undefined, source: TableSource) {
+  return parseFrrResponses(output, source).flatMap((answer) => {
     const all = itemIn(answer, source)
-    const instance = numberOf(all, 'ospfInstance')
-    const daemon = daemonIn(answer, instance ? `ospfd-${instance}` : 'ospfd')
+    const instance = getNumber(all, 'ospfInstance')
+    const daemon = qualifyDaemon(answer, instance ? `ospfd-${instance}` : 'ospfd')
     return Object.keys(all)
-      .filter((name) => isItem(all[name]))
-      .map((name) => ({ daemon, vrf: vrfIn(answer, name), value: objectOf(all, name) }))
+      .filter((name) => isJsonObject(all[name]))
+      .map((name) => ({ daemon, vrf: qualifyVrf(answer, name), value: getObject(all, name) }))
   })
 }
 
-function itemIn({ value }: Answer, { argv }: Source): Item {
-  if (!isItem(value)) throw unexpected(argv, 'JSON that is not an object')
+function itemIn({ value }: FrrResponse, { argv }: TableSource): JsonObject {
+  if (!isJsonObject(value)) throw unexpectedOutputError(argv, 'JSON that is not an object')
   return value
 }
 
@@ -191,7 +199,7 @@ const areaIn = (text: string | undefined) => text?.split(' ')[0] || null
 const withoutPart = (state: string) => state.split('/')[0]!
 const secondsOf = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
 
-function linkLocalOf(item: Item): string | null {
-  const addresses = objectsOf(item, 'internetAddress').map((one) => textOf(one, 'address') ?? '')
+function linkLocalOf(item: JsonObject): string | null {
+  const addresses = getObjects(item, 'internetAddress').map((one) => getString(one, 'address') ?? '')
   return addresses.find((address) => address.startsWith('fe80:'))?.split('/')[0] ?? null
 }

@@ -6,7 +6,7 @@ import type { Row, StoredRow } from '../core/table.ts'
  * unnumbered interfaces, which share an address, none is named; a neighbour without an agent goes by its
  * router id.
  */
-export function ospfPeers(everyone: readonly StoredRow[]): (stored: StoredRow) => Row {
+export function createPeerResolver(everyone: readonly StoredRow[]): (stored: StoredRow) => Row {
   const byAddress = othersBy(everyone, ({ row }) => `${versionOf(row)} ${row.address}`)
   const byRouter = othersBy(everyone, ({ row }) => String(row.routerId))
   return ({ hostname, row }) => {

@@ -1,20 +1,20 @@
-import { column, hostname, lastChanged } from '../core/columns.ts'
-import { distinct } from '../core/dedupe.ts'
-import { changed, teller, told, truncatePrintable } from '../core/event-builder.ts'
-import { isAsked, nameAsked, THEN, word } from '../core/filters.ts'
-import type { Arguments, Change, Column, Happening, Row, StoredRow, Table } from '../core/table.ts'
-import { interfacesOf2, interfacesOf3, ospfSources } from './ospf-interfaces.ts'
-import { ospfPeers } from './ospf-peers.ts'
+import { fieldColumn, hostnameColumn, lastChangedColumn } from '../core/columns.ts'
+import { uniqueRows } from '../core/dedupe.ts'
+import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '../core/event-builder.ts'
+import { createNameFilter, matchesFilter, stringArgument, TIME_ARGS_USAGE } from '../core/filters.ts'
+import type { Column, EventDraft, QueryArguments, Row, StoredRow, Table, TableChange } from '../core/table.ts'
+import { ospfSources, parseOspfv2Interfaces, parseOspfv3Interfaces } from './ospf-interfaces.ts'
+import { createPeerResolver } from './ospf-peers.ts'
 
 const keys = ['interface', 'daemon']
 const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
 
 const ownColumns: readonly Column[] = [
-  hostname,
-  column('Interface', 'interface'),
-  column('Area', 'area', '-'),
-  { head: 'Type', cell: ({ row }) => `${row.type}${isVersion3(row) ? ' (v3)' : ''}` },
-  column('State', 'state'),
+  hostnameColumn,
+  fieldColumn('Interface', 'interface'),
+  fieldColumn('Area', 'area', '-'),
+  { header: 'Type', cell: ({ row }) => `${row.type}${isVersion3(row) ? ' (v3)' : ''}` },
+  fieldColumn('State', 'state'),
 ]
 
 /**
@@ -22,7 +22,7 @@ const ownColumns: readonly Column[] = [
  * (`ospfd-1`), or ospf6d for version 3. `state` is that of the neighbours, or says why there is none.
  * Intervals are seconds. The three lists of neighbours have the same order.
  */
-export const ospf: Table = {
+export const ospfTable: Table = {
   name: 'ospf',
   sources: [interfaces, neighbors, interfaces6, neighbors6],
   fields: [
@@ -36,33 +36,33 @@ export const ospf: Table = {
   },
   keys,
   parse: ([own, heard, own6, heard6]) =>
-    distinct(keys, [...interfacesOf2(own, heard), ...interfacesOf3(own6, heard6)]),
+    uniqueRows(keys, [...parseOspfv2Interfaces(own, heard), ...parseOspfv3Interfaces(own6, heard6)]),
   shows: [
     {
       name: 'ospf',
-      usage: `show ospf [<remote-interface>] [area <area-id>] ${THEN} [count] [json]`,
+      usage: `show ospf [<remote-interface>] [area <area-id>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
       columns: [
         ...ownColumns,
-        column('Peer Hostname', 'peerHostname', '-'),
-        column('Peer Interface', 'peerInterface', '-'),
-        lastChanged,
+        fieldColumn('Peer Hostname', 'peerHostname', '-'),
+        fieldColumn('Peer Interface', 'peerInterface', '-'),
+        lastChangedColumn,
       ],
-      changes: ownColumns,
-      relates: { fields: ['peerHostname', 'peerInterface'], to: ospfPeers },
+      changeColumns: ownColumns,
+      derived: { fields: ['peerHostname', 'peerInterface'], compute: createPeerResolver },
       filter: asked,
     },
   ],
-  happening,
+  toEvent: happening,
 }
 
 const isVersion3 = ({ daemon }: Row) => String(daemon).endsWith('ospf6d')
 
-function asked(args: Arguments): (stored: StoredRow) => boolean {
-  const name = nameAsked(args, 'remote-interface')
-  const text = word(args, 'area-id')
+function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+  const name = createNameFilter(args, 'remote-interface')
+  const text = stringArgument(args, 'area-id')
   const area = text === undefined ? undefined : areaOf(text)
-  return ({ row }) => name(row.interface) && isAsked(area, row.area)
+  return ({ row }) => name(row.interface) && matchesFilter(area, row.area)
 }
 
 /** An area may be typed as a number: 1 is 0.0.0.1. */
@@ -76,14 +76,14 @@ function areaOf(text: string): string {
 const FULL = 'Full'
 
 /** Neighbours that are lost, or no more fully adjacent, and those that come back. */
-function happening(change: Change): Happening | undefined {
-  const name = told(change.after ?? change.before, 'interface')
-  const daemon = told(change.after ?? change.before, 'daemon')
+function happening(change: TableChange): EventDraft | undefined {
+  const name = fieldText(change.after ?? change.before, 'interface')
+  const daemon = fieldText(change.after ?? change.before, 'daemon')
   if (name === undefined || daemon === undefined || !change.before) return undefined
   const before = adjacencies(change.before)
   const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
   const version = daemon.endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
-  const tell = teller(
+  const tell = createEventBuilder(
     'OSPF',
     `${version}: ${truncatePrintable(change.hostname)} ${name}`,
     `${daemon} ${name}`,
@@ -100,7 +100,7 @@ function happening(change: Change): Happening | undefined {
     const states = lost.map(
       (id) => `${id} (${now.has(id) ? `from ${FULL} to ${now.get(id)}` : 'not heard any more'})`,
     )
-    const down = changed(change, 'state')?.to === 'Down' ? ', as the interface is down' : ''
+    const down = fieldChange(change, 'state')?.to === 'Down' ? ', as the interface is down' : ''
     return tell('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
   }
   const found = [...now].filter(([id, state]) => state === FULL && before.get(id) !== FULL).map(([id]) => id)

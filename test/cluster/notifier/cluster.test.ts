@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { readStatus } from '../../../src/notifier/status.ts'
+import { readNotifierStatus } from '../../../src/notifier/status.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -249,7 +249,7 @@ describe('the notifier of a cluster', () => {
     await cluster.form()
     await addWebhook('ts01')
     await until('all notifiers know the receiver', () =>
-      cluster.servers.every(({ paths }) => 'hook' in (readStatus(paths)?.lanes ?? {})),
+      cluster.servers.every(({ paths }) => 'hook' in (readNotifierStatus(paths)?.lanes ?? {})),
     )
     const stores = await Promise.all(cluster.servers.map(({ services }) => services.running('redis')))
     const hung = stores.map((store) => store!.pid)

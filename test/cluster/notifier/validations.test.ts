@@ -9,7 +9,7 @@ import {
 } from '../../../src/model/settings/validation.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { ntp } from '../../../src/tables/host/ntp.ts'
+import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { SECRET, WebhookReceiver } from '../../support/receiver.ts'
@@ -51,7 +51,7 @@ function startNode(): void {
       let ntpSync = 'yes'
       const readAll = () => {
         const known: Row = { ntpSync, ntpApp: 'chrony' }
-        onRows(ntp, [Object.fromEntries(ntp.fields.map((field) => [field, known[field] ?? null]))])
+        onRows(ntpTable, [Object.fromEntries(ntpTable.fields.map((field) => [field, known[field] ?? null]))])
       }
       inSync = (is) => {
         ntpSync = is ? 'yes' : 'no'

@@ -11,7 +11,7 @@ import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { IngestSession } from '../../../src/store/ingest/session.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { connect } from '../../support/connection.ts'
@@ -25,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => cluster.end())
 
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
-const link = tableNamed('link')!
+const link = findTable('link')!
 
 /** A node: the real agent with one interface, and its files in a folder of its own. */
 function node(host: string, folder: string, ifname: string) {

@@ -6,7 +6,7 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Row, Table } from '../../../src/tables/core/table.ts'
-import { link } from '../../../src/tables/link/link.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
 import { freshFolder, recordingLog } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
@@ -46,7 +46,7 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   })
   agent.start()
   onTestFinished(() => agent.stop())
-  const blank = Object.fromEntries(link.fields.map((field) => [field, null]))
+  const blank = Object.fromEntries(linkTable.fields.map((field) => [field, null]))
   const interfaces = (...names: string[]) =>
     names.map((name) => ({ ...blank, interface: name, type: 'swp', state: 'up', vlans: [], members: [] }))
   const shown = async (question: string, key: string) => {
@@ -55,18 +55,18 @@ test('79: a switch whose clock NTP sets by decades: no row is older than it is, 
   }
   const seen = async () => (await shown('interfaces', 'link')).map((row) => row.interface)
 
-  take(link, interfaces('swp1'))
+  take(linkTable, interfaces('swp1'))
   await expect.poll(seen, often).toEqual(['swp1'])
   // A restore keeps what changes with the agent; meanwhile NTP sets the clock.
   await store.admin.hset(keys.cluster, 'fence', '1')
-  take(link, interfaces('swp1', 'swp2'))
+  take(linkTable, interfaces('swp1', 'swp2'))
   await expect
     .poll(() => JSON.parse(readFileIfExists(paths.agentStatus) ?? '{}').state, often)
     .toBe('searching')
   wrong = 0
   await store.admin.hdel(keys.cluster, 'fence')
   await expect.poll(seen, often).toEqual(['swp1', 'swp2'])
-  take(link, interfaces('swp1', 'swp2', 'swp3'))
+  take(linkTable, interfaces('swp1', 'swp2', 'swp3'))
   await expect.poll(seen, often).toEqual(['swp1', 'swp2', 'swp3'])
 
   const isOfThisTest = (seconds: unknown) => Math.abs(now() / 1000 - Number(seconds)) < 300

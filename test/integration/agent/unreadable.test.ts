@@ -4,8 +4,8 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
 import { Collector } from '../../../src/agent/collect/collector.ts'
 import { notes } from '../../../src/model/messages/warnings.ts'
-import { eventsOf } from '../../../src/notifier/dispatch/events.ts'
-import { Observer } from '../../../src/notifier/observer.ts'
+import { extractEvents } from '../../../src/notifier/dispatch/events.ts'
+import { ClusterObserver } from '../../../src/notifier/observer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
@@ -18,7 +18,7 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
 import type { Table } from '../../../src/tables/core/table.ts'
-import { bgp, bgpPrefixes } from '../../../src/tables/routing/bgp.ts'
+import { bgpPrefixesTable, bgpTable } from '../../../src/tables/routing/bgp.ts'
 import { freshFolder } from '../../support/agent/helpers.ts'
 import { show } from '../../support/query/fake-reader.ts'
 import { startStore } from '../../support/redis.ts'
@@ -66,7 +66,7 @@ function node() {
       log: createLog(host, 'error'),
       createSource: (onRows, onReadability, parts) =>
         new Collector({
-          tables: [ofVtysh(bgp), ofVtysh(bgpPrefixes)],
+          tables: [ofVtysh(bgpTable), ofVtysh(bgpPrefixesTable)],
           onRows,
           onHealthChange: onReadability,
           parts,
@@ -98,12 +98,12 @@ function node() {
     const notifier = await store.notifier()
     const agents = await reader.agents((name) => name === host)
     const view = { self: store.address!, formed: false, servers: [] }
-    const observer = new Observer(evaluateLiveness, listUnreadableTables)
+    const observer = new ClusterObserver(evaluateLiveness, listUnreadableTables)
     for (const now of [Date.now() + 30_000, Date.now() + 80_000]) {
       const look = { agents, asking: [], health: { markerTime: now, writableSince: 1 }, view, now }
-      await notifier.observe(observer.differing(look, await notifier.observed()))
+      await notifier.writeObservations(observer.findChanges(look, await notifier.readObservations()))
     }
-    const told = (await notifier.entriesAfter('0-0', 10_000)).flatMap(eventsOf).map(({ event }) => event)
+    const told = (await notifier.entriesAfter('0-0', 10_000)).flatMap(extractEvents).map(({ event }) => event)
     return told.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
   }
   const metric = async () => {

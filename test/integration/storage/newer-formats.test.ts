@@ -17,7 +17,7 @@ import {
 import { Follower } from '../../../src/history/ingest/log-consumer.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { KnownServers } from '../../../src/http/known-servers.ts'
-import { readStatus } from '../../../src/notifier/status.ts'
+import { readNotifierStatus } from '../../../src/notifier/status.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
@@ -108,7 +108,7 @@ test('a newer status file is not interpreted', () => {
   const view = readAgent(paths, readJson(paths.agentStatus).pid)
   expect(serverStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
   expect(readUpstreamServers(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
-  expect(readStatus(paths)).toBeUndefined()
+  expect(readNotifierStatus(paths)).toBeUndefined()
 })
 
 /** A spool whose first segment has a torn tail, followed by one whose version digit is 2. */

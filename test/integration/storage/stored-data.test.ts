@@ -18,10 +18,10 @@ import { applyIncrement } from '../../../src/history/backup/files.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { KnownServers } from '../../../src/http/known-servers.ts'
 import { storedIn } from '../../../src/model/protocol/batch.ts'
-import { Unrecorded } from '../../../src/notifier/dispatch/pending-records.ts'
+import { PendingRecords } from '../../../src/notifier/dispatch/pending-records.ts'
 import { Notifier } from '../../../src/notifier/notifier.ts'
-import { readStatus } from '../../../src/notifier/status.ts'
-import { stepOf } from '../../../src/notifier/store/settings-sync.ts'
+import { readNotifierStatus } from '../../../src/notifier/status.ts'
+import { decideSyncAction } from '../../../src/notifier/store/settings-sync.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/storage-format.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
@@ -173,17 +173,17 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expect(ensurePassword(paths.influxPassword)).toBe('086b26d44d95ded04f54e8b6861ab8387957d729')
   },
   'notifier-agreed'(paths) {
-    expect(stepOf('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')
+    expect(decideSyncAction('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')
   },
   async 'notifier-alarm'(paths) {
     const ignore = () => {}
     const notifier = new Notifier({
       paths,
       log: createLog(),
-      statusOf: evaluateLiveness,
-      unreadableOf: listUnreadableTables,
-      logLevel: ignore,
-      looked: ignore,
+      getAgentStatus: evaluateLiveness,
+      listUnreadableTables: listUnreadableTables,
+      setLogLevel: ignore,
+      onPollEnd: ignore,
     })
     notifier.start()
     await notifier.stop()
@@ -193,16 +193,16 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     })
   },
   async 'notifier-unrecorded'(paths) {
-    const unrecorded = new Unrecorded(paths.notifierUnrecorded, createLog())
+    const unrecorded = new PendingRecords(paths.notifierUnrecorded, createLog())
     const recorded: unknown[] = []
     unrecorded.load()
-    await unrecorded.settle(async (records) => recorded.push(...records))
+    await unrecorded.flush(async (records) => recorded.push(...records))
     expect(recorded).toMatchObject([
       { time: TIME_MS, integration: 'slack', tries: 2, event: { id: `writes-${TIME_MS}-end` } },
     ])
   },
   'notifier-status'(paths) {
-    expect(readStatus(paths)).toMatchObject({ sends: true, lanes: { slack: { lastSent: TIME_MS } } })
+    expect(readNotifierStatus(paths)).toMatchObject({ sends: true, lanes: { slack: { lastSent: TIME_MS } } })
   },
   async 'agent-state'(paths) {
     const before = readJson(paths.agentState)

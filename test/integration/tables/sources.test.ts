@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { captured, handwritten, inCase } from '../../support/tables/fixtures.ts'
 
 /** What every Debian has and the scripts need; a folder of `programs` has nothing else. */
@@ -22,7 +22,7 @@ function runOf(
 ) {
   const moved = (text: string) =>
     Object.entries(folders).reduce((all, [from, to]) => all.replaceAll(from, to), text)
-  return tableNamed(name)!.sources.map(({ argv }) => {
+  return findTable(name)!.sources.map(({ argv }) => {
     const path = programs ? folderOf(programs) : process.env.PATH
     const shell = programs ? '/bin/sh' : argv[0]!
     const args = programs ? argv.slice(1).map(moved) : argv.slice(1)
@@ -36,7 +36,7 @@ function rowsOf(...run: Parameters<typeof runOf>) {
     expect([0, 127]).toContain(status)
     return status === 0 ? stdout.toString() : undefined
   })
-  return tableNamed(run[0])!.parse(outputs)
+  return findTable(run[0])!.parse(outputs)
 }
 
 function folderOf(programs: Record<string, string>): string {
@@ -56,7 +56,7 @@ describe('on this machine, whatever it has', () => {
     ...['services', 'sensors', 'ntp', 'port', 'lldp', 'route', 'mac'],
     ...['inventory', 'board', 'cpu', 'disk', 'memory', 'os'],
   ])('%s is read', (name) => {
-    const table = tableNamed(name)!
+    const table = findTable(name)!
     // Where a daemon is installed and does not run, its program fails, as it should.
     if (runOf(name).some(({ status }) => status === 1)) return
     for (const row of rowsOf(name)) expect(Object.keys(row)).toEqual(table.fields)

@@ -14,8 +14,8 @@ import type { QueryResponse, QuerySources } from '../../../src/query/core/handle
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
 import { Database } from '../../../src/stats/influx/store.ts'
-import { keyOf, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
+import { findTable } from '../../../src/tables/index.ts'
 
 /** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
@@ -109,9 +109,9 @@ export class FakeReader implements StoreReader {
     const wanted = new Set(hostnames)
     for (const hostname of this.large) if (wanted.delete(hostname)) onMissing?.(hostname, 'no-room')
     return tables.map((name) => {
-      const table = tableNamed(name)
+      const table = findTable(name)
       return (this.held[name] ?? []).filter(
-        ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(keyOf(table, row))),
+        ({ hostname, row }) => wanted.has(hostname) && (!table || isWanted(formatRowKey(table, row))),
       )
     })
   }

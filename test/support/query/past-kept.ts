@@ -8,8 +8,8 @@ import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import type { QueryResponse } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
-import { keyOf, type Row } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { formatRowKey, type Row } from '../../../src/tables/core/table.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { FakeReader, NOW, show } from './fake-reader.ts'
 
 /** A past in which a test says what happened, and of which it asks. */
@@ -39,7 +39,9 @@ export class PastMade {
     const lines = Object.entries(rows).flatMap(([name, given]) =>
       typeof given === 'string'
         ? lineOf.gone(name, given)
-        : [given].flat().map((row) => lineOf.put(name, keyOf(tableNamed(name)!, row), JSON.stringify(row))),
+        : [given]
+            .flat()
+            .map((row) => lineOf.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))),
     )
     this.write(at, host, 1, lines.join('\n'))
   }

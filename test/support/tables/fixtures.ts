@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Row, Show, StoredRow } from '../../../src/tables/core/table.ts'
+import type { Row, StoredRow, TableQuerySpec } from '../../../src/tables/core/table.ts'
 
 /**
  * What the programs printed on a leaf made of namespaces: a bridge, a VXLAN and a MACVLAN interface, two
@@ -24,8 +24,8 @@ function fixture(folder: string, name: string): string {
 }
 
 /** The cells of the rows that a show asks for, as an operator reads them; no host name, no age. */
-export function screen(show: Show, rows: readonly Row[], args = {}): string[] {
-  const columns = show.columns.filter(({ head }) => head !== 'Hostname' && head !== 'Last Changed')
+export function screen(show: TableQuerySpec, rows: readonly Row[], args = {}): string[] {
+  const columns = show.columns.filter(({ header }) => header !== 'Hostname' && header !== 'Last Changed')
   return rows
     .map((row): StoredRow => ({ hostname: 'leaf01', row, agentTime: 0, serverTime: 0 }))
     .filter(show.filter?.(args) ?? (() => true))

@@ -16,7 +16,7 @@ import { tables } from '../../../src/tables/index.ts'
 import { chance, changesOf, ready } from './follower-changes.ts'
 
 const [bursts = 1, size = 1, keptBytes] = process.argv.slice(2).map(Number)
-const followed = tables.filter((table) => table.followed)
+const followed = tables.filter((table) => table.incremental)
 const differ = new RowDiffer()
 /** As a store has it that took every payload. */
 const told = new Map<string, string>()

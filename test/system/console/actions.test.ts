@@ -6,7 +6,7 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { post } from '../../../src/cli/core/http-client.ts'
 import type { ConsoleSaid } from '../../../src/model/protocol/console.ts'
 import { COMMANDS, OF_SERVICES } from '../../../src/server/auth/authorize.ts'
-import { ntp } from '../../../src/tables/host/ntp.ts'
+import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { Consoles, consoleOf, serversOn } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -73,7 +73,7 @@ it('makes another server the master by a button, and shows it on all three conso
 
 it('asks again, with the plan in sight, before what cannot be undone', async () => {
   const [, server] = await roles()
-  consoles.agent('leaf01', ntp, [{ ntpApp: 'chrony', ntpSync: 'no' }])
+  consoles.agent('leaf01', ntpTable, [{ ntpApp: 'chrony', ntpSync: 'no' }])
   const { page } = await consoles.visitor(server)
   // The page asks once; a host of which nothing is known is named, too.
   await until('the check has failed', async () => {

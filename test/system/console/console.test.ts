@@ -8,7 +8,7 @@ import type { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn } from '../../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { link } from '../../../src/tables/link/link.ts'
+import { linkTable } from '../../../src/tables/link/link.ts'
 import { needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { Consoles, consoleOf, serversOn } from '../../support/console.ts'
 import { until } from '../../support/until.ts'
@@ -152,7 +152,7 @@ it('keeps no session that somebody brings, and gives away no file, whatever is a
 
 it('shows what the network tells as text, also by SQL, and judges it', async () => {
   const names = ['<img src=x onerror=document.title="owned">', '=1+1', 'swp1']
-  consoles.agent('leaf01', link, names.map(interfaceNamed))
+  consoles.agent('leaf01', linkTable, names.map(interfaceNamed))
   const [server] = consoles.cluster.servers as [LabServer]
   // The page asks once.
   await until('the server has them', async () =>

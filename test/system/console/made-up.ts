@@ -17,7 +17,7 @@ import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { routeByPath } from '../../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { HOUR, NOW, SECOND, show } from '../../support/query/fake-reader.ts'
 import { linkLocal, MadeUp } from '../../support/query/made-up.ts'
@@ -208,7 +208,7 @@ export class MadeUpFabric {
 
 /** A row with what its table has, null where nothing is given. */
 function rowOf(table: string, values: Row): Row {
-  return Object.fromEntries(tableNamed(table)!.fields.map((field) => [field, values[field] ?? null]))
+  return Object.fromEntries(findTable(table)!.fields.map((field) => [field, values[field] ?? null]))
 }
 
 const linkRow = (name: string, state: string) =>

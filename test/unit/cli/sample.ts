@@ -1,7 +1,7 @@
 import { commandsFor } from '../../../src/cli/commands/index.ts'
-import type { Show, Table } from '../../../src/tables/core/table.ts'
+import type { Table, TableQuerySpec } from '../../../src/tables/core/table.ts'
 
-const show = (usage: string): Show => ({ name: usage, usage, summary: usage, columns: [] })
+const show = (usage: string): TableQuerySpec => ({ name: usage, usage, summary: usage, columns: [] })
 const table = (name: string, usages: readonly string[]): Table => ({
   name,
   sources: [],

@@ -74,11 +74,11 @@ function describeSchema(path: string, schema: Schema): string[] {
 function listDeclaredColumns(): string[] {
   const shows = tables.flatMap((table) => table.shows)
   return [
-    ...shows.flatMap(({ name, columns, changes = [], views = {} }) => [
-      ...columns.map(({ head }) => `column ${name}: ${head}`),
-      ...changes.map(({ head }) => `column ${name} changes: ${head}`),
+    ...shows.flatMap(({ name, columns, changeColumns = [], views = {} }) => [
+      ...columns.map(({ header }) => `column ${name}: ${header}`),
+      ...changeColumns.map(({ header }) => `column ${name} changes: ${header}`),
       ...Object.entries(views).flatMap(([word, view]) =>
-        view.columns.map(({ head }) => `column ${name} ${word}: ${head}`),
+        view.columns.map(({ header }) => `column ${name} ${word}: ${header}`),
       ),
     ]),
     ...checks.flatMap(({ line, columns, summary, tests }) => [

@@ -6,7 +6,7 @@ import { reasons } from '../../../src/model/messages/controller-reasons.ts'
 import { CAUSES } from '../../../src/model/messages/failover-causes.ts'
 import { unreachable } from '../../../src/model/messages/unreachable.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
-import { notifierApi } from '../../../src/notifier/api.ts'
+import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
@@ -81,7 +81,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
   } as never
   const api = createAdminApi(parts)
   const modules = [
-    notifierApi,
+    registerNotifierRoutes,
     registerApiTokenRoutes,
     registerSnapshotRoutes,
     registerSuppressionRoutes,

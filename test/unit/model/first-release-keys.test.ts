@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { withoutSecrets } from '../../../src/notifier/render.ts'
+import { toRedactedOverview } from '../../../src/notifier/render.ts'
 import { historyJson } from '../../../src/server/control/observe/failover-history.ts'
 import { detailJson } from '../../../src/server/control/observe/server-detail.ts'
 import { serverLines } from '../../../src/server/control/observe/server-status.ts'
@@ -47,6 +47,6 @@ it('show notifier has the mistakes in status too, while there is a status', () =
   const settings = { logLevel: 'info', integrations: [], filters: [], silences: [] } as const
   const shown = { running: true, master: true, settings, behind: {}, mistakes }
   const status = { pid: 7, updated: NOW, sends: true, lanes: {} }
-  expect(withoutSecrets({ ...shown, status })).toMatchObject({ mistakes, status: { mistakes } })
-  expect(withoutSecrets({ ...shown, status: undefined })).toMatchObject({ mistakes, status: undefined })
+  expect(toRedactedOverview({ ...shown, status })).toMatchObject({ mistakes, status: { mistakes } })
+  expect(toRedactedOverview({ ...shown, status: undefined })).toMatchObject({ mistakes, status: undefined })
 })

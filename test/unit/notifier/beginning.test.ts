@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { Validations } from '../../../src/notifier/check-scheduler.ts'
-import type { LocalStore } from '../../../src/notifier/store/connection.ts'
+import { CheckScheduler } from '../../../src/notifier/check-scheduler.ts'
+import type { NotifierConnections } from '../../../src/notifier/store/connection.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** The store of a master that takes data since then, and has no results yet. */
-function local(writableSince: number, written: unknown[]): LocalStore {
+function local(writableSince: number, written: unknown[]): NotifierConnections {
   const store = {
     isMaster: async () => true,
     validations: async () => [],
@@ -12,7 +12,7 @@ function local(writableSince: number, written: unknown[]): LocalStore {
     observe: async (observations: readonly unknown[]) => void written.push(...observations),
   }
   const reader = { health: async () => ({ writableSince }) }
-  return { store: async () => store, reader: () => reader } as unknown as LocalStore
+  return { store: async () => store, reader: () => reader } as unknown as NotifierConnections
 }
 
 test.each([
@@ -23,7 +23,7 @@ test.each([
   'the checks that nobody asked for are made by a master that is settled: one that %s',
   async (_, since, made) => {
     const written: unknown[] = []
-    await new Validations(resolvePaths('/nowhere'), local(since, written)).step()
+    await new CheckScheduler(resolvePaths('/nowhere'), local(since, written)).runDueChecks()
     expect(written).toHaveLength(made)
   },
 )

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { statusIn } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
-import { type Look, Observer } from '../../../src/notifier/observer.ts'
-import { Alarm, whyNoWrites } from '../../../src/notifier/write-outage.ts'
+import { ClusterObserver, type ObserverSnapshot } from '../../../src/notifier/observer.ts'
+import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { agent, healthy, NOW, SECOND } from '../../support/query/fake-reader.ts'
@@ -20,7 +20,7 @@ const view = (...servers: ClusterView['servers']): ClusterView => ({
   servers,
 })
 const good = view(server('10.0.0.5', 'master'), server('10.0.0.6', 'replica'), server('10.0.0.7', 'replica'))
-const look = (changed: Partial<Look> = {}): Look => ({
+const look = (changed: Partial<ObserverSnapshot> = {}): ObserverSnapshot => ({
   agents: [],
   asking: [],
   health: healthy,
@@ -31,10 +31,10 @@ const look = (changed: Partial<Look> = {}): Look => ({
 
 /** An observer, and the store as it keeps what is observed. */
 function observing() {
-  const observer = new Observer(evaluateLiveness, listUnreadableTables)
+  const observer = new ClusterObserver(evaluateLiveness, listUnreadableTables)
   const observed: Record<string, string> = {}
-  return (changed: Partial<Look> = {}) => {
-    const rows = observer.differing(look(changed), observed)
+  return (changed: Partial<ObserverSnapshot> = {}) => {
+    const rows = observer.findChanges(look(changed), observed)
     for (const { table, host, key, row } of rows) {
       if (row) observed[`${table}\t${host}\t${key}`] = JSON.stringify(row)
       else delete observed[`${table}\t${host}\t${key}`]
@@ -201,46 +201,46 @@ describe('what is observed', () => {
 })
 
 describe('the alarm', () => {
-  const stop = whyNoWrites(view(server('10.0.0.5', 'master', 'no writes: no replica')))
+  const stop = getWriteOutageReason(view(server('10.0.0.5', 'master', 'no writes: no replica')))
 
   test('says why nothing can be written, of a single server too, and nothing while writes are taken', () => {
     expect(stop).toBe('10.0.0.5: no writes: no replica')
-    expect(whyNoWrites(view(server('10.0.0.6', 'replica')))).toBe(
+    expect(getWriteOutageReason(view(server('10.0.0.6', 'replica')))).toBe(
       'no server is the master, or it does not answer',
     )
-    expect(whyNoWrites(good)).toBeUndefined()
+    expect(getWriteOutageReason(good)).toBeUndefined()
     const alone = (status: string) => ({ ...view(server('10.0.0.5', 'master', status)), formed: false })
-    expect(whyNoWrites(alone('ok'))).toBeUndefined()
-    expect(whyNoWrites(alone('waiting'))).toBeUndefined()
-    expect(whyNoWrites(alone('no writes: disk full or failing'))).toBe(
+    expect(getWriteOutageReason(alone('ok'))).toBeUndefined()
+    expect(getWriteOutageReason(alone('waiting'))).toBeUndefined()
+    expect(getWriteOutageReason(alone('no writes: disk full or failing'))).toBe(
       '10.0.0.5: no writes: disk full or failing',
     )
-    expect(whyNoWrites(alone('Redis does not answer'))).toContain('does not answer')
+    expect(getWriteOutageReason(alone('Redis does not answer'))).toContain('does not answer')
   })
 
   test('a failover is over before it is told; a stop that lasts is told once, and its end', () => {
-    const alarm = new Alarm()
-    expect(alarm.judge(stop, NOW, NOW)).toBeUndefined()
-    expect(alarm.judge(undefined, NOW, NOW + 3000)).toBeUndefined()
-    alarm.judge(stop, NOW, NOW + 10_000)
-    const told = alarm.judge(stop, NOW, NOW + 19_000)
+    const alarm = new WriteOutageAlarm()
+    expect(alarm.evaluate(stop, NOW, NOW)).toBeUndefined()
+    expect(alarm.evaluate(undefined, NOW, NOW + 3000)).toBeUndefined()
+    alarm.evaluate(stop, NOW, NOW + 10_000)
+    const told = alarm.evaluate(stop, NOW, NOW + 19_000)
     expect(told).toMatchObject({ id: `writes-${NOW}`, severity: 'CRITICAL', recovers: false })
     expect(told?.message).toContain('writes have stopped: 10.0.0.5: no writes: no replica')
-    expect(alarm.judge(stop, NOW, NOW + 60_000)).toBeUndefined()
-    const end = alarm.judge(undefined, NOW + 61_000, NOW + 62_000)
+    expect(alarm.evaluate(stop, NOW, NOW + 60_000)).toBeUndefined()
+    const end = alarm.evaluate(undefined, NOW + 61_000, NOW + 62_000)
     expect(end).toMatchObject({ id: `writes-${NOW}-end`, recovers: true, subject: told!.subject })
     expect(end?.message).toContain('1m:2s')
   })
 
   test('a stop that ends as it is told has the name that the other servers gave it', () => {
-    const alarm = new Alarm()
-    alarm.judge(stop, NOW, NOW + 2000)
-    expect(alarm.judge(stop, NOW + 10_000, NOW + 10_100)).toMatchObject({ id: `writes-${NOW}` })
+    const alarm = new WriteOutageAlarm()
+    alarm.evaluate(stop, NOW, NOW + 2000)
+    expect(alarm.evaluate(stop, NOW + 10_000, NOW + 10_100)).toMatchObject({ id: `writes-${NOW}` })
   })
 
   test('a process that was restarted in between tells the end only', () => {
-    const alarm = new Alarm({ since: NOW, reason: stop! })
-    expect(alarm.judge(stop, NOW, NOW + 20_000)).toBeUndefined()
-    expect(alarm.judge(undefined, NOW, NOW + 30_000)).toMatchObject({ recovers: true })
+    const alarm = new WriteOutageAlarm({ since: NOW, reason: stop! })
+    expect(alarm.evaluate(stop, NOW, NOW + 20_000)).toBeUndefined()
+    expect(alarm.evaluate(undefined, NOW, NOW + 30_000)).toMatchObject({ recovers: true })
   })
 })

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
-import { ItemStream } from '../../../src/tables/core/json-stream.ts'
+import { JsonArrayStream } from '../../../src/tables/core/json-stream.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { captured, inCase, screen } from '../../support/tables/fixtures.ts'
 
 /**
  * Inputs after public bug reports of the programs that the tables are read from: other versions of them,
  * other systems than those that captured the fixtures. Each has the value that is right beside it.
  */
-const rowsOf = (name: string, outputs: readonly (string | undefined)[]) => tableNamed(name)!.parse(outputs)
+const rowsOf = (name: string, outputs: readonly (string | undefined)[]) => findTable(name)!.parse(outputs)
 const said = (name: string, outputs: readonly (string | undefined)[], ...fields: string[]) =>
   rowsOf(name, outputs).map((row) => fields.map((field) => String(row[field])).join(' | '))
 const interfaces = captured('addr')
@@ -119,7 +119,7 @@ describe('what ip and bridge print', () => {
     expect(rowsOf('route', [route, '[]', output])).toHaveLength(1)
     const fdb = `[{"mac":"02:00:00:00:00:09","ifname":"ifb-pp\x01","master":"br0","flags":[],"state":""}]`
     expect(rowsOf('mac', [fdb, output])).toHaveLength(1)
-    expect(screen(tableNamed('link')!.shows[0]!, rowsOf('link', [output, '[]']))).toHaveLength(3)
+    expect(screen(findTable('link')!.shows[0]!, rowsOf('link', [output, '[]']))).toHaveLength(3)
   })
 
   it('27: is read with the end of a tunnel or labels under the key of the prefix (before iproute2 6.3)', () => {
@@ -143,7 +143,7 @@ describe('what ip and bridge print', () => {
     ['of an ip that does not know them', undefined, 'nexthop 31 (weight 2)'],
   ])('28: is read with next hops that are objects %s', (_, listed, second) => {
     const outputs = [inCase('28-route-nexthop-objects'), '[]', interfaces, listed]
-    expect(screen(tableNamed('route')!.shows[0]!, rowsOf('route', outputs))).toEqual([
+    expect(screen(findTable('route')!.shows[0]!, rowsOf('route', outputs))).toEqual([
       `no | default | 198.51.100.0/26 | 192.0.2.2: swp1, ${second}`,
       'no | default | 198.51.100.128/26 | 192.0.2.2: swp1',
       'no | default | 198.51.100.64/26 | Blackhole (metric 20)',
@@ -152,7 +152,7 @@ describe('what ip and bridge print', () => {
 
   it('31: is read of a full table as it comes, in whatever pieces', () => {
     const line = inCase('31-route-full-table-line').trim()
-    const stream = new ItemStream(['ip', 'route'], ['dst'])
+    const stream = new JsonArrayStream(['ip', 'route'], ['dst'])
     const items = [...`[${line},\n${line}]`].flatMap((letter) => stream.push(Buffer.from(letter)))
     stream.end()
     expect(items).toEqual([JSON.parse(line), JSON.parse(line)])
@@ -247,7 +247,7 @@ describe('links', () => {
   const rows = rowsOf('link', [inCase('39-link-guest-interfaces'), '[]'])
   const eno1 = rows.find((row) => row.interface === 'eno1')!
   const happening = (before: Row, after?: Row) =>
-    tableNamed('link')!.happening!({ hostname: 'hv1', before, ...(after && { after }) })!
+    findTable('link')!.toEvent!({ hostname: 'hv1', before, ...(after && { after }) })!
 
   it('39: that go with their guests are no trouble; one of hardware is', () => {
     const severities = rows.map((row) => [row.interface, happening(row).severity])
@@ -312,7 +312,7 @@ describe('ports', () => {
     const [before] = rowsOf('port', [up, 'port swp1\n\tIdentifier : 0x11 (QSFP28)\n'])
     const [after] = rowsOf('port', [up, inCase('40-ethtool-dac-eio.txt')])
     const change = { hostname: 'leaf01', before: before!, after: after! }
-    expect(tableNamed('port')!.happening!(change)).toBeUndefined()
+    expect(findTable('port')!.toEvent!(change)).toBeUndefined()
   })
 
   it('40: without a link that do not answer are empty', () => {

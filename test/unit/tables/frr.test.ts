@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Row, StoredRow } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 
 /*
@@ -8,7 +8,7 @@ import { captured } from '../../support/tables/fixtures.ts'
  * files are of 8.4.4.
  */
 const told = (name: string) => captured(`frr/${name}`)
-const rowsOf = (table: string, ...outputs: (string | undefined)[]) => tableNamed(table)!.parse(outputs)
+const rowsOf = (table: string, ...outputs: (string | undefined)[]) => findTable(table)!.parse(outputs)
 const said = (rows: readonly Row[], ...fields: string[]) =>
   rows.map((row) => fields.map((field) => String(row[field])).join(' | '))
 
@@ -60,7 +60,7 @@ describe('OSPF', () => {
     expect(rowsOf('ospf', '{\n}\n', '{\n}\n', '\n', '\n')).toEqual([])
   })
 
-  const show = tableNamed('ospf')!.shows[0]!
+  const show = findTable('ospf')!.shows[0]!
   const stored = (hostname: string, row: Row): StoredRow => ({ hostname, row, agentTime: 0, serverTime: 0 })
   const leaf01 = rowsOf('ospf', interfaces, neighbors, told('ospf6-interfaces'), told('ospf6-neighbors'))
   /** The other leaf, which has the other address of each cable. */
@@ -70,7 +70,7 @@ describe('OSPF', () => {
     return { ...row, ...there, routerId: row.routerId && '10.0.0.12', neighbors: ['10.0.0.11'] } as Row
   })
   const peers = (everyone: readonly StoredRow[]) => {
-    const fieldsOf = show.relates!.to(everyone)
+    const fieldsOf = show.derived!.compute(everyone)
     return leaf01
       .filter((row) => row.state === 'Full')
       .map(

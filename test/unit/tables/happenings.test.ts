@@ -1,12 +1,12 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import type { Change, Row } from '../../../src/tables/core/table.ts'
-import { tableNamed, tables } from '../../../src/tables/index.ts'
+import type { Row, TableChange } from '../../../src/tables/core/table.ts'
+import { findTable, tables } from '../../../src/tables/index.ts'
 
 /** What an operator is told, as `severity message`, with `(over)` where it ends a trouble. */
 function told(table: string, before: Row | undefined, after: Row | undefined): string | undefined {
-  const change: Change = { hostname: 'leaf01', ...(before && { before }), ...(after && { after }) }
-  const happening = tableNamed(table)!.happening!(change)
+  const change: TableChange = { hostname: 'leaf01', ...(before && { before }), ...(after && { after }) }
+  const happening = findTable(table)!.toEvent!(change)
   return happening && `${happening.severity} ${happening.message}${happening.recovers ? ' (over)' : ''}`
 }
 
@@ -398,7 +398,7 @@ describe('services, sensors, clocks and ports', () => {
   it('of sensors have the type that filters know', () => {
     const types = ['temp', 'fan', 'psu', 'toString'].map((type) => {
       const change = { hostname: 'leaf01', before: { ...core, type }, after: { ...core, type, state: 'bad' } }
-      return tableNamed('sensors')!.happening!(change)?.type
+      return findTable('sensors')!.toEvent!(change)?.type
     })
     expect(types).toEqual(['Temp', 'Fan', 'PSU', undefined])
   })
@@ -428,13 +428,13 @@ const rowOf = (fields: readonly string[]) =>
   ) as fc.Arbitrary<Row>
 
 describe('whatever a row has in it', () => {
-  it.each(tables.filter(({ happening }) => happening).map((table) => [table.name, table] as const))(
+  it.each(tables.filter(({ toEvent }) => toEvent).map((table) => [table.name, table] as const))(
     'a change of %s is one line or nothing',
     (_, table) => {
       const row = fc.option(rowOf(table.fields), { nil: undefined })
       fc.assert(
         fc.property(fc.string({ unit: 'binary' }), row, row, (hostname, before, after) => {
-          const happening = table.happening!({ hostname, ...(before && { before }), ...(after && { after }) })
+          const happening = table.toEvent!({ hostname, ...(before && { before }), ...(after && { after }) })
           if (!happening) return
           expect(happening.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
           expect(happening.message.length).toBeLessThan(1000)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { keyOf } from '../../../src/tables/core/table.ts'
-import { tableNamed, tables } from '../../../src/tables/index.ts'
+import { formatRowKey } from '../../../src/tables/core/table.ts'
+import { findTable, tables } from '../../../src/tables/index.ts'
 import { captured, handwritten } from '../../support/tables/fixtures.ts'
 
 /** The outputs of each table's sources, in the order of its sources. */
@@ -12,7 +12,7 @@ const outputs = {
   mac: [captured('fdb'), captured('addr')],
   lldp: [captured('lldp')],
 }
-const named = (name: string) => tableNamed(name)!
+const named = (name: string) => findTable(name)!
 
 describe.each(Object.entries(outputs))('the table %s', (name, texts) => {
   const table = named(name)
@@ -24,7 +24,7 @@ describe.each(Object.entries(outputs))('the table %s', (name, texts) => {
   })
 
   it('has one row a key', () => {
-    expect(new Set(rows.map((row) => keyOf(table, row))).size).toBe(rows.length)
+    expect(new Set(rows.map((row) => formatRowKey(table, row))).size).toBe(rows.length)
   })
 
   it('does not depend on the order in which the kernel lists things', () => {
@@ -74,7 +74,7 @@ describe('the tables together', () => {
       expect(table.name).toMatch(/^[a-z][a-z0-9-]*$/)
       for (const key of table.keys) expect(table.fields).toContain(key)
     }
-    expect(tableNamed('nonsense')).toBeUndefined()
+    expect(findTable('nonsense')).toBeUndefined()
   })
 })
 

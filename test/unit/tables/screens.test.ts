@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Row } from '../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../src/tables/index.ts'
+import { findTable } from '../../../src/tables/index.ts'
 import { captured, handwritten, screen } from '../../support/tables/fixtures.ts'
 
 function shown(
@@ -9,7 +9,7 @@ function shown(
   outputs: readonly string[],
   args: Record<string, string | true> = {},
 ) {
-  const table = tableNamed(name)!
+  const table = findTable(name)!
   const rows: Row[] = table.parse(outputs)
   return screen(table.shows[show]!, rows, args)
 }
@@ -92,7 +92,7 @@ describe('show ip|ipv6 addresses', () => {
   })
 
   it('refuses what is no address of that kind', () => {
-    const table = tableNamed('address')!
+    const table = findTable('address')!
     expect(() => table.shows[0]!.filter!({ ip: '10.0.0.300' })).toThrow(
       '"10.0.0.300" is not an IPv4 address or prefix, so nothing was looked up',
     )
@@ -108,7 +108,7 @@ describe('show ip|ipv6 routes', () => {
     [1, '::1'],
     [1, 'FE80:0::1'],
   ])('%i: no default route is said to lead to %s', (show, ip) => {
-    expect(() => tableNamed('route')!.shows[show]!.filter!({ ip })).toThrow(`no route leads to ${ip}`)
+    expect(() => findTable('route')!.shows[show]!.filter!({ ip })).toThrow(`no route leads to ${ip}`)
   })
 
   it('shows what leads where, without the entries that the kernel makes for itself', () => {
@@ -209,7 +209,7 @@ describe('show ip|ipv6 neighbors', () => {
     expect(shown('neighbor', 0, leaf, { ip: '10.9.2.7' })).toHaveLength(1)
     expect(shown('neighbor', 0, leaf, { 'remote-interface': 'swp2' })).toHaveLength(2)
     expect(shown('neighbor', 1, leaf, { mac: '7E:D4:60:86:3F:19' })).toHaveLength(2)
-    expect(() => tableNamed('neighbor')!.shows[0]!.filter!({ mac: 'swp1' })).toThrow(
+    expect(() => findTable('neighbor')!.shows[0]!.filter!({ mac: 'swp1' })).toThrow(
       '"swp1" is not a MAC address',
     )
   })
@@ -241,7 +241,7 @@ describe('show macs', () => {
     expect(shown('mac', 0, leaf, { mac: '02:00:00:00:55:01', vlan: true, '1-4096': '13' })).toHaveLength(1)
     expect(shown('mac', 0, leaf, { vlan: true, '1-4096': '14' })).toEqual([])
     expect(shown('mac', 0, leaf, { origin: true })).toHaveLength(2)
-    expect(() => tableNamed('mac')!.shows[0]!.filter!({ '1-4096': '5000' })).toThrow(
+    expect(() => findTable('mac')!.shows[0]!.filter!({ '1-4096': '5000' })).toThrow(
       '"5000" is not a VLAN number',
     )
   })

@@ -5,7 +5,7 @@ import { commandsFor } from '../../../src/cli/commands/index.ts'
 import { find } from '../../../src/cli/parse/match.ts'
 import { notes } from '../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { keyOf, type Row, type Table, typeOfField } from '../../../src/tables/core/table.ts'
+import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-reader.ts'
 import { nameOf, outputsOf, partsOf, rowsOf, shownFiles } from './shown.ts'
@@ -49,7 +49,7 @@ describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (
       for (const row of rows) expect(Object.keys(row)).toEqual(table.fields)
       expect(rows.flatMap((row) => mistyped(table, row))).toEqual([])
       expect(table.fields).toEqual(expect.arrayContaining(Object.values(table.types ?? {}).flat()))
-      expect(new Set(rows.map((row) => keyOf(table, row))).size).toBe(rows.length)
+      expect(new Set(rows.map((row) => formatRowKey(table, row))).size).toBe(rows.length)
     }
   })
 
@@ -104,7 +104,7 @@ function parsed(table: Table, texts: readonly string[]): Row[] {
 /** The fields of a row that are not what its table declares. */
 function mistyped(table: Table, row: Row): string[] {
   const wrong = Object.entries(row).filter(([field, value]) => {
-    const type = typeOfField(table, field)
+    const type = getFieldType(table, field)
     if (value === null) return false
     if (type === 'list') return !Array.isArray(value) || value.some((one) => typeof one !== 'string')
     return typeof value !== { text: 'string', integer: 'number', boolean: 'boolean' }[type]

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commandLine } from '../../../src/tables/core/script.ts'
-import type { Row, Source, Table } from '../../../src/tables/core/table.ts'
+import type { Row, Table, TableSource } from '../../../src/tables/core/table.ts'
 import { NOW } from '../../support/query/fake-reader.ts'
 
 /*
@@ -35,7 +35,7 @@ export function partsOf(file: string): Part[] {
   })
 }
 
-export const nameOf = ({ argv }: Source) => (argv[0] === 'sh' ? argv[3]! : commandLine(argv))
+export const nameOf = ({ argv }: TableSource) => (argv[0] === 'sh' ? argv[3]! : commandLine(argv))
 
 /** What the programs of a file printed, by the name of their source. */
 export function outputsOf(parts: readonly Part[]): Map<string, string> {

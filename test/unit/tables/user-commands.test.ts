@@ -6,7 +6,7 @@ import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
 import { readNetqConfig } from '../../../src/config/netq-yml.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { services } from '../../../src/tables/host/services.ts'
+import { servicesTable } from '../../../src/tables/host/services.ts'
 import { screen } from '../../support/tables/fixtures.ts'
 
 function node(yml: string) {
@@ -59,12 +59,15 @@ it("an operator's commands are run, and shown as services", async () => {
   running.start()
   onTestFinished(() => running.stop())
   const shown = (args = {}) =>
-    screen(services.shows[0]!, services.parse(['', '', readFileIfExists(paths.agentCommands)]), args).map(
-      (line) =>
-        line
-          .split(' | ')
-          .filter((_, index) => [0, 6].includes(index))
-          .join(' '),
+    screen(
+      servicesTable.shows[0]!,
+      servicesTable.parse(['', '', readFileIfExists(paths.agentCommands)]),
+      args,
+    ).map((line) =>
+      line
+        .split(' | ')
+        .filter((_, index) => [0, 6].includes(index))
+        .join(' '),
     )
   await expect
     .poll(() => shown())

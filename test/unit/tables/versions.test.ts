@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
-import { tableNamed } from '../../../src/tables/index.ts'
-import { interfacesOf3 } from '../../../src/tables/routing/ospf-interfaces.ts'
+import { findTable } from '../../../src/tables/index.ts'
+import { parseOspfv3Interfaces } from '../../../src/tables/routing/ospf-interfaces.ts'
 import { captured } from '../../support/tables/fixtures.ts'
 
 // What programs print in versions and in states that the lab does not have: written by hand.
 
 const AT = 1_795_446_000
 const rows = (table: string, ...outputs: unknown[]) =>
-  tableNamed(table)!.parse(
+  findTable(table)!.parse(
     outputs.map((one) => JSON.stringify(one)),
     1000 * AT,
   )
@@ -25,7 +25,7 @@ test('an L3 VNI without an interface is not in the kernel, whatever bgpd says', 
 
 test('the states of OSPFv3 are called as those of OSPFv2', () => {
   const neighbors = captured('frr/ospf6-neighbors').replaceAll('"Full"', '"Twoway"')
-  const all = interfacesOf3(captured('frr/ospf6-interfaces'), neighbors)
+  const all = parseOspfv3Interfaces(captured('frr/ospf6-interfaces'), neighbors)
   expect(new Set(all.flatMap(({ neighborStates }) => neighborStates))).toEqual(new Set(['2-Way']))
 })
 
@@ -78,5 +78,5 @@ test('BFD may have two sessions between two addresses', () => {
 })
 
 test('a stratum that timesyncd does not tell is not made up', () => {
-  expect(tableNamed('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
+  expect(findTable('ntp')!.parse(['timesyncd\nSynchronized \nAge=20\n'])).toMatchObject([{ stratum: null }])
 })

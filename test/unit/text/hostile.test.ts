@@ -2,9 +2,9 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { complete } from '../../../src/cli/parse/completion.ts'
 import { checkOutput } from '../../../src/model/cluster/health.ts'
 import { reasons } from '../../../src/model/messages/controller-reasons.ts'
-import { incidentOf } from '../../../src/notifier/channels/pagerduty/incident.ts'
-import { slackText } from '../../../src/notifier/channels/slack/text.ts'
-import { logLine } from '../../../src/notifier/channels/syslog/line.ts'
+import { toPagerDutyEvent } from '../../../src/notifier/channels/pagerduty/incident.ts'
+import { formatSlackMessage } from '../../../src/notifier/channels/slack/text.ts'
+import { formatLogFileLine } from '../../../src/notifier/channels/syslog/line.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { exposition } from '../../../src/server/health/exposition.ts'
@@ -40,7 +40,7 @@ const checked = {
   reasons: [{ code: 'unanswered', facts: { problem: HOSTILE }, sentence: HOSTILE }],
   ageSeconds: 0,
 } as const
-const { payload } = incidentOf(notification) as {
+const { payload } = toPagerDutyEvent(notification) as {
   payload: { summary: string; component: string; custom_details: object }
 }
 
@@ -58,8 +58,8 @@ test.each([
     'a metric',
     exposition([{ name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] }]),
   ],
-  ['the log of the notifier', logLine(notification, 'ts01', 1)],
-  ['Slack', slackText([notification], undefined)],
+  ['the log of the notifier', formatLogFileLine(notification, 'ts01', 1)],
+  ['Slack', formatSlackMessage([notification], undefined)],
   ['PagerDuty', [payload.summary, payload.component, JSON.stringify(payload.custom_details)].join()],
 ])('%s is harmless', (_, text) => {
   expect(text).toMatch(/il/)

@@ -1,16 +1,16 @@
-import { Batches } from '../batches.ts'
-import { kind } from '../define.ts'
+import { AdaptiveBatcher } from '../batches.ts'
+import { defineIntegrationType } from '../define.ts'
 import { Mailer } from './mailer.ts'
 import { emailSchema } from './schema.ts'
 
 /** E-mail through an SMTP server: one mail for all that is pending. */
-export const email = kind({
+export const emailIntegration = defineIntegrationType({
   type: 'email',
   secrets: ['password'],
   schema: emailSchema,
-  make(settings, context) {
+  createChannel(settings, context) {
     const mailer = new Mailer(settings, context)
-    const batches = new Batches(500)
+    const batches = new AdaptiveBatcher(500)
     return {
       send: (notifications, signal) => batches.send(notifications, (some) => mailer.deliver(some, signal)),
       close: () => mailer.close(),

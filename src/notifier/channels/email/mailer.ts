@@ -1,8 +1,14 @@
 import { createHash } from 'node:crypto'
 import type { Log } from '../../../platform/log.ts'
-import type { Delivery } from '../batches.ts'
+import type { DeliveryResult } from '../batches.ts'
 import type { ChannelContext } from '../define.ts'
-import { cut, oneLine, severities, timeText, types } from '../format.ts'
+import {
+  formatEventTime,
+  formatSeverityCounts,
+  formatTypeCounts,
+  toSingleLine,
+  truncateMessage,
+} from '../format.ts'
 import type { Notification } from '../types.ts'
 import type { EmailSettings } from './schema.ts'
 
@@ -24,7 +30,7 @@ export class Mailer {
   }
 
   /** One mail that has all of these. */
-  async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<Delivery> {
+  async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
     const { server, port, from, to } = this.settings
     const late = AbortSignal.timeout(this.timeoutMs)
     try {
@@ -90,7 +96,7 @@ async function connect({ server, port, security, user, password }: EmailSettings
  * refusal: a wrong password or certificate is put right by the operator. The server's own words stay out:
  * they may repeat the user.
  */
-function judge(error: unknown, where: string): Delivery {
+function judge(error: unknown, where: string): DeliveryResult {
   // `code` is nodemailer's (ESOCKET, EDNS); what an operator knows is the system's.
   const { originalCode, code, responseCode } = error as {
     originalCode?: string
@@ -119,18 +125,21 @@ function messageId(notifications: readonly Notification[], from: string): string
 function subjectOf(notifications: readonly Notification[]): string {
   const [first] = notifications
   if (first && notifications.length === 1) {
-    return cut(`netq: ${first.event.severity}: ${oneLine(first.event.message)}`, 200)
+    return truncateMessage(`netq: ${first.event.severity}: ${toSingleLine(first.event.message)}`, 200)
   }
-  return `netq: ${notifications.length} events: ${severities(notifications)}`
+  return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
 }
 
 function mailText(notifications: readonly Notification[]): string {
   const lines = notifications.map(
-    ({ event }) => `${timeText(event)} ${event.severity} ${oneLine(event.message)} [${event.id}]`,
+    ({ event }) => `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
   )
   const head =
     lines.length === 1
       ? []
-      : [`${lines.length} events: ${severities(notifications)} (${types(notifications)})`, '']
+      : [
+          `${lines.length} events: ${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`,
+          '',
+        ]
   return `${[...head, ...lines].join('\n')}\n`
 }

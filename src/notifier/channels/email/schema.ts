@@ -1,19 +1,19 @@
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import { integration, text } from '../schema-fields.ts'
+import { integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
 
 const securities = ['starttls', 'tls', 'none'] as const
 
 export function emailSchema(zod: typeof z) {
   const { array, literal } = zod
   const security = literal(securities, `\`security\` must be one of ${securities.join(', ')}`)
-  return integration(zod, 'email', {
-    server: text(zod, 'server'),
+  return integrationEntrySchema(zod, 'email', {
+    server: requiredStringSchema(zod, 'server'),
     port: portOf(zod),
     /** Encrypted from `STARTTLS` on (as on ports 25 and 587), from the first byte (465), or not at all. */
     security: security.default('starttls'),
-    user: text(zod, 'user').optional(),
-    password: text(zod, 'password').optional(),
+    user: requiredStringSchema(zod, 'user').optional(),
+    password: requiredStringSchema(zod, 'password').optional(),
     from: address(zod, 'from'),
     to: array(address(zod, 'to'), '`to` must be a list of mail addresses')
       .min(1, '`to` must be a list of mail addresses')
@@ -36,7 +36,7 @@ function portOf({ number }: typeof z) {
 }
 
 function address(zod: typeof z, key: string) {
-  return text(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
+  return requiredStringSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
     error: `\`${key}\` must have mail addresses such as noc@example.net`,
   })
 }

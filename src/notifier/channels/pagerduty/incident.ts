@@ -1,5 +1,12 @@
 import { createHash } from 'node:crypto'
-import { cut, isoTime, oneLine, severities, types, worst } from '../format.ts'
+import {
+  formatIsoMillis,
+  formatSeverityCounts,
+  formatTypeCounts,
+  getHighestSeverity,
+  toSingleLine,
+  truncateMessage,
+} from '../format.ts'
 import type { Notification } from '../types.ts'
 
 /**
@@ -8,7 +15,7 @@ import type { Notification } from '../types.ts'
 const mostBytes = 500 * 1024
 
 /** The event of the API for one notification, without its routing key. */
-export function incidentOf({ event, filter }: Notification) {
+export function toPagerDutyEvent({ event, filter }: Notification) {
   const about = { dedup_key: keyFor(event.subject) }
   if (event.recovers) return { event_action: 'resolve', ...about }
   return {
@@ -18,10 +25,10 @@ export function incidentOf({ event, filter }: Notification) {
       summary: summaryOf(event.message),
       source: event.hostname || 'netq',
       severity: event.severity.toLowerCase(),
-      timestamp: isoTime(event.time),
+      timestamp: formatIsoMillis(event.time),
       class: event.type,
-      component: oneLine(event.subject),
-      custom_details: { id: event.id, filter: oneLine(filter), message: messageOf(event.message) },
+      component: toSingleLine(event.subject),
+      custom_details: { id: event.id, filter: toSingleLine(filter), message: messageOf(event.message) },
     },
   }
 }
@@ -30,11 +37,11 @@ export function incidentOf({ event, filter }: Notification) {
  * One event of the API for many notifications, with the ids and messages of all that fit into it.
  * @returns `count`: how many are in it, from the first
  */
-export function burstOf(notifications: readonly Notification[], server: string) {
+export function toPagerDutyBurst(notifications: readonly Notification[], server: string) {
   const events: string[] = []
   let bytes = 0
   for (const { event } of notifications) {
-    const line = `${event.id} ${isoTime(event.time)} ${event.severity} ${messageOf(event.message)}`
+    const line = `${event.id} ${formatIsoMillis(event.time)} ${event.severity} ${messageOf(event.message)}`
     bytes += Buffer.byteLength(JSON.stringify(line)) + 1
     if (bytes > mostBytes) break
     events.push(line)
@@ -44,10 +51,10 @@ export function burstOf(notifications: readonly Notification[], server: string) 
     event_action: 'trigger',
     dedup_key: keyFor(`netq burst ${some[0]?.event.id}`),
     payload: {
-      summary: summaryOf(`${some.length} events: ${severities(some)} (${types(some)})`),
+      summary: summaryOf(`${some.length} events: ${formatSeverityCounts(some)} (${formatTypeCounts(some)})`),
       source: server,
-      severity: worst(some).toLowerCase(),
-      timestamp: isoTime(some[0]?.event.time ?? 0),
+      severity: getHighestSeverity(some).toLowerCase(),
+      timestamp: formatIsoMillis(some[0]?.event.time ?? 0),
       class: 'burst',
       custom_details: { events },
     },
@@ -61,6 +68,7 @@ function keyFor(subject: string): string {
 }
 
 /** PagerDuty takes up to 1,024 characters. */
-const summaryOf = (message: string) => cut(oneLine(message), 1024) || 'an event without a message'
+const summaryOf = (message: string) =>
+  truncateMessage(toSingleLine(message), 1024) || 'an event without a message'
 
-const messageOf = (message: string) => cut(oneLine(message), 10_000)
+const messageOf = (message: string) => truncateMessage(toSingleLine(message), 10_000)

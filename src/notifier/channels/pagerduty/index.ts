@@ -1,10 +1,10 @@
-import { Batches, type Delivery } from '../batches.ts'
-import { kind } from '../define.ts'
-import { post } from '../http.ts'
-import { proxySetting } from '../proxy.ts'
-import { httpUrl, integration, text } from '../schema-fields.ts'
-import type { Notification, Sent } from '../types.ts'
-import { burstOf, incidentOf } from './incident.ts'
+import { AdaptiveBatcher, type DeliveryResult } from '../batches.ts'
+import { defineIntegrationType } from '../define.ts'
+import { postToReceiver } from '../http.ts'
+import { proxySchema } from '../proxy.ts'
+import { httpUrlSchema, integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
+import type { Notification, SendResult } from '../types.ts'
+import { toPagerDutyBurst, toPagerDutyEvent } from './incident.ts'
 
 /** PagerDuty answers 429 to about this many events a second: more than that are told as one incident. */
 const mostSingle = 50
@@ -18,36 +18,42 @@ const mostSingle = 50
  * comes last, so that a repeat after a failure never opens a second one (its key is the first event's id,
  * which stays the first one pending).
  */
-export const pagerduty = kind({
+export const pagerDutyIntegration = defineIntegrationType({
   type: 'pagerduty',
-  keepsOpen: true,
+  tracksIncidents: true,
   secrets: ['api_access_key', 'api_integration_key'],
   schema: (zod) =>
-    integration(zod, 'pagerduty', {
+    integrationEntrySchema(zod, 'pagerduty', {
       /** The routing key: which service the incidents are for. */
-      api_integration_key: text(zod, 'api_integration_key'),
+      api_integration_key: requiredStringSchema(zod, 'api_integration_key'),
       /**
        * In files from NetQ. Version 2 of the API asks for the integration key alone, so it is kept and never
        * sent.
        */
-      api_access_key: text(zod, 'api_access_key').optional(),
-      url: httpUrl(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
-      proxy: proxySetting(zod).optional(),
+      api_access_key: requiredStringSchema(zod, 'api_access_key').optional(),
+      url: httpUrlSchema(zod, 'url').default('https://events.pagerduty.com/v2/enqueue'),
+      proxy: proxySchema(zod).optional(),
     }),
-  make({ api_integration_key: key, url, proxy }, { server, timeoutMs }) {
-    const enqueue = (incident: object, signal: AbortSignal): Promise<Delivery> =>
-      post({ url, body: JSON.stringify({ routing_key: key, ...incident }), proxy, signal, timeoutMs })
+  createChannel({ api_integration_key: key, url, proxy }, { server, timeoutMs }) {
+    const enqueue = (incident: object, signal: AbortSignal): Promise<DeliveryResult> =>
+      postToReceiver({
+        url,
+        body: JSON.stringify({ routing_key: key, ...incident }),
+        proxy,
+        signal,
+        timeoutMs,
+      })
     return new PagerDuty(server, enqueue)
   },
 })
 
-type Enqueue = (incident: object, signal: AbortSignal) => Promise<Delivery>
+type Enqueue = (incident: object, signal: AbortSignal) => Promise<DeliveryResult>
 
 class PagerDuty {
   private readonly server: string
   private readonly enqueue: Enqueue
-  private readonly singles = new Batches(1)
-  private readonly bursts = new Batches(500)
+  private readonly singles = new AdaptiveBatcher(1)
+  private readonly bursts = new AdaptiveBatcher(500)
   /**
    * Ids of the ends that were sent of a burst that is not taken yet: without them 429 would make it begin
    * again for ever.
@@ -59,7 +65,7 @@ class PagerDuty {
     this.enqueue = enqueue
   }
 
-  send(notifications: readonly Notification[], signal: AbortSignal): Promise<Sent> {
+  send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     if (notifications.length <= mostSingle) {
       return this.singles.send(notifications, ([one]) => this.single(one!, signal))
     }
@@ -70,12 +76,12 @@ class PagerDuty {
 
   async close(): Promise<void> {}
 
-  private single(notification: Notification, signal: AbortSignal): Promise<Delivery> {
-    return this.enqueue(incidentOf(notification), signal)
+  private single(notification: Notification, signal: AbortSignal): Promise<DeliveryResult> {
+    return this.enqueue(toPagerDutyEvent(notification), signal)
   }
 
-  private async burst(some: readonly Notification[], signal: AbortSignal): Promise<Delivery> {
-    const { incident, count } = burstOf(some, this.server)
+  private async burst(some: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
+    const { incident, count } = toPagerDutyBurst(some, this.server)
     const those = some.slice(0, count)
     const opens = those.some(({ event }) => !event.recovers)
     for (const end of endsIn(those)) {

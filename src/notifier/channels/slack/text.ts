@@ -1,4 +1,10 @@
-import { cut, oneLine, severities, timeText, types } from '../format.ts'
+import {
+  formatEventTime,
+  formatSeverityCounts,
+  formatTypeCounts,
+  toSingleLine,
+  truncateMessage,
+} from '../format.ts'
 import type { Notification } from '../types.ts'
 
 const mostLines = 20
@@ -9,11 +15,11 @@ const mostCharacters = 39_000
  * The text of one message: a line an event with its id, which is the same if it is ever sent again. More than
  * 20 events begin with their counts, and end with how many did not fit.
  */
-export function slackText(notifications: readonly Notification[], tag: string | undefined): string {
+export function formatSlackMessage(notifications: readonly Notification[], tag: string | undefined): string {
   const lines = notifications.map(eventLine)
   const end = tag === undefined ? [] : [tag]
   if (lines.length <= mostLines) return [...lines, ...end].join('\n')
-  const head = `*${lines.length} events*: ${severities(notifications)} (${escaped(cut(types(notifications), 1000))})`
+  const head = `*${lines.length} events*: ${formatSeverityCounts(notifications)} (${escaped(truncateMessage(formatTypeCounts(notifications), 1000))})`
   let room = mostCharacters - head.length - 200 - (tag?.length ?? 0)
   const fitting: string[] = []
   for (const line of lines) {
@@ -29,8 +35,8 @@ export function slackText(notifications: readonly Notification[], tag: string | 
 }
 
 function eventLine({ event }: Notification): string {
-  const message = escaped(oneLine(cut(event.message, 1000)))
-  return `${timeText(event)} *${event.severity}* ${message} [${escaped(event.id)}]`
+  const message = escaped(toSingleLine(truncateMessage(event.message, 1000)))
+  return `${formatEventTime(event)} *${event.severity}* ${message} [${escaped(event.id)}]`
 }
 
 /** The three characters that Slack asks to be written so; a message can then neither link nor call anyone. */

@@ -3,8 +3,8 @@ import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { errorMessage } from '../../../platform/log.ts'
 import type { ChannelContext } from '../define.ts'
-import type { Channel, Notification, Sent } from '../types.ts'
-import { logLine } from './line.ts'
+import type { Channel, Notification, SendResult } from '../types.ts'
+import { formatLogFileLine } from './line.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
 
@@ -13,7 +13,7 @@ const { O_APPEND, O_CREAT, O_WRONLY } = constants
  * every batch (less than 1 ms), so that it may be renamed, removed or truncated at any time: a batch is whole
  * in the one file or in the other.
  */
-export class SyslogFile implements Channel {
+export class LogFileChannel implements Channel {
   private readonly path: string
   private readonly server: string
   /** The last write ended within a line, as the disk was full: the next one begins a line of its own. */
@@ -24,9 +24,9 @@ export class SyslogFile implements Channel {
     this.server = server
   }
 
-  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<Sent> {
-    if (signal.aborted) return { taken: 0, problem: `stopped before ${this.path} was written` }
-    const lines = notifications.map((one) => Buffer.from(logLine(one, this.server, process.pid)))
+  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+    if (signal.aborted) return { accepted: 0, problem: `stopped before ${this.path} was written` }
+    const lines = notifications.map((one) => Buffer.from(formatLogFileLine(one, this.server, process.pid)))
     const before = this.brokenOff ? 1 : 0
     const bytes = Buffer.concat(before ? [Buffer.from('\n'), ...lines] : lines)
     let written = 0
@@ -38,11 +38,11 @@ export class SyslogFile implements Channel {
         await file.close()
       }
       this.brokenOff = false
-      return { taken: notifications.length }
+      return { accepted: notifications.length }
     } catch (error) {
       const { taken, rest } = whole(lines, written - before)
       if (written > 0) this.brokenOff = rest > 0
-      return { taken, problem: `${this.path} cannot be written (${errorMessage(error)})` }
+      return { accepted: taken, problem: `${this.path} cannot be written (${errorMessage(error)})` }
     }
   }
 

@@ -1,30 +1,30 @@
 import { toPrintable } from '../../../text/format/table.ts'
-import { isoTime } from '../format.ts'
+import { formatIsoMillis } from '../format.ts'
 import type { Notification } from '../types.ts'
 
 /** The name that the notifier has in every syslog. */
-export const PROGRAM = 'netq-notifier'
+export const SYSLOG_APP_NAME = 'netq-notifier'
 
 /**
  * A line of the notifier's log:
  * `2017-08-28T22:43:32.794669+00:00 ts01 netq-notifier[13232]: INFO: filter#default: BGP: ...`. The time is
  * the event's own, so that a line is the same from whichever server and whenever it is written.
  */
-export function logLine(notification: Notification, server: string, pid: number): string {
-  const time = `${microseconds(notification.event.time)}+00:00`
-  return `${time} ${server} ${PROGRAM}[${pid}]: ${messageOf(notification)}\n`
+export function formatLogFileLine(notification: Notification, server: string, pid: number): string {
+  const time = `${formatMicrosecondTime(notification.event.time)}+00:00`
+  return `${time} ${server} ${SYSLOG_APP_NAME}[${pid}]: ${formatSyslogText(notification)}\n`
 }
 
 /** `INFO: filter#default: BGP: ...` */
-export function messageOf({ event, filter }: Notification): string {
+export function formatSyslogText({ event, filter }: Notification): string {
   return `${event.severity}: filter#${harmless(filter)}: ${harmless(event.message)}`
 }
 
 /** `2017-08-28T22:43:32.794669`, UTC, of milliseconds since the epoch. */
-export function microseconds(time: number): string {
+export function formatMicrosecondTime(time: number): string {
   // Rounded, as no fraction of a time of today is exact: .669 is kept as .66894.
   const fraction = Math.min(999, Math.round((time - Math.floor(time)) * 1000)) || 0
-  return `${isoTime(Math.floor(time)).slice(0, -1)}${String(fraction).padStart(3, '0')}`
+  return `${formatIsoMillis(Math.floor(time)).slice(0, -1)}${String(fraction).padStart(3, '0')}`
 }
 
 /**

@@ -30,7 +30,7 @@ export function syslogServerSchema({ string }: typeof z) {
 }
 
 /** As netq.yml has it: `udp://10.0.0.9:514`, `tcp://[2001:db8::9]:601`. */
-export function syslogUrl({ protocol, host, port }: SyslogServer): string {
+export function formatSyslogUrl({ protocol, host, port }: SyslogServer): string {
   return `${protocol}://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 

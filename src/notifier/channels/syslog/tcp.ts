@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { ChannelContext } from '../define.ts'
-import type { Channel, Notification, Sent } from '../types.ts'
-import { syslogMessage } from './rfc5424.ts'
+import type { Channel, Notification, SendResult } from '../types.ts'
+import { encodeRfc5424Message } from './rfc5424.ts'
 import type { SyslogServer } from './target.ts'
 
 /**
@@ -11,7 +11,7 @@ import type { SyslogServer } from './target.ts'
  * is sent once more, before the next one, and a collector knows the repeats by their ids. A connection that
  * was ended in order was read to its end.
  */
-export class TcpSender implements Channel {
+export class TcpSyslogChannel implements Channel {
   private readonly to: SyslogServer
   private readonly server: string
   private readonly timeoutMs: number
@@ -26,22 +26,22 @@ export class TcpSender implements Channel {
     this.timeoutMs = timeoutMs
   }
 
-  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<Sent> {
+  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     const batch = Buffer.concat(notifications.map((one) => this.counted(one)))
     const late = AbortSignal.timeout(this.timeoutMs)
     const stop = AbortSignal.any([signal, late])
     try {
       await this.write(batch, stop)
-      return { taken: notifications.length }
+      return { accepted: notifications.length }
     } catch (error) {
       // Half a message may be on the way: whatever follows needs a connection of its own.
       this.socket?.destroy()
       const where = `the syslog server ${this.to.host}, port ${this.to.port}`
-      if (signal.aborted) return { taken: 0, problem: `stopped before ${where} took everything` }
+      if (signal.aborted) return { accepted: 0, problem: `stopped before ${where} took everything` }
       if (late.aborted) {
-        return { taken: 0, problem: `${where} took nothing for ${this.timeoutMs / 1000} s` }
+        return { accepted: 0, problem: `${where} took nothing for ${this.timeoutMs / 1000} s` }
       }
-      return { taken: 0, problem: `${where} cannot be reached (${(error as NodeJS.ErrnoException).code})` }
+      return { accepted: 0, problem: `${where} cannot be reached (${(error as NodeJS.ErrnoException).code})` }
     }
   }
 
@@ -51,7 +51,7 @@ export class TcpSender implements Channel {
   }
 
   private counted(notification: Notification): Buffer {
-    const message = syslogMessage(notification, this.server, process.pid)
+    const message = encodeRfc5424Message(notification, this.server, process.pid)
     return Buffer.concat([Buffer.from(`${message.length} `), message])
   }
 

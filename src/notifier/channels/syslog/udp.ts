@@ -1,15 +1,15 @@
 import { createSocket, type Socket } from 'node:dgram'
 import { isIP } from 'node:net'
 import type { ChannelContext } from '../define.ts'
-import type { Channel, Notification, Sent } from '../types.ts'
-import { syslogMessage } from './rfc5424.ts'
+import type { Channel, Notification, SendResult } from '../types.ts'
+import { encodeRfc5424Message } from './rfc5424.ts'
 import type { SyslogServer } from './target.ts'
 
 /** What every receiver should take in one datagram (RFC 5426, 3.2), in bytes. */
 const mostBytes = 2048
 
 /** UDP tells nobody whether a message arrived: it is taken once the system has it. */
-export class UdpSender implements Channel {
+export class UdpSyslogChannel implements Channel {
   private readonly to: SyslogServer
   private readonly server: string
   private socket: Socket | undefined
@@ -19,19 +19,20 @@ export class UdpSender implements Channel {
     this.server = server
   }
 
-  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<Sent> {
+  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     let taken = 0
     for (const one of notifications) {
-      if (signal.aborted) return { taken, problem: 'stopped before everything was sent to the syslog server' }
+      if (signal.aborted)
+        return { accepted: taken, problem: 'stopped before everything was sent to the syslog server' }
       try {
-        await this.sendOne(shortened(syslogMessage(one, this.server, process.pid)))
+        await this.sendOne(shortened(encodeRfc5424Message(one, this.server, process.pid)))
       } catch (error) {
         const { code } = error as NodeJS.ErrnoException
-        return { taken, problem: `the syslog server ${this.to.host} cannot be sent to (${code})` }
+        return { accepted: taken, problem: `the syslog server ${this.to.host} cannot be sent to (${code})` }
       }
       taken++
     }
-    return { taken }
+    return { accepted: taken }
   }
 
   async close(): Promise<void> {

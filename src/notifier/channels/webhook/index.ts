@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto'
 import { toSafeJson } from '../../../text/format/safe-json.ts'
-import { Batches } from '../batches.ts'
-import { kind } from '../define.ts'
-import { isoTime } from '../format.ts'
-import { post } from '../http.ts'
-import { proxySetting } from '../proxy.ts'
-import { httpUrl, integration, text } from '../schema-fields.ts'
+import { AdaptiveBatcher } from '../batches.ts'
+import { defineIntegrationType } from '../define.ts'
+import { formatIsoMillis } from '../format.ts'
+import { postToReceiver } from '../http.ts'
+import { proxySchema } from '../proxy.ts'
+import { httpUrlSchema, integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
 import type { Notification } from '../types.ts'
 
 /**
@@ -21,18 +21,18 @@ import type { Notification } from '../types.ts'
  * Any status of 2xx takes all events, unless the body says otherwise: `{"ok": false}`, or one of the ways in
  * which chat services say it (notifier/channels/classify-response.ts).
  */
-export const webhook = kind({
+export const webhookIntegration = defineIntegrationType({
   type: 'webhook',
   secrets: ['url', 'secret'],
   schema: (zod) =>
-    integration(zod, 'webhook', {
-      url: httpUrl(zod, 'url'),
+    integrationEntrySchema(zod, 'webhook', {
+      url: httpUrlSchema(zod, 'url'),
       /** What the signature is made with. */
-      secret: text(zod, 'secret', 16),
-      proxy: proxySetting(zod).optional(),
+      secret: requiredStringSchema(zod, 'secret', 16),
+      proxy: proxySchema(zod).optional(),
     }),
-  make({ url, secret, proxy }, { server, timeoutMs }) {
-    const batches = new Batches(500)
+  createChannel({ url, secret, proxy }, { server, timeoutMs }) {
+    const batches = new AdaptiveBatcher(500)
     return {
       send: (notifications, signal) =>
         batches.send(notifications, (some) => {
@@ -42,7 +42,7 @@ export const webhook = kind({
             'x-netq-timestamp': timestamp,
             'x-netq-signature': signature(secret, timestamp, body),
           }
-          return post({ url, body, headers, proxy, signal, timeoutMs })
+          return postToReceiver({ url, body, headers, proxy, signal, timeoutMs })
         }),
       close: async () => {},
     }
@@ -51,7 +51,7 @@ export const webhook = kind({
 
 function eventOf({ event, filter }: Notification) {
   const { id, time, hostname, type, severity, message, subject, recovers } = event
-  return { id, time: isoTime(time), hostname, type, severity, message, subject, recovers, filter }
+  return { id, time: formatIsoMillis(time), hostname, type, severity, message, subject, recovers, filter }
 }
 
 function signature(secret: string, timestamp: string, body: string): string {

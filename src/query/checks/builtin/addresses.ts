@@ -1,8 +1,8 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import type { StoredRow, Value } from '../../../tables/core/table.ts'
-import { clag } from '../../../tables/l2/clag.ts'
-import { address as table } from '../../../tables/l3/address.ts'
-import { link } from '../../../tables/link/link.ts'
+import type { FieldValue, StoredRow } from '../../../tables/core/table.ts'
+import { clagTable } from '../../../tables/l2/clag.ts'
+import { addressTable as table } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 
@@ -21,8 +21,8 @@ const TUNNEL = 'tunnel'
  * MAC address everywhere, that of a pair's tunnels is the local end of them.
  */
 function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
-  const linksWith = (field: string, value: Value | undefined) =>
-    evidence.rowsWith(link, stored.hostname, field, value)
+  const linksWith = (field: string, value: FieldValue | undefined) =>
+    evidence.rowsWith(linkTable, stored.hostname, field, value)
   if (linksWith('vtep', bareAddress(stored)).length > 0) return TUNNEL
   const macAddress = linksWith('interface', stored.row.interface)[0]?.row.macAddress
   return typeof macAddress === 'string' ? macAddress : undefined
@@ -30,7 +30,7 @@ function sharing(evidence: Evidence, stored: StoredRow): string | undefined {
 
 /** Whether two are known to be no pair. Without clagd, something else may make them one. */
 function isNoPair(evidence: Evidence, ...hostnames: [string, string]): boolean {
-  const [one, other] = hostnames.map((hostname) => evidence.rows(clag, hostname)?.[0]?.row.sysMac)
+  const [one, other] = hostnames.map((hostname) => evidence.rows(clagTable, hostname)?.[0]?.row.sysMac)
   return one !== undefined && other !== undefined && one !== other
 }
 
@@ -53,7 +53,7 @@ function add(owners: Owner[], own: Owner): void {
 function test(name: string, isOfVersion: (address: string) => boolean): Test {
   return {
     name,
-    needs: [table, link],
+    needs: [table, linkTable],
     judge(evidence) {
       const owners = new Map<string, Owner[]>()
       const keyOf = (stored: StoredRow) => `${stored.row.vrf} ${bareAddress(stored)}`
@@ -87,7 +87,7 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
 
 export const addresses: Check = {
   line: checkLines.addresses,
-  reads: [table, link, clag],
+  reads: [table, linkTable, clagTable],
   columns: [
     ['Address', 'address'],
     ['VRF', 'vrf'],

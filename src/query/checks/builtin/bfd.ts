@@ -1,5 +1,5 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { bfd as table } from '../../../tables/routing/bfd.ts'
+import { bfdTable as table } from '../../../tables/routing/bfd.ts'
 import { type Check, judgeRows, SESSIONS_COUNTED } from '../engine/types.ts'
 
 export const bfd: Check = {

@@ -1,10 +1,10 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import type { Row, StoredRow, Table, Value } from '../../../tables/core/table.ts'
-import { address } from '../../../tables/l3/address.ts'
-import { link } from '../../../tables/link/link.ts'
-import { bgp as table } from '../../../tables/routing/bgp.ts'
-import { bgpDetails } from '../../../tables/routing/bgp-details.ts'
-import { SHUT_DOWN } from '../../../tables/routing/bgp-sessions.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
+import { addressTable } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { bgpTable as table } from '../../../tables/routing/bgp.ts'
+import { bgpDetailsTable } from '../../../tables/routing/bgp-details.ts'
+import { BGP_STATE_SHUT_DOWN } from '../../../tables/routing/bgp-sessions.ts'
 import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
 import { subtractList } from '../../../text/parse/difference.ts'
 import { fewOf, notShared } from '../engine/consistency.ts'
@@ -26,7 +26,7 @@ function otherEnds(evidence: Evidence): (row: Row) => StoredRow | undefined {
     const names = fields.map((field) => row[field])
     return names.every((name) => typeof name === 'string') ? names.join(' ') : undefined
   }
-  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(bgpDetails, hostname) ?? [])
+  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(bgpDetailsTable, hostname) ?? [])
   const found = new Map(rows.map((one) => [named(one.row, [...HERE, ...THERE]), one]))
   found.delete(undefined)
   return (row) => found.get(named(row, [...THERE, ...HERE]))
@@ -59,7 +59,7 @@ function atBothEnds(
   also: readonly Table[],
   differences: (here: StoredRow, there: StoredRow, evidence: Evidence) => readonly string[] | undefined,
 ): Test {
-  const needs = [bgpDetails, ...also]
+  const needs = [bgpDetailsTable, ...also]
   return {
     name,
     needs,
@@ -67,7 +67,7 @@ function atBothEnds(
       const otherEnd = otherEnds(evidence)
       return (hostname) => {
         const said = new Map<StoredRow, Pick<Finding, 'verdict' | 'reason'>>()
-        for (const here of evidence.rows(bgpDetails, hostname) ?? []) {
+        for (const here of evidence.rows(bgpDetailsTable, hostname) ?? []) {
           const there = otherEnd(here.row)
           const found = there && differences(here, there, evidence)
           const reason = found ? fewOf(found) : whyNotKnown(here, needs, evidence)
@@ -83,11 +83,12 @@ function atBothEnds(
 }
 
 /** Of the interface on which the peer of a session is; undefined where there are routers between them. */
-function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): Value | undefined {
-  const of = (name: Value | undefined) => evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.mtu
+function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): FieldValue | undefined {
+  const of = (name: FieldValue | undefined) =>
+    evidence.rowsWith(linkTable, hostname, 'interface', name)[0]?.row.mtu
   const peer = parsePrefix(String(row.peerName))
   if (!peer) return of(row.peerName)
-  const addresses = evidence.rowsWith(address, hostname, 'vrf', row.vrf).slice(0, LOOKED_THROUGH)
+  const addresses = evidence.rowsWith(addressTable, hostname, 'vrf', row.vrf).slice(0, LOOKED_THROUGH)
   const own = addresses.find((one) => String(one.row.address).startsWith(`${row.localAddress}/`))?.row
   const network = parsePrefix(String(own?.address))
   return network && containsPrefix(network, peer) ? of(own?.interface) : undefined
@@ -98,7 +99,7 @@ const LOOKED_THROUGH = 500
 
 export const bgp: Check = {
   line: checkLines.bgp,
-  reads: [table, bgpDetails],
+  reads: [table, bgpDetailsTable],
   columns: [
     ['VRF', 'vrf'],
     ['Peer Name', 'peerName'],
@@ -113,16 +114,16 @@ export const bgp: Check = {
         judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
           if (row.state === 'established') return undefined
           const failed = row.reason ? `not established: ${row.reason}` : 'not established'
-          const reason = row.state === SHUT_DOWN ? 'shut down by configuration' : failed
+          const reason = row.state === BGP_STATE_SHUT_DOWN ? 'shut down by configuration' : failed
           return { verdict: 'failed', about: about(row), reason }
         }),
     },
     {
       // A family that one side alone offers carries nothing, and the session is up all the same.
       name: 'Address Families',
-      needs: [bgpDetails],
+      needs: [bgpDetailsTable],
       judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(bgpDetails, hostname) ?? [], ({ row }) => {
+        judgeRows(evidence.rows(bgpDetailsTable, hostname) ?? [], ({ row }) => {
           const [sent, received] = [row.sentFamilies, row.receivedFamilies]
           if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
           const alone = [
@@ -135,9 +136,9 @@ export const bgp: Check = {
     },
     {
       name: 'Hold Time',
-      needs: [bgpDetails],
+      needs: [bgpDetailsTable],
       judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(bgpDetails, hostname) ?? [], ({ row }) => {
+        judgeRows(evidence.rows(bgpDetailsTable, hostname) ?? [], ({ row }) => {
           const [agreed, own] = [row.holdTime, row.configuredHoldTime]
           if (typeof agreed !== 'number' || typeof own !== 'number' || agreed === own) return undefined
           return { verdict: 'failed', about: about(row), reason: `Hold time mismatch (${own}, ${agreed})` }
@@ -145,7 +146,7 @@ export const bgp: Check = {
     },
     notShared({
       name: 'Router ID',
-      table: bgpDetails,
+      table: bgpDetailsTable,
       of: (row) => (row.routerId === null ? undefined : `${row.routerId} (VRF ${row.vrf})`),
       about,
     }),
@@ -158,7 +159,7 @@ export const bgp: Check = {
       })
     }),
     // Keepalives are small: the session is up, and large packets are lost.
-    atBothEnds('Interface MTU', [link, address], (here, there, evidence) => {
+    atBothEnds('Interface MTU', [linkTable, addressTable], (here, there, evidence) => {
       const [ours, theirs] = [mtuOf(here, evidence), mtuOf(there, evidence)]
       if (typeof ours !== 'number' || typeof theirs !== 'number') return undefined
       return ours === theirs ? [] : [`MTU mismatch (${ours}, ${theirs})`]

@@ -1,16 +1,16 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import type { Row, Table, Value } from '../../../tables/core/table.ts'
-import { os } from '../../../tables/host/inventory.ts'
-import { clag as table } from '../../../tables/l2/clag.ts'
-import { stp } from '../../../tables/l2/stp.ts'
-import { link } from '../../../tables/link/link.ts'
+import type { FieldValue, Row, Table } from '../../../tables/core/table.ts'
+import { osTable } from '../../../tables/host/inventory.ts'
+import { clagTable as table } from '../../../tables/l2/clag.ts'
+import { stpTable } from '../../../tables/l2/stp.ts'
+import { linkTable } from '../../../tables/link/link.ts'
 import { isRangeCovered } from '../../../text/parse/ranges.ts'
 import { fewOf, notShared } from '../engine/consistency.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 
 const about = (row: Row) => ({ peer: String(row.peer ?? '-'), sysMac: String(row.sysMac) })
 
-const textsIn = (value: Value | undefined) => (Array.isArray(value) ? value.map(String) : [])
+const textsIn = (value: FieldValue | undefined) => (Array.isArray(value) ? value.map(String) : [])
 
 /** A test of the one row that a switch of a pair has. @param wrong what is wrong; undefined: nothing */
 function test(name: string, wrong: (row: Row) => string | undefined): Test {
@@ -45,14 +45,14 @@ function alike(
   differences: (own: Switch, peer: Switch) => readonly string[],
   also: readonly Table[] = [],
 ): Test {
-  const needs = [table, link, ...also]
+  const needs = [table, linkTable, ...also]
   return {
     name,
     needs,
     judge(evidence) {
       const switchOf = (hostname: string): Switch => {
         const links = (field: string, value: string) =>
-          evidence.rowsWith(link, hostname, field, value).map(({ row }) => row)
+          evidence.rowsWith(linkTable, hostname, field, value).map(({ row }) => row)
         return {
           pair: evidence.rows(table, hostname)?.[0]?.row,
           called: (one) => links('interface', one)[0],
@@ -84,7 +84,7 @@ function mismatches(
   peer: Row,
   fields: readonly (readonly [word: string, field: string])[],
 ): string[] {
-  const told = (value: Value | undefined) => textsIn(value).join(' ') || String(value ?? '') || 'none'
+  const told = (value: FieldValue | undefined) => textsIn(value).join(' ') || String(value ?? '') || 'none'
   return fields.flatMap(([word, field]) => {
     const [ours, theirs] = [told(own[field]), told(peer[field])]
     return ours === theirs ? [] : [`${what}${word} mismatch (${ours}, ${theirs})`]
@@ -101,12 +101,12 @@ function gatewaysOf({ ofType, called }: Switch): ReadonlyMap<string, Row> {
 function treeOf({ pair, called, of }: Switch): Row | undefined {
   const peerlink = called(String(pair?.peerInterface))
   const own = peerlink?.type === 'vlan' ? called(String(peerlink.parent)) : peerlink
-  return of(stp).find(({ bridge }) => bridge === own?.master)
+  return of(stpTable).find(({ bridge }) => bridge === own?.master)
 }
 
 export const clag: Check = {
   line: checkLines.clag,
-  reads: [table, link, stp, os],
+  reads: [table, linkTable, stpTable, osTable],
   columns: [
     ['Peer', 'peer'],
     ['SysMac', 'sysMac'],
@@ -128,11 +128,11 @@ export const clag: Check = {
     {
       // What comes for a bond whose own link is down goes by the peer.
       name: 'Peerlink VLANs',
-      needs: [table, link],
+      needs: [table, linkTable],
       judge: (evidence) => (hostname) =>
         judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-          const called = (name: Value | undefined) =>
-            evidence.rowsWith(link, hostname, 'interface', name)[0]?.row
+          const called = (name: FieldValue | undefined) =>
+            evidence.rowsWith(linkTable, hostname, 'interface', name)[0]?.row
           const own = called(row.peerInterface)
           const carried = textsIn((own?.type === 'vlan' ? called(own.parent) : own)?.vlans)
           const lacking = textsIn(row.dual).filter((bond) =>
@@ -186,15 +186,15 @@ export const clag: Check = {
         const known = fields.filter(([, field]) => ours[field] !== null && theirs[field] !== null)
         return mismatches('', ours, theirs, known)
       },
-      [stp],
+      [stpTable],
     ),
     alike(
       'Release',
       (own, peer) => {
-        const [ours, theirs] = [own.of(os)[0], peer.of(os)[0]]
+        const [ours, theirs] = [own.of(osTable)[0], peer.of(osTable)[0]]
         return ours && theirs ? mismatches('', ours, theirs, [['Release', 'version']]) : []
       },
-      [os],
+      [osTable],
     ),
     test('Singly Attached Bonds', ({ single }) =>
       textsIn(single).length > 0 ? `on this switch alone: ${fewOf(textsIn(single))}` : undefined),

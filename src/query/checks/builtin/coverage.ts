@@ -1,12 +1,12 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 /** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
 export const coverage: Check = {
   line: checkLines.coverage,
-  reads: [lldp],
+  reads: [lldpTable],
   columns: [
     ['Interface', 'interface'],
     ['Table', 'table'],
@@ -50,7 +50,7 @@ export const coverage: Check = {
       name: 'Far Ends',
       needs: [],
       judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(lldp, hostname) ?? [], ({ row }) => {
+        judgeRows(evidence.rows(lldpTable, hostname) ?? [], ({ row }) => {
           const peer = String(row.peerHostname)
           if (evidence.hostCalled(peer) !== undefined) return undefined
           return {

@@ -1,9 +1,9 @@
-import type { Row, StoredRow, Value } from '../../../tables/core/table.ts'
-import { mac } from '../../../tables/l2/mac.ts'
-import { vxlan } from '../../../tables/l2/vxlan.ts'
-import { neighbor } from '../../../tables/l3/neighbor.ts'
-import { link } from '../../../tables/link/link.ts'
-import { evpn } from '../../../tables/routing/evpn.ts'
+import type { FieldValue, Row, StoredRow } from '../../../tables/core/table.ts'
+import { macTable } from '../../../tables/l2/mac.ts'
+import { vxlanTable } from '../../../tables/l2/vxlan.ts'
+import { neighborTable } from '../../../tables/l3/neighbor.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { fewOf, mostOften } from '../engine/consistency.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import { judgeRows, type Test } from '../engine/types.ts'
@@ -30,7 +30,7 @@ interface View {
  */
 export const places: Test = {
   name: 'MAC Consistency',
-  needs: [evpn, vxlan, link, mac, neighbor],
+  needs: [evpnTable, vxlanTable, linkTable, macTable, neighborTable],
   word: 'mac-consistency',
   judge(evidence) {
     const isSettled = ({ agentTime }: StoredRow) => agentTime <= evidence.at - SETTLED_MS
@@ -48,15 +48,15 @@ export const places: Test = {
   },
 }
 
-const l2Of = (evidence: Evidence, hostname: string) => evidence.rowsWith(evpn, hostname, 'type', 'L2')
+const l2Of = (evidence: Evidence, hostname: string) => evidence.rowsWith(evpnTable, hostname, 'type', 'L2')
 
 function viewsOf(evidence: Evidence, hostname: string, isSettled: (stored: StoredRow) => boolean) {
-  const byBridge = Map.groupBy(evidence.rows(mac, hostname) ?? [], ({ row }) =>
+  const byBridge = Map.groupBy(evidence.rows(macTable, hostname) ?? [], ({ row }) =>
     domainOf(row.bridge, row.vlan),
   )
   return l2Of(evidence, hostname).flatMap(({ row }): (View & { readonly vni: string })[] => {
-    const [tunnel] = evidence.rowsWith(vxlan, hostname, 'vni', row.vni)
-    const [port] = evidence.rowsWith(link, hostname, 'interface', tunnel?.row.interface)
+    const [tunnel] = evidence.rowsWith(vxlanTable, hostname, 'vni', row.vni)
+    const [port] = evidence.rowsWith(linkTable, hostname, 'interface', tunnel?.row.interface)
     const vtep = tunnel?.row.vtepIp ?? row.vtepIp
     if (!tunnel || !port || typeof vtep !== 'string') return []
     const all = byBridge.get(domainOf(port.row.master, tunnel.row.vlan)) ?? []
@@ -68,7 +68,7 @@ function viewsOf(evidence: Evidence, hostname: string, isSettled: (stored: Store
         own: own.map((one) => String(one.row.macAddress)),
         // An address that is valid on its link only may be on each gateway.
         neighbors: evidence
-          .rowsWith(neighbor, hostname, 'interface', row.svi)
+          .rowsWith(neighborTable, hostname, 'interface', row.svi)
           .filter((one) => !String(one.row.ipAddress).startsWith('fe80:') && isSettled(one)),
       },
     ]
@@ -76,7 +76,7 @@ function viewsOf(evidence: Evidence, hostname: string, isSettled: (stored: Store
 }
 
 /** Where an address is learned once: a VLAN of a bridge, or a bridge that knows of none. */
-const domainOf = (bridge: Value | undefined, vlan: Value | undefined) => `${bridge} ${vlan ?? '-'}`
+const domainOf = (bridge: FieldValue | undefined, vlan: FieldValue | undefined) => `${bridge} ${vlan ?? '-'}`
 
 /** What is wrong with the view that one VTEP of a VNI has, by those of all. */
 function judgeOf(views: readonly View[], isSettled: (stored: StoredRow) => boolean) {

@@ -1,9 +1,9 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { keyOf, type Row } from '../../../tables/core/table.ts'
-import { link } from '../../../tables/link/link.ts'
-import { bgp } from '../../../tables/routing/bgp.ts'
-import { bgpDetails } from '../../../tables/routing/bgp-details.ts'
-import { evpn as table } from '../../../tables/routing/evpn.ts'
+import { formatRowKey, type Row } from '../../../tables/core/table.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { bgpTable } from '../../../tables/routing/bgp.ts'
+import { bgpDetailsTable } from '../../../tables/routing/bgp-details.ts'
+import { evpnTable as table } from '../../../tables/routing/evpn.ts'
 import { sameOnAll } from '../engine/consistency.ts'
 import type { Evidence } from '../engine/snapshot.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
@@ -15,16 +15,16 @@ const of = ({ vni }: Row) => String(vni)
 /** Whether a session is established of which no end is known to leave EVPN out. */
 function hasSession(evidence: Evidence, hostname: string): boolean {
   const lacks = (families: unknown) => Array.isArray(families) && !families.includes('l2VpnEvpn')
-  const details = evidence.rows(bgpDetails, hostname) ?? []
+  const details = evidence.rows(bgpDetailsTable, hostname) ?? []
   const others = details.filter(({ row }) => lacks(row.sentFamilies) || lacks(row.receivedFamilies))
-  const without = new Set(others.map(({ row }) => keyOf(bgp, row)))
-  const sessions = evidence.rows(bgp, hostname) ?? []
-  return sessions.some(({ row }) => row.state === 'established' && !without.has(keyOf(bgp, row)))
+  const without = new Set(others.map(({ row }) => formatRowKey(bgpTable, row)))
+  const sessions = evidence.rows(bgpTable, hostname) ?? []
+  return sessions.some(({ row }) => row.state === 'established' && !without.has(formatRowKey(bgpTable, row)))
 }
 
 export const evpn: Check = {
   line: checkLines.evpn,
-  reads: [table, link, bgp, bgpDetails],
+  reads: [table, linkTable, bgpTable, bgpDetailsTable],
   columns: [['VNI', 'vni']],
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
@@ -49,12 +49,12 @@ export const evpn: Check = {
     {
       // Where EVPN does not announce what is there, or the kernel learns besides it, hosts come and go.
       name: 'Announcement and Learning',
-      needs: [table, link],
+      needs: [table, linkTable],
       judge: (evidence) => (hostname) =>
         judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
           const failed = (reason: string) => ({ verdict: 'failed', about: about(row), reason }) as const
           if (row.advertiseAll === false) return failed('not announced: advertise-all-vni is off')
-          const [port] = evidence.rowsWith(link, hostname, 'interface', row.interface)
+          const [port] = evidence.rowsWith(linkTable, hostname, 'interface', row.interface)
           return port?.row.learning === true
             ? failed(`${row.interface} learns addresses by itself, besides EVPN`)
             : undefined
@@ -74,7 +74,7 @@ export const evpn: Check = {
     {
       // One is enough here: `check bgp` judges each.
       name: 'EVPN BGP Session',
-      needs: [table, bgp, bgpDetails],
+      needs: [table, bgpTable, bgpDetailsTable],
       judge: (evidence) => (hostname) => {
         const isTold = hasSession(evidence, hostname)
         return judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) =>

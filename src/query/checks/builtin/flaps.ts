@@ -1,8 +1,8 @@
 import { eachHost, eachTransition } from '../../../history/read/change-scan.ts'
 import { stateAt } from '../../../history/read/snapshot-reader.ts'
 import { parseStoredRow } from '../../../store/read/stored-row.ts'
-import { link } from '../../../tables/link/link.ts'
-import { linkHappening } from '../../../tables/link/link-events.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { toLinkEvent } from '../../../tables/link/link-events.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { parseTransition } from '../../changes/range.ts'
 import type { AvailableRange, HistoryAccess } from '../../core/handler.ts'
@@ -21,10 +21,10 @@ const SLACK_MS = 60_000
 /** Links that come and go, of which a check that looks at them while they are up would know nothing. */
 export const flaps: Test = {
   name: 'Flaps',
-  needs: [link],
+  needs: [linkTable],
   isOfPast: true,
   judge: (evidence) => (hostname) => {
-    const ports = (evidence.rows(link, hostname) ?? []).filter(isPort)
+    const ports = (evidence.rows(linkTable, hostname) ?? []).filter(isPort)
     const { lost, why } = evidence.flaps?.get(hostname) ?? {}
     const findings = ports.flatMap(({ row }): Finding[] => {
       const times = lost?.get(String(row.interface)) ?? []
@@ -50,7 +50,7 @@ export async function lostLinks(
 ): Promise<ReadonlyMap<string, LostLinks>> {
   const [from, to] = [evidence.at - WITHIN_MS, evidence.at]
   const changed = evidence.hostnames.filter((hostname) =>
-    evidence.rows(link, hostname)?.some((stored) => isPort(stored) && stored.agentTime > from),
+    evidence.rows(linkTable, hostname)?.some((stored) => isPort(stored) && stored.agentTime > from),
   )
   const found = new Map<string, LostLinks>()
   let why = 'too many changed'
@@ -70,11 +70,11 @@ export async function lostLinks(
 
 function lostOn(hostname: string, from: number, known: AvailableRange): LostLinks {
   const losses: { readonly name: string; readonly at: number }[] = []
-  eachTransition(known.file, hostname, [link.name], known, (transition) => {
+  eachTransition(known.file, hostname, [linkTable.name], known, (transition) => {
     const { before, after, changed } = parseTransition(transition) ?? {}
     if (!before || !after || !isPort(after)) return
     // As the notifier tells it: what an administrator shuts down is not lost.
-    const happening = linkHappening({ hostname, before: before.row, after: after.row })
+    const happening = toLinkEvent({ hostname, before: before.row, after: after.row })
     if (happening?.severity === 'ERROR') losses.push({ name: String(after.row.interface), at: changed! })
   })
   const byName = [...Map.groupBy(losses, ({ name }) => name)]
@@ -90,10 +90,14 @@ function whyMore(hostname: string, from: number, { file, to, ...known }: Availab
   const gaps = file.gaps().filter((gap) => gap.from < to)
   const lasting = gaps.find(({ until }) => until > to)
   if (lasting) return lasting.why
-  const begins = [known.from, file.wholeSince(hostname, to)(link.name), ...gaps.map(({ until }) => until)]
+  const begins = [
+    known.from,
+    file.wholeSince(hostname, to)(linkTable.name),
+    ...gaps.map(({ until }) => until),
+  ]
   const begin = Math.max(...begins.filter((ms) => ms <= to))
   if (begin <= from) return undefined
-  const changes = [...stateAt(file, hostname, link.name, begin).values()].flatMap(({ changed, row }) => {
+  const changes = [...stateAt(file, hostname, linkTable.name, begin).values()].flatMap(({ changed, row }) => {
     const stored = parseStoredRow(hostname, { taken: begin, changed, row })
     return stored && isPort(stored) ? changed : []
   })

@@ -1,8 +1,8 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { Table } from '../../../tables/core/table.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
-import { port } from '../../../tables/link/port.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
+import { portTable } from '../../../tables/link/port.ts'
 import { compareEnds, ENDS, isPort } from '../engine/link-pairs.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 import { flaps } from './flaps.ts'
@@ -24,9 +24,9 @@ function same(name: string, table: Table, field: string): Test {
 /** LLDP forgets who was at the other end of a cable that is cut: the other tests never see that one. */
 const carrier: Test = {
   name: 'Carrier',
-  needs: [link],
+  needs: [linkTable],
   judge: (evidence) => (hostname) =>
-    judgeRows((evidence.rows(link, hostname) ?? []).filter(isPort), ({ row }) => {
+    judgeRows((evidence.rows(linkTable, hostname) ?? []).filter(isPort), ({ row }) => {
       if (row.adminState !== 'up' || row.state !== 'down') return undefined
       return { verdict: 'failed', about: { interface: String(row.interface) }, reason: 'it has no link' }
     }),
@@ -35,9 +35,9 @@ const carrier: Test = {
 /** A member that is cabled to the wrong switch is up, and so is its bond, by the others. */
 const lacp: Test = {
   name: 'LACP',
-  needs: [link],
+  needs: [linkTable],
   judge: (evidence) => (hostname) =>
-    judgeRows((evidence.rows(link, hostname) ?? []).filter(isPort), ({ row }) => {
+    judgeRows((evidence.rows(linkTable, hostname) ?? []).filter(isPort), ({ row }) => {
       if (row.state !== 'up' || typeof row.lacp !== 'string' || row.lacp === 'up') return undefined
       const reason = `LACP of ${row.master}: ${row.lacp}`
       return { verdict: 'failed', about: { interface: String(row.interface) }, reason }
@@ -46,7 +46,7 @@ const lacp: Test = {
 
 export const interfaces: Check = {
   line: checkLines.interfaces,
-  reads: [lldp, link, port],
+  reads: [lldpTable, linkTable, portTable],
   columns: ENDS,
   summary: [
     ['Checked Nodes', 'checkedNodeCount', 'judgedNodes'],
@@ -56,10 +56,10 @@ export const interfaces: Check = {
     ['Unverified Ports', 'unverifiedPortCount', 'unknownThings'],
   ],
   tests: [
-    same('Admin State', link, 'adminState'),
-    same('Oper State', link, 'state'),
-    same('Speed', port, 'speed'),
-    same('Autoneg', port, 'autoneg'),
+    same('Admin State', linkTable, 'adminState'),
+    same('Oper State', linkTable, 'state'),
+    same('Speed', portTable, 'speed'),
+    same('Autoneg', portTable, 'autoneg'),
     flaps,
     carrier,
     lacp,

@@ -1,5 +1,5 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { license as table } from '../../../tables/host/inventory.ts'
+import { licenseTable as table } from '../../../tables/host/inventory.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 /** A switch without a chip, as a virtual one, needs no license, and is not judged. */

@@ -1,5 +1,5 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { ntp as table } from '../../../tables/host/ntp.ts'
+import { ntpTable as table } from '../../../tables/host/ntp.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 export const ntp: Check = {

@@ -1,12 +1,12 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { brief, os as table } from '../../../tables/host/inventory.ts'
+import { inventoryBriefTable, osTable as table } from '../../../tables/host/inventory.ts'
 import { mostOften } from '../engine/consistency.ts'
 import type { Check, Finding } from '../engine/types.ts'
 
 /** Servers have releases of their own: only switches are compared, with those of the same system. */
 export const os: Check = {
   line: checkLines.os,
-  reads: [table, brief],
+  reads: [table, inventoryBriefTable],
   columns: [['OS', 'os']],
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
@@ -17,11 +17,11 @@ export const os: Check = {
   tests: [
     {
       name: 'Same Release',
-      needs: [table, brief],
+      needs: [table, inventoryBriefTable],
       judge(evidence) {
         const systemsOf = (hostname: string) => {
           const isSwitch = evidence
-            .rows(brief, hostname)
+            .rows(inventoryBriefTable, hostname)
             ?.some(({ row }) => (row.switch ?? row.asic ?? null) !== null)
           return isSwitch ? (evidence.rows(table, hostname) ?? []) : []
         }

@@ -1,8 +1,8 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
-import { ospf as table } from '../../../tables/routing/ospf.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
+import { ospfTable as table } from '../../../tables/routing/ospf.ts'
 import { notShared } from '../engine/consistency.ts'
 import { compareEnds, ENDS } from '../engine/link-pairs.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
@@ -27,7 +27,7 @@ function same(name: string, field: string): Test {
 
 export const ospf: Check = {
   line: checkLines.ospf,
-  reads: [table, lldp, link],
+  reads: [table, lldpTable, linkTable],
   columns: ENDS,
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],

@@ -1,5 +1,5 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
-import { sensors as table } from '../../../tables/host/sensors.ts'
+import { sensorsTable as table } from '../../../tables/host/sensors.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 
 /** A test of the sensors of one type, as `show sensors` has them. */

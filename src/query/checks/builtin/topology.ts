@@ -1,8 +1,8 @@
 import { notes } from '../../../model/messages/warnings.ts'
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import { ENDS, LINKS_COUNTED } from '../engine/link-pairs.ts'
@@ -12,7 +12,7 @@ import type { Check, Finding, Test } from '../engine/types.ts'
 /** Whether the cables are where the blueprint of the operators has them, by what LLDP hears. */
 export const topology: Check = {
   line: checkLines.topology,
-  reads: [lldp, link],
+  reads: [lldpTable, linkTable],
   columns: ENDS,
   summary: LINKS_COUNTED,
   tests: [],
@@ -35,7 +35,7 @@ function nodesUnseen([node, , peer]: ExpectedCable, hasAgent: (name: string) => 
 function cabling(cables: readonly ExpectedCable[]): Test {
   return {
     name: 'Blueprint',
-    needs: [lldp, link],
+    needs: [lldpTable, linkTable],
     judge(evidence) {
       const ends = cables.flatMap(([node, port, peer, peerPort]): ExpectedCable[] => [
         [node, port, peer, peerPort],
@@ -55,7 +55,7 @@ function wrongWith(
   hostname: string,
   [, port, peer, peerPort]: ExpectedCable,
 ): Finding | undefined {
-  const heard = (evidence.rows(lldp, hostname) ?? []).filter(({ row }) =>
+  const heard = (evidence.rows(lldpTable, hostname) ?? []).filter(({ row }) =>
     isPort(evidence, hostname, port, String(row.interface)),
   )
   const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
@@ -73,9 +73,9 @@ function wrongWith(
   }
   // Who does not speak LLDP, or is not heard, may well be there.
   if (host === undefined) return { verdict: 'unknown', about, reason: 'nobody is heard there by LLDP' }
-  if (!evidence.rows(lldp, host))
-    return { verdict: 'unknown', about, reason: `${host}: ${evidence.whyUnknown(lldp, host)}` }
-  const [own] = evidence.rowsWith(link, hostname, 'interface', port)
+  if (!evidence.rows(lldpTable, host))
+    return { verdict: 'unknown', about, reason: `${host}: ${evidence.whyUnknown(lldpTable, host)}` }
+  const [own] = evidence.rowsWith(linkTable, hostname, 'interface', port)
   return {
     verdict: 'failed',
     about,
@@ -97,7 +97,7 @@ function isPort(evidence: Evidence, hostname: string, one: string, other: string
   if (one.toLowerCase() === other.toLowerCase()) return true
   // Not one's against the other's: the members of a bond have the same.
   const hasAddress = (name: string, address: string) =>
-    evidence.rowsWith(link, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
+    evidence.rowsWith(linkTable, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
   return hasAddress(one, other) || hasAddress(other, one)
 }
 

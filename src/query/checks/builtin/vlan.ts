@@ -1,8 +1,8 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
-import { address } from '../../../tables/l3/address.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
+import { addressTable } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import { compareEnds, ENDS, LINKS_COUNTED } from '../engine/link-pairs.ts'
 import { areApart, networksOf } from '../engine/subnets.ts'
 import type { Check } from '../engine/types.ts'
@@ -11,13 +11,13 @@ const vlansOf = (row: Row) => (Array.isArray(row.vlans) ? row.vlans.map(String) 
 
 export const vlan: Check = {
   line: checkLines.vlan,
-  reads: [lldp, link, address],
+  reads: [lldpTable, linkTable, addressTable],
   columns: ENDS,
   summary: LINKS_COUNTED,
   tests: [
     compareEnds({
       name: 'Link VLANs',
-      table: link,
+      table: linkTable,
       ofBond: true,
       differs(here, there) {
         const [ours, theirs] = [vlansOf(here), vlansOf(there)]
@@ -28,7 +28,7 @@ export const vlan: Check = {
     }),
     compareEnds({
       name: 'Link PVID',
-      table: link,
+      table: linkTable,
       ofBond: true,
       differs(here, there) {
         const [ours, theirs] = [here.pvid, there.pvid]
@@ -39,9 +39,9 @@ export const vlan: Check = {
     // A server sends untagged, and knows of no VLAN: by its address alone its port is found in a wrong one.
     compareEnds({
       name: 'Link Network',
-      table: link,
+      table: linkTable,
       ofBond: true,
-      also: [address],
+      also: [addressTable],
       differs(here, there, evidence, [hostname, peer]) {
         for (const version of [4, 6] as const) {
           const ours = networksOf(evidence, hostname, here, version)

@@ -1,9 +1,9 @@
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { Row, StoredRow } from '../../../tables/core/table.ts'
-import { vxlan as table } from '../../../tables/l2/vxlan.ts'
-import { address } from '../../../tables/l3/address.ts'
-import { link } from '../../../tables/link/link.ts'
-import { evpn } from '../../../tables/routing/evpn.ts'
+import { vxlanTable as table } from '../../../tables/l2/vxlan.ts'
+import { addressTable } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
 import { fewOf, sameOnAll } from '../engine/consistency.ts'
 import type { Evidence } from '../engine/snapshot.ts'
@@ -25,10 +25,11 @@ const about = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?
  */
 const sameNetwork: Test = {
   name: 'Network Consistency',
-  needs: [table, link, address],
+  needs: [table, linkTable, addressTable],
   judge(evidence) {
     const networks = ({ hostname, row }: StoredRow) => {
-      const [port] = row.vlan === null ? evidence.rowsWith(link, hostname, 'interface', row.interface) : []
+      const [port] =
+        row.vlan === null ? evidence.rowsWith(linkTable, hostname, 'interface', row.interface) : []
       return port ? networksOf(evidence, hostname, port.row, 4) : []
     }
     const usualOf = (all: readonly StoredRow[]) => {
@@ -51,7 +52,7 @@ const sameNetwork: Test = {
 
 /** The L3 VNIs. */
 function routedIn(evidence: Evidence): ReadonlySet<string> {
-  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(evpn, hostname) ?? [])
+  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(evpnTable, hostname) ?? [])
   return new Set(rows.flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])))
 }
 
@@ -68,7 +69,7 @@ const sameVlan: Test = {
 
 export const vxlan: Check = {
   line: checkLines.vxlan,
-  reads: [table, evpn, link, address],
+  reads: [table, evpnTable, linkTable, addressTable],
   columns: [
     ['VNI', 'vni'],
     ['VTEP IP', 'vtepIp'],
@@ -86,7 +87,7 @@ export const vxlan: Check = {
       // What is not known, such as a broadcast, goes to whom the list names, and to nobody else. An L3 VNI
       // carries what is routed only, and has no list.
       name: 'BUM Replication',
-      needs: [table, evpn],
+      needs: [table, evpnTable],
       judge(evidence) {
         const routed = routedIn(evidence)
         // One of each host, however many it may say that it has.
@@ -109,10 +110,10 @@ export const vxlan: Check = {
     sameNetwork,
     {
       name: 'Interface State',
-      needs: [table, link],
+      needs: [table, linkTable],
       judge: (evidence) => (hostname) =>
         judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-          const [own] = evidence.rowsWith(link, hostname, 'interface', row.interface)
+          const [own] = evidence.rowsWith(linkTable, hostname, 'interface', row.interface)
           if (own?.row.state !== 'down') return undefined
           return { verdict: 'failed', about: about(row), reason: `${row.interface} is down` }
         }),

@@ -1,8 +1,8 @@
 import { notes } from '../../../model/messages/warnings.ts'
 import { checkLines } from '../../../model/queries/check-specs.ts'
 import type { TableCheck } from '../../../model/settings/custom-check.ts'
-import { keyOf, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
-import { tableNamed } from '../../../tables/index.ts'
+import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
+import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
 import type { Check, Finding, Test } from '../engine/types.ts'
@@ -24,7 +24,7 @@ export const own: Check = {
     const known = (await customChecks()).flatMap((one) => {
       if ('query' in one) return { test: queryTest(one), reads: [] }
       // One of another version may judge a table that is not known here.
-      const table = tableNamed(one.table)
+      const table = findTable(one.table)
       return table ? { test: testOf(one, table), reads: [table] } : []
     })
     return {
@@ -66,7 +66,7 @@ function wrongWith(
   message: string,
 ): Finding | undefined {
   if (verdict === true) return undefined
-  const about = { what: table.called?.(row) ?? keyOf(table, row) }
+  const about = { what: table.displayName?.(row) ?? formatRowKey(table, row) }
   if (verdict === undefined) return { verdict: 'unknown', about, reason: `its ${field} is not known` }
   return {
     verdict: 'failed',

@@ -12,7 +12,7 @@ import {
 import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
 import type { OwnCheck } from '../../../model/settings/custom-check.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
-import { tableNamed, tables } from '../../../tables/index.ts'
+import { findTable, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
@@ -159,7 +159,7 @@ async function ofSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
 function ofTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []
-  const table = tableNamed(name)
+  const table = findTable(name)
   if (!table)
     return [
       createConfigIssue(

@@ -1,6 +1,6 @@
-import type { Row, StoredRow, Table, Value } from '../../../tables/core/table.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
+import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { Evidence } from './snapshot.ts'
 import type { Check, Finding, Test } from './types.ts'
 
@@ -54,9 +54,9 @@ const NO_ROW: Pick<StoredRow, 'row' | 'agentTime'> = { row: {}, agentTime: 0 }
 export function compareEnds(comparison: Comparison): Test {
   return {
     name: comparison.name,
-    needs: [lldp, ...tablesOf(comparison)],
+    needs: [lldpTable, ...tablesOf(comparison)],
     judge: (evidence) => (hostname) => {
-      const neighbours = (evidence.rows(lldp, hostname) ?? []).filter(
+      const neighbours = (evidence.rows(lldpTable, hostname) ?? []).filter(
         ({ row }) => endOf(evidence, comparison, hostname, String(row.interface)) !== NO_ROW,
       )
       const findings = neighbours.flatMap((neighbour) => judgeCable(evidence, comparison, neighbour) ?? [])
@@ -65,7 +65,7 @@ export function compareEnds(comparison: Comparison): Test {
   }
 }
 
-const tablesOf = ({ table, also = [] }: Comparison) => [link, table, ...also]
+const tablesOf = ({ table, also = [] }: Comparison) => [linkTable, table, ...also]
 
 function judgeCable(
   evidence: Evidence,
@@ -104,7 +104,8 @@ function endOf(
   hostname: string,
   name: string,
 ): Pick<StoredRow, 'row' | 'agentTime'> | undefined {
-  const called = (field: string, value: Value | undefined) => evidence.rowsWith(link, hostname, field, value)
+  const called = (field: string, value: FieldValue | undefined) =>
+    evidence.rowsWith(linkTable, hostname, field, value)
   const own = called('interface', name)[0] ?? called('macAddress', name)[0]
   if (!own) return undefined
   const [master] = called('interface', own.row.master)

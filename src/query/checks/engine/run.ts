@@ -1,9 +1,9 @@
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import { checkNameOf } from '../../../model/queries/check-specs.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
-import { nameAsked, word } from '../../../tables/core/filters.ts'
-import { link } from '../../../tables/link/link.ts'
-import { lldp } from '../../../tables/link/lldp.ts'
+import { createNameFilter, stringArgument } from '../../../tables/core/filters.ts'
+import { linkTable } from '../../../tables/link/link.ts'
+import { lldpTable } from '../../../tables/link/lldp.ts'
 import {
   buildHostWarnings,
   createHostFilter,
@@ -50,17 +50,17 @@ export async function judgement(
         })
       : undefined,
   ])
-  const vrf = word(asked.args, 'vrf')
+  const vrf = stringArgument(asked.args, 'vrf')
   const asks = checks.map((check) => testsAsked(check, asked))
   const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => asks[i]!(number)))
   const tables = [
     ...checks.flatMap(({ reads }) => reads),
     ...tests.flatMap(({ needs }) => needs),
     // By LLDP it is known who is at the other end, by the interfaces which VRFs there are.
-    ...(asked.args.explain === true ? [lldp] : []),
-    ...(vrf === undefined ? [] : [link]),
+    ...(asked.args.explain === true ? [lldpTable] : []),
+    ...(vrf === undefined ? [] : [linkTable]),
   ]
-  const inVrf = nameAsked(asked.args, 'vrf')
+  const inVrf = createNameFilter(asked.args, 'vrf')
   const vrfs = new Set<string>()
   const read = await Evidence.read(tables, store, agents, health, at, ({ row }) => {
     if (typeof row.vrf === 'string') vrfs.add(row.vrf)

@@ -1,7 +1,7 @@
 import { Declined, refusals } from '../../../model/messages/errors.ts'
 import { type Note, notes } from '../../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
-import { word } from '../../../tables/core/filters.ts'
+import { stringArgument } from '../../../tables/core/filters.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
@@ -17,7 +17,7 @@ export type AsksTest = (number: number) => boolean
  * exist, or if none is left.
  */
 export function testsAsked({ tests }: Check, { args }: QueryParams): AsksTest {
-  const named = word(args, 'tests')
+  const named = stringArgument(args, 'tests')
   const isUsual = (number: number) => {
     const asking = tests[number]?.word
     return asking === undefined || args[asking] === true
@@ -42,7 +42,7 @@ export function hostsAsked(
   agents: readonly AgentRecord[],
   { hostname, args }: QueryParams,
 ): { readonly hostnames: readonly string[]; readonly strangers: readonly string[] } {
-  const list = word(args, 'hostnames')?.split(',') ?? []
+  const list = stringArgument(args, 'hostnames')?.split(',') ?? []
   const fits = list.map(createHostMatcher)
   const names = agents.map((agent) => agent.hostname).filter(createHostFilter(hostname))
   return {

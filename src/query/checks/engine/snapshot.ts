@@ -1,10 +1,10 @@
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import type { AgentRecord, OnMissing, StoreHealth, StoreReader } from '../../../model/queries/store-reader.ts'
-import { keyOf, type StoredRow, type Table, type Value } from '../../../tables/core/table.ts'
-import { shownAs } from '../../../tables/index.ts'
-import { mac } from '../../../tables/l2/mac.ts'
-import { neighbor } from '../../../tables/l3/neighbor.ts'
-import { route } from '../../../tables/l3/route.ts'
+import { type FieldValue, formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
+import { getTableTitle } from '../../../tables/index.ts'
+import { macTable } from '../../../tables/l2/mac.ts'
+import { neighborTable } from '../../../tables/l3/neighbor.ts'
+import { routeTable } from '../../../tables/l3/route.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
 import type { ParsedChange } from '../../changes/range.ts'
@@ -49,7 +49,7 @@ interface Known {
  * 250,000. Of routes and of addresses that were learned a host has more, and they are only looked up.
  */
 const JUDGED = 10_000
-const LOOKED_UP: ReadonlySet<string> = new Set([route.name, neighbor.name, mac.name])
+const LOOKED_UP: ReadonlySet<string> = new Set([routeTable.name, neighborTable.name, macTable.name])
 
 /**
  * What is known of the network now, for checks: rows of hosts that are heard and can read the table. What is
@@ -58,7 +58,7 @@ const LOOKED_UP: ReadonlySet<string> = new Set([route.name, neighbor.name, mac.n
 export class Evidence {
   private readonly known: Known
   /** Rows by the value of a field, "<table> <host> <field>" -> value -> rows. */
-  private readonly found = new Map<string, ReadonlyMap<Value | undefined, readonly StoredRow[]>>()
+  private readonly found = new Map<string, ReadonlyMap<FieldValue | undefined, readonly StoredRow[]>>()
   /** What `rows` has answered, by host: it is asked some ten times for each cable in each test. */
   private readonly current = new Map<Table, Map<string, readonly StoredRow[] | undefined>>()
 
@@ -113,8 +113,8 @@ export class Evidence {
     const rows = new Map(this.known.rows)
     for (const { hostname, table, before, after } of changes) {
       const hosts = new Map(rows.get(table.name))
-      const key = keyOf(table, (before ?? after)!.row)
-      const others = (hosts.get(hostname) ?? []).filter(({ row }) => keyOf(table, row) !== key)
+      const key = formatRowKey(table, (before ?? after)!.row)
+      const others = (hosts.get(hostname) ?? []).filter(({ row }) => formatRowKey(table, row) !== key)
       hosts.set(hostname, before && this.known.fits(before) ? [...others, before] : others)
       rows.set(table.name, hosts)
     }
@@ -172,8 +172,8 @@ export class Evidence {
   private currentRows(table: Table, hostname: string): readonly StoredRow[] | undefined {
     const { agents, rows, health, at } = this.known
     const agent = agents.get(hostname)
-    if (!agent || !isTableCurrent(agent, shownAs(table.name), health, at)) return undefined
-    if (health.past?.gap || this.leftOut(hostname)[shownAs(table.name)]) return undefined
+    if (!agent || !isTableCurrent(agent, getTableTitle(table.name), health, at)) return undefined
+    if (health.past?.gap || this.leftOut(hostname)[getTableTitle(table.name)]) return undefined
     return this.isTooMany(table, hostname) ? undefined : (rows.get(table.name)?.get(hostname) ?? [])
   }
 
@@ -181,7 +181,12 @@ export class Evidence {
    * Those of them in which a field has this value: to look through all of them for each of as many others has
    * no end.
    */
-  rowsWith(table: Table, hostname: string, field: string, value: Value | undefined): readonly StoredRow[] {
+  rowsWith(
+    table: Table,
+    hostname: string,
+    field: string,
+    value: FieldValue | undefined,
+  ): readonly StoredRow[] {
     const rows = this.rows(table, hostname) ?? []
     const key = `${table.name} ${hostname} ${field}`
     const found = this.found.get(key) ?? Map.groupBy(rows, ({ row }) => row[field])
@@ -223,7 +228,7 @@ export class Evidence {
     const heard = this.heard(hostname)
     if (!heard) return `${hostname} has no agent`
     if (heard.status !== 'Fresh') return `its agent is ${heard.status}: ${heard.reason}`
-    const name = shownAs(table.name)
+    const name = getTableTitle(table.name)
     if (this.isTooMany(table, hostname)) return `it has more rows of ${name} than are looked through`
     const unread = this.unreadable(hostname).find((one) => one.table === name)
     const more = this.leftOut(hostname)[name]

@@ -1,6 +1,6 @@
-import type { Row, StoredRow, Value } from '../../../tables/core/table.ts'
-import { address } from '../../../tables/l3/address.ts'
-import { link } from '../../../tables/link/link.ts'
+import type { FieldValue, Row, StoredRow } from '../../../tables/core/table.ts'
+import { addressTable } from '../../../tables/l3/address.ts'
+import { linkTable } from '../../../tables/link/link.ts'
 import { containsPrefix, parsePrefix } from '../../../text/net/ip.ts'
 import type { Evidence } from './snapshot.ts'
 
@@ -24,17 +24,17 @@ const ADDRESSES = 16
  * only, and those without a network, say nothing.
  */
 export function networksOf(evidence: Evidence, hostname: string, port: Row, version: 4 | 6): string[] {
-  const linksWith = (field: string, value: Value | undefined) =>
-    evidence.rowsWith(link, hostname, field, value)
+  const linksWith = (field: string, value: FieldValue | undefined) =>
+    evidence.rowsWith(linkTable, hostname, field, value)
   const master = linksWith('interface', port.master)[0]?.row
-  const homes = new Set<Value | undefined>()
+  const homes = new Set<FieldValue | undefined>()
   if (master?.type !== 'bridge') homes.add(port.interface)
   else {
     if ((master.pvid ?? null) === (port.pvid ?? null)) homes.add(master.interface)
     const above = byVlan(linksWith('parent', master.interface)).get(String(port.pvid)) ?? []
     for (const { row } of above.slice(0, ADDRESSES)) homes.add(row.interface)
   }
-  const addresses = [...homes].flatMap((name) => evidence.rowsWith(address, hostname, 'interface', name))
+  const addresses = [...homes].flatMap((name) => evidence.rowsWith(addressTable, hostname, 'interface', name))
   if (addresses.length > ADDRESSES) return []
   return addresses
     .map(({ row }) => String(row.address))

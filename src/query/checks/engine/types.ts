@@ -1,5 +1,5 @@
 import type { Note } from '../../../model/messages/warnings.ts'
-import type { QuestionLine, StoredRow, Table } from '../../../tables/core/table.ts'
+import type { QuerySpec, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { QuerySources } from '../../core/handler.ts'
 import type { Evidence } from './snapshot.ts'
 
@@ -59,7 +59,7 @@ export type Counted =
   | 'unknownThings'
 
 export interface Check {
-  readonly line: QuestionLine
+  readonly line: QuerySpec
   /** It judges the telemetry servers, as they are now, and no node. */
   readonly of?: 'servers'
   /** The tables that it reads, those of the far ends among them. */

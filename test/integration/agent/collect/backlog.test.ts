@@ -5,7 +5,7 @@ import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { Backlog } from '../../../../src/agent/collect/backlog.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../../src/tables/index.ts'
+import { findTable } from '../../../../src/tables/index.ts'
 import { freshFolder } from '../../../support/agent/helpers.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
@@ -17,7 +17,7 @@ const rowOf = ({ fields, keys }: Table, key: string) =>
 
 test('a link that changes after 20,000 routes is in the log before most of them, which are unknown until they are there', async () => {
   const store = await startStore()
-  const [route, link] = [tableNamed('route')!, tableNamed('link')!]
+  const [route, link] = [findTable('route')!, findTable('link')!]
   const keys = buildStoreKeys(store.secrets.prefix)
   let said: Promise<Record<string, string>> | undefined
   const agent = agentOver({

@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { readSource } from '../../../../src/agent/sources/frr-vty.ts'
-import { daemonSource } from '../../../../src/tables/core/frr.ts'
-import { tableNamed } from '../../../../src/tables/index.ts'
+import { vtySource } from '../../../../src/tables/core/frr.ts'
+import { findTable } from '../../../../src/tables/index.ts'
 import { summarySource } from '../../../../src/tables/routing/bgp-sessions.ts'
 import { skip } from '../../../setup/skip.ts'
 import { freshFolder } from '../../../support/agent/helpers.ts'
@@ -44,7 +44,7 @@ describe('a daemon of FRR', () => {
     const folder = reachable()
     bgpdIn(join(folder, 'frr'))
     expect(await ask(join(folder, 'frr'))).toEqual({ kind: 'output', text: '{\n}\n\n' })
-    const unknown = await ask(join(folder, 'frr'), daemonSource('bgpd', 'show weather json'))
+    const unknown = await ask(join(folder, 'frr'), vtySource('bgpd', 'show weather json'))
     expect(unknown).toMatchObject({ kind: 'output', text: expect.stringMatching(/^% .*Unknown command/) })
   })
 
@@ -70,7 +70,7 @@ describe('a daemon of FRR', () => {
     }
     await until('nobody to be there', isNone)
     expect(existsSync(join(frr, 'bgpd.vty'))).toBe(true)
-    expect(tableNamed('bgp')!.parse(['no bgpd\n', 'no bgpd\n'])).toEqual([])
+    expect(findTable('bgp')!.parse(['no bgpd\n', 'no bgpd\n'])).toEqual([])
   })
 
   it('is none where it has no socket', async () => {

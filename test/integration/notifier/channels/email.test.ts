@@ -3,7 +3,7 @@ import type { AddressInfo } from 'node:net'
 import { createServer } from 'node:net'
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server'
 import { afterEach, describe, expect, it } from 'vitest'
-import { type Integration, makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
 import type { Channel } from '../../../../src/notifier/channels/types.ts'
 import { contextFor, notification, some } from '../../../support/notifier/receiver.ts'
 
@@ -76,7 +76,7 @@ function selfSigned(): { key: string; cert: string } {
 type Email = Extract<Integration, { type: 'email' }>
 
 function mailTo(port: number, given: Partial<Email> = {}, context = contextFor()): Channel {
-  const channel = makeChannel(
+  const channel = createChannel(
     {
       name: 'noc',
       type: 'email',

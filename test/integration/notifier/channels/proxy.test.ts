@@ -4,9 +4,9 @@ import { createServer as createHttpServer, request } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { makeChannel, shownOf } from '../../../../src/notifier/channels/index.ts'
-import { proxyFor } from '../../../../src/notifier/channels/proxy.ts'
-import { readNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { createChannel, redactIntegration } from '../../../../src/notifier/channels/index.ts'
+import { selectProxy } from '../../../../src/notifier/channels/proxy.ts'
+import { parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
 import { contextFor, receiver, some } from '../../../support/notifier/receiver.ts'
 import { inCase } from '../../../support/tables/fixtures.ts'
 
@@ -83,7 +83,7 @@ async function secureReceiver() {
 }
 
 const slackAt = (webhook: string, proxy?: string) =>
-  makeChannel(
+  createChannel(
     { name: 's', type: 'slack', severity: 'INFO', webhook, ...(proxy === undefined ? {} : { proxy }) },
     contextFor(),
   )
@@ -98,8 +98,8 @@ describe('a receiver that only a proxy reaches', () => {
       vi.stubEnv(name!, value!.replace('http://127.0.0.1:<port>', proxy.address))
     const slack = slackAt('https://hooks.slack.example/services/T')
     // Nobody has signed the certificate, and that is said: the proxy may be anybody.
-    const { taken, problem } = await slack.send(some(1), never)
-    expect({ taken, problem }).toEqual({
+    const { accepted, problem } = await slack.send(some(1), never)
+    expect({ taken: accepted, problem }).toEqual({
       taken: 0,
       problem: 'hooks.slack.example could not be reached (DEPTH_ZERO_SELF_SIGNED_CERT)',
     })
@@ -144,7 +144,7 @@ describe('a receiver that only a proxy reaches', () => {
 
   it('is not waited for longer than for any', async () => {
     const deaf = createHttpServer().on('connect', () => {})
-    const channel = makeChannel(
+    const channel = createChannel(
       {
         name: 's',
         type: 'slack',
@@ -162,7 +162,7 @@ describe('a receiver that only a proxy reaches', () => {
 describe('the proxy of an address', () => {
   const env = { HTTPS_PROXY: 'http://10.0.0.1:3128', http_proxy: '10.0.0.2:8080' }
   const reached = (url: string, more: Record<string, string> = {}, setting?: string) =>
-    proxyFor(new URL(url), setting, { ...env, ...more })?.host
+    selectProxy(new URL(url), setting, { ...env, ...more })?.host
 
   it.each([
     ['https://hooks.slack.com/x', {}, undefined, '10.0.0.1:3128'],
@@ -211,8 +211,8 @@ notifier-integrations:
   - {name: c, type: email, server: mail.example.net, from: a@example.net, to: [b@example.net]}
 `
   it('68: a proxy is that of all integrations by HTTP without one of their own, and its password is shown to nobody', async () => {
-    const { settings } = await readNotifierSections(yml, 'netq.yml')
-    expect(settings.integrations.map((one) => shownOf(one).proxy)).toEqual([
+    const { settings } = await parseNotifierSections(yml, 'netq.yml')
+    expect(settings.integrations.map((one) => redactIntegration(one).proxy)).toEqual([
       'http://(hidden)@10.0.0.1:3128',
       'none',
       undefined,
@@ -221,7 +221,7 @@ notifier-integrations:
 
   it('68: what is no proxy is refused', async () => {
     await expect(
-      readNotifierSections(yml.replace('proxy: none', 'proxy: socks://x'), 'netq.yml'),
+      parseNotifierSections(yml.replace('proxy: none', 'proxy: socks://x'), 'netq.yml'),
     ).rejects.toThrow(
       'netq.yml, line 4: `proxy` must be the address of an HTTP proxy such as http://10.0.0.1:3128, or none',
     )

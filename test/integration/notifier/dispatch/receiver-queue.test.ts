@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { SentRecord } from '../../../../src/model/events/notifications.ts'
-import type { Channel, Event, Notification, Sent } from '../../../../src/notifier/channels/types.ts'
-import { Flaps } from '../../../../src/notifier/dispatch/flap-detector.ts'
-import { MOST } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
-import { Unrecorded } from '../../../../src/notifier/dispatch/pending-records.ts'
-import { Lane, type Route } from '../../../../src/notifier/dispatch/receiver-queue.ts'
-import { type NotifierShown, settingsText } from '../../../../src/notifier/render.ts'
-import { settingsOf } from '../../../../src/notifier/store/settings-sync.ts'
+import type { Channel, Event, Notification, SendResult } from '../../../../src/notifier/channels/types.ts'
+import { FlapDetector } from '../../../../src/notifier/dispatch/flap-detector.ts'
+import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
+import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
+import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
+import { formatNotifierOverview, type NotifierOverview } from '../../../../src/notifier/render.ts'
+import { parseStoredSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import type { NotifierStore } from '../../../../src/notifier/store/store.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -21,7 +21,7 @@ let store: NotifierStore
 let lanes = 0
 
 let folder: string
-let unrecorded: Unrecorded
+let unrecorded: PendingRecords
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'lane-'))
@@ -34,7 +34,7 @@ afterAll(async () => {
 })
 beforeEach(async () => {
   rmSync(join(folder, 'unrecorded.json'), { force: true })
-  unrecorded = new Unrecorded(join(folder, 'unrecorded.json'), createLog('test', 'error'))
+  unrecorded = new PendingRecords(join(folder, 'unrecorded.json'), createLog('test', 'error'))
   const keys = buildStoreKeys(redis.secrets.prefix)
   await redis.admin.del(keys.log, keys.observed, keys.notifications)
 })
@@ -43,12 +43,12 @@ beforeEach(async () => {
 class Receiver implements Channel {
   readonly taken: string[] = []
   readonly given: number[] = []
-  answer: (notifications: readonly Notification[]) => Sent = (all) => ({ taken: all.length })
+  answer: (notifications: readonly Notification[]) => SendResult = (all) => ({ accepted: all.length })
 
-  async send(notifications: readonly Notification[]): Promise<Sent> {
+  async send(notifications: readonly Notification[]): Promise<SendResult> {
     this.given.push(notifications.length)
     const sent = this.answer(notifications)
-    this.taken.push(...notifications.slice(0, sent.taken).map(({ event }) => event.hostname))
+    this.taken.push(...notifications.slice(0, sent.accepted).map(({ event }) => event.hostname))
     return sent
   }
 
@@ -56,14 +56,14 @@ class Receiver implements Channel {
 }
 
 const never = new AbortController().signal
-const toAll: Route = () => ({ filter: 'default' })
+const toAll: EventRouter = () => ({ filter: 'default' })
 
-function laneTo(receiver: Receiver, integration: string, route: Route = toAll): Lane {
-  return new Lane({
+function laneTo(receiver: Receiver, integration: string, route: EventRouter = toAll): ReceiverQueue {
+  return new ReceiverQueue({
     integration,
     channel: receiver,
     route,
-    flaps: new Flaps(),
+    flapDetector: new FlapDetector(),
     log: createLog('test', 'error'),
     record: (made) => unrecorded.add(made),
   })
@@ -72,12 +72,12 @@ function laneTo(receiver: Receiver, integration: string, route: Route = toAll): 
 /** Makes agents fall silent, an event each. */
 async function rotten(...hosts: string[]): Promise<void> {
   const rows = (status: string) => hosts.map((host) => ({ table: 'agent', host, key: host, row: { status } }))
-  await store.observe(rows('Fresh'))
-  await store.observe(rows('Rotten'))
+  await store.writeObservations(rows('Fresh'))
+  await store.writeObservations(rows('Rotten'))
 }
 
 /** Steps until the receiver has been given so much. */
-async function stepped(lane: Lane, what: string, done: () => boolean, ms = 60_000): Promise<void> {
+async function stepped(lane: ReceiverQueue, what: string, done: () => boolean, ms = 60_000): Promise<void> {
   await until(
     what,
     async () => {
@@ -120,7 +120,7 @@ test('the next master goes on where this one stopped; a crash before the cursor 
     await dead.step(store, never).catch(() => {})
     return receiver.given.length > 1
   })
-  receiver.answer = (all) => ({ taken: all.length })
+  receiver.answer = (all) => ({ accepted: all.length })
   await stepped(laneTo(receiver, name), 'the third is taken', () => receiver.taken.length === 3)
   expect(receiver.taken).toEqual(['a', 'b', 'c'])
 })
@@ -129,7 +129,7 @@ test('what was taken of a batch is not sent again; what is refused for good is s
   const { receiver, name, lane } = await fresh()
   await rotten('a', 'b', 'c', 'd')
   receiver.answer = (all) =>
-    all[0]!.event.hostname === 'a' ? { taken: 1, problem: 'no', refused: true } : { taken: all.length }
+    all[0]!.event.hostname === 'a' ? { accepted: 1, problem: 'no', refused: true } : { accepted: all.length }
   await stepped(lane, 'all are given', () => receiver.taken.length === 3)
   expect(receiver.taken).toEqual(['a', 'c', 'd'])
   const mine = (await records()).filter(({ integration }) => integration === name)
@@ -141,11 +141,11 @@ test('what was taken of a batch is not sent again; what is refused for good is s
 test('a receiver that fails is left alone for a while, and counts its tries', async () => {
   const { receiver, lane } = await fresh()
   await rotten('a')
-  receiver.answer = () => ({ taken: 0, problem: 'status 503', retryAfterMs: 1500 })
+  receiver.answer = () => ({ accepted: 0, problem: 'status 503', retryAfterMs: 1500 })
   await stepped(lane, 'it is given', () => receiver.given.length === 1)
   const at = performance.now()
   expect(lane.status.trouble?.problem).toBe('status 503')
-  receiver.answer = (all) => ({ taken: all.length })
+  receiver.answer = (all) => ({ accepted: all.length })
   await stepped(lane, 'it is taken', () => receiver.taken.length === 1)
   expect(performance.now() - at).toBeGreaterThan(1400)
   expect(lane.status.trouble).toBeUndefined()
@@ -175,7 +175,7 @@ test('a log with much that is nothing to this receiver is gone through', async (
     key: `h${i}`,
     row: { status: 'Fresh' },
   }))
-  await store.observe(rows)
+  await store.writeObservations(rows)
   await rotten('last')
   await stepped(lane, 'the last is taken', () => receiver.taken.length === 1)
 })
@@ -198,12 +198,12 @@ test('a receiver that was gone for longer than the log is kept is told so; one t
     const told: string[] = []
     receiver.answer = (all) => {
       told.push(...all.map(({ event }) => event.message.slice(0, 51)))
-      return { taken: all.length }
+      return { accepted: all.length }
     }
     const lane = laneTo(receiver, name)
     for (let i = 0; i < 3; i++) {
       await lane.step(store, never)
-      await lane.sendUrgent(never)
+      await lane.flushDirect(never)
     }
     expect(told).toEqual(messages)
   }
@@ -224,7 +224,11 @@ test('what somebody on the network sends under the names that only the servers u
 
 test('a receiver that refuses is shown with it until it takes one again', async () => {
   const { receiver, lane } = await fresh()
-  receiver.answer = () => ({ taken: 0, problem: 'hooks.example.net answered 404 (Not Found)', refused: true })
+  receiver.answer = () => ({
+    accepted: 0,
+    problem: 'hooks.example.net answered 404 (Not Found)',
+    refused: true,
+  })
   await rotten('a')
   await stepped(lane, 'it was given one', () => receiver.given.length === 1)
   const status = {
@@ -233,15 +237,15 @@ test('a receiver that refuses is shown with it until it takes one again', async 
     sends: true,
     lanes: { syslog: lane.status },
   }
-  const settings = await settingsOf('{"netq-notifier":{"syslog_server":"tcp://[2001:db8::9]:601"}}')
+  const settings = await parseStoredSettings('{"netq-notifier":{"syslog_server":"tcp://[2001:db8::9]:601"}}')
   const shown = () =>
-    settingsText(
+    formatNotifierOverview(
       { running: true, master: true, status, settings, behind: {}, mistakes: [] },
       '/log',
       Date.now(),
     )
   expect(shown()).toMatch(/^syslog .* the last one refused \d+s ago: hooks\.example\.net answered 404/m)
-  receiver.answer = (all) => ({ taken: all.length })
+  receiver.answer = (all) => ({ accepted: all.length })
   await rotten('b')
   await stepped(lane, 'it took one', () => receiver.taken.length === 1)
   status.lanes.syslog = lane.status
@@ -253,14 +257,14 @@ test('a receiver that refuses is shown with it until it takes one again', async 
 test('a server that does not send says how far the receivers were told, and that the master does not go on', async () => {
   await rotten('a')
   const keys = buildStoreKeys(redis.secrets.prefix)
-  const shown = async (how: Partial<NotifierShown> = {}) => {
+  const shown = async (how: Partial<NotifierOverview> = {}) => {
     const behind = { syslog: { behindMs: await store.behindMs('syslog') } }
-    const settings = await settingsOf('{}')
+    const settings = await parseStoredSettings('{}')
     const here = { running: true, master: false, status: undefined, settings, behind, mistakes: [] }
-    return settingsText({ ...here, ...how }, '/log', 0)
+    return formatNotifierOverview({ ...here, ...how }, '/log', 0)
   }
   expect(await shown()).toMatch(/^syslog .* -$/m)
-  await store.notified('syslog', await store.lastEntry(), [])
+  await store.saveCursor('syslog', await store.lastEntryId(), [])
   expect(await shown()).toMatch(/^syslog .* told by the master$/m)
   const stopped = await shown({ running: false, master: true })
   expect(stopped).toMatch(/^netq-notifier is not running .* the master: nobody is told of anything\. /)
@@ -268,7 +272,7 @@ test('a server that does not send says how far the receivers were told, and that
   const elsewhere = await shown({ masterSilentSeconds: 40 })
   expect(elsewhere).toMatch(/; that of the master has been silent for 40s: nobody is told of anything\.$/m)
   expect(elsewhere).toMatch(/^syslog .* not told now$/m)
-  const minutesLater = Number((await store.lastEntry()).split('-')[0]) + 5 * 60_000
+  const minutesLater = Number((await store.lastEntryId()).split('-')[0]) + 5 * 60_000
   await redis.admin.xadd(keys.log, `${minutesLater}-0`, 'h', 'leaf01', 'p', 0, 'q', 1, 't', 1, 'd', 'B\tlink')
   expect(await shown()).toMatch(/^syslog .* not told of the last 5m:0s: see the master's$/m)
 })
@@ -297,7 +301,7 @@ test('a host that floods the log with events does not keep the others from being
   const events: string[] = []
   receiver.answer = (all) => {
     events.push(...all.map(({ event }) => `${event.hostname} ${event.severity} ${event.message}`))
-    return { taken: all.length }
+    return { accepted: all.length }
   }
   const row = (state: string) => JSON.stringify({ interface: 'swp1', type: 'swp', state, adminState: 'up' })
   const { log } = buildStoreKeys(redis.secrets.prefix)
@@ -326,11 +330,11 @@ test('a host that floods the log with events does not keep the others from being
   for (let i = 0; i < 10; i++) await push(i, 'rogue', 1000)
   await push(10, 'leaf01', 1)
   await stepped(lane, 'the other host is told of', () => receiver.taken.includes('leaf01'))
-  expect(events).toHaveLength(MOST + 2)
+  expect(events).toHaveLength(MAX_HOST_EVENTS_PER_MINUTE + 2)
   expect(events.at(-2)).toMatch(/^rogue ERROR AGENT: rogue: more than 2000 events within a minute/)
   // From the next minute on it is told of again.
   await push(60_000, 'rogue', 1)
-  await stepped(lane, 'it is told of again', () => events.length === MOST + 3)
+  await stepped(lane, 'it is told of again', () => events.length === MAX_HOST_EVENTS_PER_MINUTE + 3)
 })
 
 /** Publishes settings with these integrations. */
@@ -363,7 +367,7 @@ test('what flaps thousands of times is told with a bound, and holds nobody up', 
     event: { id: `1-0.${n}`, time: 60_000, subject: 'Link leaf01 swp1', message: 'LINK' } as Event,
   })
   const begun = performance.now()
-  const marked = new Flaps().marked(Array.from({ length: 50_000 }, (_, n) => one(n)))
+  const marked = new FlapDetector().annotate(Array.from({ length: 50_000 }, (_, n) => one(n)))
   expect(marked[5]!.event.message).toBe('LINK (flapping: 6 changes within 60 s)')
   expect(marked.at(-1)!.event.message).toBe('LINK (flapping: 100 changes or more within 60 s)')
   expect(performance.now() - begun).toBeLessThan(10_000)
@@ -383,26 +387,26 @@ test('what was sent while nothing could be written is recorded when it can be, o
   const receiver = new Receiver()
   const taking = laneTo(receiver, 'taking')
   const refusing = new Receiver()
-  refusing.answer = () => ({ taken: 0, refused: true, problem: 'the receiver answered 400' })
+  refusing.answer = () => ({ accepted: 0, refused: true, problem: 'the receiver answered 400' })
   const lanesOf = [
     taking,
     laneTo(refusing, 'refusing'),
     laneTo(receiver, 'silent', () => ({ filter: 'default', silenced: true })),
   ]
   for (const lane of lanesOf) {
-    lane.tell(event)
-    await lane.sendUrgent(never)
+    lane.enqueueDirect(event)
+    await lane.flushDirect(never)
   }
   expect(receiver.taken).toEqual(['cluster'])
   const gone = async () => {
     throw new Error('no server is the master')
   }
-  await unrecorded.settle(gone)
+  await unrecorded.flush(gone)
   expect(await records()).toEqual([])
   const written = (records: readonly SentRecord[]) => store.record(records)
-  const next = new Unrecorded(join(folder, 'unrecorded.json'), createLog('test', 'error'))
+  const next = new PendingRecords(join(folder, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
-  await next.settle(written)
+  await next.flush(written)
   const shown = async () =>
     (await records())
       .map(({ integration, outcome, event: { id } }) => `${integration} ${outcome} ${id}`)
@@ -410,15 +414,15 @@ test('what was sent while nothing could be written is recorded when it can be, o
   const wanted = ['refusing refused', 'silent silenced', 'taking sent'].map((one) => `${one} ${event.id}`)
   expect(await shown()).toEqual(wanted)
   // Another server that told of it too, or this one, which ended before it had forgotten.
-  await unrecorded.settle(written)
+  await unrecorded.flush(written)
   expect(await shown()).toEqual(wanted)
   // One that had seen another mark last, and the end of the stop, which is another event.
-  taking.tell({ ...event, id: 'writes-1795000002400' })
-  await taking.sendUrgent(never)
-  await unrecorded.settle(written)
+  taking.enqueueDirect({ ...event, id: 'writes-1795000002400' })
+  await taking.flushDirect(never)
+  await unrecorded.flush(written)
   expect(await shown()).toEqual(wanted)
-  taking.tell({ ...event, id: `${event.id}-end` })
-  await taking.sendUrgent(never)
-  await unrecorded.settle(written)
+  taking.enqueueDirect({ ...event, id: `${event.id}-end` })
+  await taking.flushDirect(never)
+  await unrecorded.flush(written)
   expect(await shown()).toEqual([...wanted, `taking sent ${event.id}-end`].sort())
 })

@@ -4,14 +4,18 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { SentRecord } from '../../../../src/model/events/notifications.ts'
 import { PEER_PORT, RECORDS_AT_ONCE } from '../../../../src/model/protocol/peer.ts'
-import { Unrecorded } from '../../../../src/notifier/dispatch/pending-records.ts'
+import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
 import {
-  answerNotifier,
-  otherMasterStore,
-  ownMasterStore,
+  createLocalMasterStore,
+  createRemoteMasterStore,
+  handleNotifierRequest,
 } from '../../../../src/notifier/store/master-proxy.ts'
-import { SettingsKeeper } from '../../../../src/notifier/store/settings-sync.ts'
-import { type MasterStore, type NotifierStore, Stale } from '../../../../src/notifier/store/store.ts'
+import { NotifierSettingsSync } from '../../../../src/notifier/store/settings-sync.ts'
+import {
+  type MasterStore,
+  type NotifierStore,
+  VersionConflictError,
+} from '../../../../src/notifier/store/store.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -46,13 +50,13 @@ beforeAll(async () => {
   const one = member('master')
   const handlers = {
     candidates: () => [],
-    notifier: (question) => answerNotifier(question, ownMasterStore(own)),
+    notifier: (question) => handleNotifierRequest(question, createLocalMasterStore(own)),
   } satisfies Partial<PeerHandlers>
   server = peerServer(one.identity, one.state, handlers as unknown as PeerHandlers)
   await server.listen({ host: master, port: PEER_PORT })
   const other = member('replica')
   client = new PeerClient(other.identity, other.state, replica, () => [])
-  store = otherMasterStore((question) => client.notifier(master, question))
+  store = createRemoteMasterStore((question) => client.notifier(master, question))
 })
 afterAll(async () => {
   client.close()
@@ -72,7 +76,7 @@ test('settings are read and published in the store of the master; who was second
   expect(await store.publish(0, filters('a'))).toBe(1)
   expect(await own.settings()).toEqual({ version: 1, text: filters('a') })
   expect(await store.settings()).toEqual({ version: 1, text: filters('a') })
-  await expect(store.publish(0, filters('b'))).rejects.toThrow(Stale)
+  await expect(store.publish(0, filters('b'))).rejects.toThrow(VersionConflictError)
   await expect(store.publish(0, filters('b'))).rejects.toThrow('changed meanwhile, to version 1')
   expect((await own.settings()).text).toBe(filters('a'))
 })
@@ -99,11 +103,11 @@ test('settings that make no sense to the master, or are too large, are refused i
 
 test('a file that an operator edits on a replica is published over the same way', async () => {
   const paths = resolvePaths(join(folder, 'replica'))
-  const keeper = new SettingsKeeper(paths, createLog('test', 'error'))
+  const keeper = new NotifierSettingsSync(paths, createLog('test', 'error'))
   replaceFile(paths.netqConfig, 'notifier-filters:\n  - name: by hand\n    output: [None]\n')
   // Its own store is a copy of this one.
-  await keeper.look(own, async () => store)
-  expect(keeper.mistakes).toEqual([])
+  await keeper.sync(own, async () => store)
+  expect(keeper.errors).toEqual([])
   expect((await own.settings()).text).toContain('"by hand"')
 })
 
@@ -125,9 +129,9 @@ test('what was sent while nothing could be written is written down once, in port
     await store.record(some)
   }
   for (let i = 0; i < 2; i++) {
-    const unrecorded = new Unrecorded(join(folder, `unrecorded${i}.json`), createLog('test', 'error'))
+    const unrecorded = new PendingRecords(join(folder, `unrecorded${i}.json`), createLog('test', 'error'))
     unrecorded.add(records)
-    await unrecorded.settle(record)
+    await unrecorded.flush(record)
   }
   expect(portions).toEqual([50, 50, 1, 50, 50, 1])
   const shown = await (await redis.reader()).notifications()

@@ -12,9 +12,13 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { ownMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
-import { SettingsKeeper, settingsIn, stepOf } from '../../../../src/notifier/store/settings-sync.ts'
-import { type NotifierStore, Stale } from '../../../../src/notifier/store/store.ts'
+import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
+import {
+  decideSyncAction,
+  NotifierSettingsSync,
+  readNotifierSettings,
+} from '../../../../src/notifier/store/settings-sync.ts'
+import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/store.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -24,9 +28,9 @@ import { startStore } from '../../../support/redis.ts'
 let redis: Awaited<ReturnType<typeof startStore>>
 let store: NotifierStore
 let folder: string
-let servers: { paths: Paths; keeper: SettingsKeeper }[]
+let servers: { paths: Paths; keeper: NotifierSettingsSync }[]
 
-const open = async () => ownMasterStore(store)
+const open = async () => createLocalMasterStore(store)
 
 beforeAll(async () => {
   redis = await startStore()
@@ -41,7 +45,7 @@ beforeEach(async () => {
   servers = ['ts01', 'ts02'].map((name) => {
     const paths = resolvePaths(join(folder, name))
     mkdirSync(dirname(paths.netqConfig), { recursive: true })
-    return { paths, keeper: new SettingsKeeper(paths, createLog('test', 'error')) }
+    return { paths, keeper: new NotifierSettingsSync(paths, createLog('test', 'error')) }
   })
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
@@ -50,8 +54,8 @@ const filters = (name: string) => `notifier-filters:\n  - name: ${name}\n    out
 const write = (i: number, text: string) => writeFileSync(servers[i]!.paths.netqConfig, text)
 const read = (i: number) => readFileSync(servers[i]!.paths.netqConfig, 'utf8')
 const look = async (i: number) => {
-  await servers[i]!.keeper.look(store, open)
-  return (await settingsIn(store)).filters.map(({ name }) => name)
+  await servers[i]!.keeper.sync(store, open)
+  return (await readNotifierSettings(store)).filters.map(({ name }) => name)
 }
 
 describe('settings of all servers', () => {
@@ -98,7 +102,7 @@ describe('settings of all servers', () => {
     ])
     await look(0)
     expect(statSync(paths.netqConfig)).toMatchObject({ uid: 0, gid: 61_239 })
-    expect(keeper.mistakes).toEqual([])
+    expect(keeper.errors).toEqual([])
   })
 
   test('a mistake leaves what is in force, on this server and on the others', async () => {
@@ -106,11 +110,11 @@ describe('settings of all servers', () => {
     await look(0)
     write(0, 'notifier-filters:\n  - {name: b, rul: {}}\n')
     expect(await look(0)).toEqual(['a'])
-    expect(servers[0]!.keeper.mistakes.join()).toMatch(/netq\.yml, line 2: .*`rul` is not known/)
+    expect(servers[0]!.keeper.errors.join()).toMatch(/netq\.yml, line 2: .*`rul` is not known/)
     expect(await look(1)).toEqual(['a'])
     write(0, filters('b'))
     expect(await look(0)).toEqual(['b'])
-    expect(servers[0]!.keeper.mistakes).toEqual([])
+    expect(servers[0]!.keeper.errors).toEqual([])
   })
 
   test('when two were changed at once, the first one is in force and the other file is kept beside', async () => {
@@ -155,19 +159,19 @@ describe('settings of all servers', () => {
     rmSync(folder, { recursive: true, force: true })
     writeFileSync(folder, '')
     expect(await look(1)).toEqual(['a'])
-    expect(keeper.mistakes.join()).toMatch(/netq\.yml could not be written: .*(EEXIST|ENOTDIR)/)
+    expect(keeper.errors.join()).toMatch(/netq\.yml could not be written: .*(EEXIST|ENOTDIR)/)
     rmSync(folder)
     mkdirSync(paths.netqConfig, { recursive: true })
     expect(await look(1)).toEqual(['a'])
-    expect(keeper.mistakes.join()).toMatch(/netq\.yml is no file, and one belongs there/)
+    expect(keeper.errors.join()).toMatch(/netq\.yml is no file, and one belongs there/)
     rmSync(paths.netqConfig, { recursive: true })
     expect(await look(1)).toEqual(['a'])
-    expect(keeper.mistakes).toEqual([])
+    expect(keeper.errors).toEqual([])
   })
 
   test('two processes of one server that look at the same time undo nothing', async () => {
     const { paths, keeper } = servers[0]!
-    const other = new SettingsKeeper(paths, createLog('test', 'error'))
+    const other = new NotifierSettingsSync(paths, createLog('test', 'error'))
     write(0, filters('f0'))
     await look(0)
     for (let n = 1; n <= 100; n++) {
@@ -175,10 +179,10 @@ describe('settings of all servers', () => {
       expect(await store.publish(n, text, ['syslog'])).toBe(n + 1)
       const now = await store.settings()
       const local = { settings: async () => now } as NotifierStore
-      const first = other.look(local, open)
+      const first = other.sync(local, open)
       // At every place where the one waits, the other begins.
       for (let i = 0; i < n; i++) await undefined
-      await Promise.all([first, keeper.look(local, open)])
+      await Promise.all([first, keeper.sync(local, open)])
       expect(await store.settings()).toEqual({ version: n + 1, text })
       expect(read(0)).toContain(`name: f${n}`)
     }
@@ -187,7 +191,7 @@ describe('settings of all servers', () => {
 
   test('somebody who did not see the newest settings changes nothing', async () => {
     await store.publish(0, '{}', [])
-    await expect(store.publish(0, '{"a":1}', [])).rejects.toThrow(Stale)
+    await expect(store.publish(0, '{"a":1}', [])).rejects.toThrow(VersionConflictError)
     expect(await store.settings()).toEqual({ version: 1, text: '{}' })
   })
 })
@@ -195,12 +199,12 @@ describe('settings of all servers', () => {
 test('every case of file, store and what they agreed on', () => {
   const digestOf = (text: string) => {
     // Whatever 'agree' would note for this text: found by asking when the two are the same.
-    expect(stepOf(text, text, '')).toBe('agree')
+    expect(decideSyncAction(text, text, '')).toBe('agree')
     return text
   }
   expect(digestOf('x')).toBe('x')
-  expect(stepOf('', undefined, '')).toBe('agree')
-  expect(stepOf('x', undefined, '')).toBe('publish')
-  expect(stepOf('', 'x', '')).toBe('adopt')
-  expect(stepOf('y', 'x', '')).toBe('conflict')
+  expect(decideSyncAction('', undefined, '')).toBe('agree')
+  expect(decideSyncAction('x', undefined, '')).toBe('publish')
+  expect(decideSyncAction('', 'x', '')).toBe('adopt')
+  expect(decideSyncAction('y', 'x', '')).toBe('conflict')
 })

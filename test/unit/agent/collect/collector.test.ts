@@ -236,7 +236,7 @@ it('a program whose news can wait is run at one in so many periodic readings, an
     ...sampleTable('both', often),
     sources: [
       { argv: often, triggers: [] },
-      { argv: seldom, triggers: [], oneIn: 4 },
+      { argv: seldom, triggers: [], pollEvery: 4 },
     ],
     parse: (texts) => texts.map((text) => ({ name: text ?? '', size: 0 })),
   }
@@ -259,7 +259,7 @@ it('what the kernel tells of is read more rarely while it is heard, and as often
     ...sampleTable('both', []),
     sources: [
       { argv: [programs.write('polled', 'echo polled')], triggers: [] },
-      { argv: [programs.write('announced', 'echo announced')], triggers: ['link'], isAnnounced: true },
+      { argv: [programs.write('announced', 'echo announced')], triggers: ['link'], isEventDriven: true },
       { argv: ['/nowhere/not-installed'], triggers: [] },
     ],
     parse: () => [],
@@ -337,10 +337,10 @@ it('what waited while news were lost is not said after the list that is newer', 
       },
       { argv: [programs.write('links', 'echo')], triggers: ['link'] },
     ],
-    followed: {
-      nameOf: ({ dst }) => String(dst),
-      after: (_, { item }) => [item],
-      rowsWith: () => (name) => [{ name, size: 1 }],
+    incremental: {
+      groupKey: ({ dst }) => String(dst),
+      applyEvent: (_, { item }) => [item],
+      createRowBuilder: () => (name) => [{ name, size: 1 }],
     },
   }
   const told: string[] = []
@@ -409,7 +409,7 @@ it('what a daemon says by itself is read at once, also after it was started agai
   const table = sampleTable('all', argv)
   const source = { ...table.sources[0]!, newsPath: '/events' }
   // Of the periodic readings it takes none: what is read is so for what was said.
-  const { collector, last } = collect([{ ...table, sources: [{ ...source, oneIn: 1e9 }] }], 20)
+  const { collector, last } = collect([{ ...table, sources: [{ ...source, pollEvery: 1e9 }] }], 20)
   const stop = start()
   collector.start()
   await expect.poll(() => [last('all'), open.length], quickly).toEqual([[{ name: 'one', size: 1 }], 1])

@@ -14,10 +14,10 @@ const table: Table = {
     { argv: ['echo', '[]'], triggers: [], lists: { kind: 'ipv4-route', needed: ['dst'] } },
     { argv: ['true'], triggers: ['link'] },
   ],
-  followed: {
-    nameOf: ({ dst }) => String(dst),
-    after: (_, { item }) => [item],
-    rowsWith: () => (name) => [{ name, size: 1 }],
+  incremental: {
+    groupKey: ({ dst }) => String(dst),
+    applyEvent: (_, { item }) => [item],
+    createRowBuilder: () => (name) => [{ name, size: 1 }],
   },
 }
 const added = (dst: string) => ({ kind: 'ipv4-route', op: 'added', item: { dst } }) as const

@@ -1,13 +1,13 @@
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { TableOrdering } from '../../../../src/agent/collect/table-ordering.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
-import { route } from '../../../../src/tables/l3/route.ts'
+import { routeTable } from '../../../../src/tables/l3/route.ts'
 import { sampleTable } from '../../../support/agent/helpers.ts'
 
 const link = sampleTable('link', ['ip'], ['link'])
 const bgp: Table = {
   ...sampleTable('bgp', ['vtysh']),
-  sources: [{ argv: ['vtysh'], triggers: [], hangsOn: { table: 'link', ms: 100 } }],
+  sources: [{ argv: ['vtysh'], triggers: [], dependsOn: { table: 'link', ms: 100 } }],
 }
 
 /** The order of these two; `news` is whether a link has changed that was not told of yet. */
@@ -57,9 +57,9 @@ it.each([
   onTestFinished(() => now.mockRestore())
   const group = { hasNewsOf: () => looks > 0 && looks < toldAt, changed: () => {} }
   await new TableOrdering(
-    [link, route],
+    [link, routeTable],
     () => [group],
     () => void looks++,
-  ).waitForDependency(route)
+  ).waitForDependency(routeTable)
   expect(looks).toBe(waited)
 })

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { afterEach, expect, it, vi } from 'vitest'
 import { ThrottledLog } from '../../../../src/agent/collect/throttled-log.ts'
 import { BatchClock, NtpSyncState, readUptimeMs, StartTime } from '../../../../src/agent/identity/clock.ts'
-import { ntp } from '../../../../src/tables/host/ntp.ts'
+import { ntpTable } from '../../../../src/tables/host/ntp.ts'
 import { recordingLog, sampleTable } from '../../../support/agent/helpers.ts'
 import { inCase } from '../../../support/tables/fixtures.ts'
 
@@ -13,15 +13,15 @@ it('58: the agent says of its clock what `show ntp` says, whichever daemon keeps
   const clock = new NtpSyncState()
   expect(clock.isSynchronized).toBeUndefined()
   const followed = 'chrony\n0A090102,192.0.2.1,3,0,0,0,0,0,0,0,0,0,64.0,Normal\n'
-  clock.update(ntp, ntp.parse([followed]))
+  clock.update(ntpTable, ntpTable.parse([followed]))
   expect(clock.isSynchronized).toBe(true)
   clock.update(sampleTable('port', []), [])
   expect(clock.isSynchronized).toBe(true)
-  clock.update(ntp, ntp.parse(['chrony\n']))
+  clock.update(ntpTable, ntpTable.parse(['chrony\n']))
   expect(clock.isSynchronized).toBe(false)
   vi.advanceTimersByTime(121_000)
   expect(clock.isSynchronized).toBeUndefined()
-  clock.update(ntp, ntp.parse(['none\n']))
+  clock.update(ntpTable, ntpTable.parse(['none\n']))
   expect(clock.isSynchronized).toBeUndefined()
 })
 

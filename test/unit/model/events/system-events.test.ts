@@ -1,9 +1,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { happeningOfAgent, happeningOfCluster } from '../../../../src/model/events/system-events.ts'
-import type { Happening, Row } from '../../../../src/tables/core/table.ts'
+import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
 
-const line = (happening: Happening | undefined) =>
+const line = (happening: EventDraft | undefined) =>
   happening && `${happening.severity} ${happening.message}${happening.recovers ? ' (over)' : ''}`
 const changeOf = (key: string, before: Row | undefined, after: Row | undefined) => ({
   hostname: 'ts01',

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { meaningOf } from '../../../../src/notifier/channels/classify-response.ts'
-import { type Integration, makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { classifyResponse } from '../../../../src/notifier/channels/classify-response.ts'
+import { createChannel, type Integration } from '../../../../src/notifier/channels/index.ts'
 import { contextFor, receiver, some } from '../../../support/notifier/receiver.ts'
 import { inCase } from '../../../support/tables/fixtures.ts'
 
@@ -30,15 +30,15 @@ const integrations = (): Integration[] => [
 describe.each([0, 1, 2])('receiver %i', (which) => {
   const sent = (status: number, body: string) => {
     answer = { status, body }
-    return makeChannel(integrations()[which]!, contextFor()).send(some(1), never)
+    return createChannel(integrations()[which]!, contextFor()).send(some(1), never)
   }
 
   it('59: that says 200 and no gets the events again', async () => {
     const host = `127.0.0.1:${server.port}`
     const problem = `${host} answered 200 (OK): it does not take the key or the address that is in netq.yml`
     expect(await sent(200, slackFails)).toEqual({ taken: 0, problem })
-    const { taken, problem: of429, refused } = await sent(200, teams(429))
-    expect({ taken, of429, refused }).toEqual({
+    const { accepted, problem: of429, refused } = await sent(200, teams(429))
+    expect({ taken: accepted, of429, refused }).toEqual({
       taken: 0,
       of429: `${host} answered 200 (OK), and in its text that it did not take the message`,
       refused: undefined,
@@ -47,8 +47,8 @@ describe.each([0, 1, 2])('receiver %i', (which) => {
   })
 
   it('63: that says 400 for a key gets the events when the key is right', async () => {
-    const { taken, problem, refused } = await sent(400, pagerdutyKey)
-    expect({ taken, refused }).toEqual({ taken: 0, refused: undefined })
+    const { accepted, problem, refused } = await sent(400, pagerdutyKey)
+    expect({ taken: accepted, refused }).toEqual({ taken: 0, refused: undefined })
     expect(problem).toContain('answered 400 (Bad Request): it does not take the key or the address')
     expect(problem).not.toContain('routing')
     expect(await sent(400, '{"status":"invalid event","errors":["summary is too long"]}')).toMatchObject({
@@ -89,8 +89,8 @@ describe('an answer', () => {
     [teams(502), 'later'],
     [teams(413), 'message'],
   ])('59: of 200 with %s means %s', (body, meaning) => {
-    expect(meaningOf(200, body)).toBe(meaning)
-    expect(meaningOf(202, body)).toBe(meaning)
+    expect(classifyResponse(200, body)).toBe(meaning)
+    expect(classifyResponse(202, body)).toBe(meaning)
   })
 
   it.each([
@@ -117,6 +117,6 @@ describe('an answer', () => {
     [400, '{"title":"Bad","received":{"message":"BGP: authentication failed"}}', 'message'],
     ...[401, 403, 404, 407, 408, 410, 429, 500, 503].map((status) => [status, '', 'later'] as const),
   ] as [number, string, string][])('63: of %i with %s means %s', (status, body, meaning) => {
-    expect(meaningOf(status, body)).toBe(meaning)
+    expect(classifyResponse(status, body)).toBe(meaning)
   })
 })

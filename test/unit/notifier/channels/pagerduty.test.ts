@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import type { Notification } from '../../../../src/notifier/channels/types.ts'
 import { contextFor, notification, receiver, some } from '../../../support/notifier/receiver.ts'
 
@@ -26,7 +26,7 @@ beforeEach(async () => {
 afterEach(() => server.close())
 
 const pagerdutyTo = () =>
-  makeChannel(
+  createChannel(
     {
       name: 'pd',
       type: 'pagerduty',

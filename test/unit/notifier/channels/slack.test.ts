@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { contextFor, notification, receiver, some } from '../../../support/notifier/receiver.ts'
 
 const never = new AbortController().signal
@@ -15,7 +15,7 @@ beforeEach(async () => {
 afterEach(() => server.close())
 
 const slackTo = (more: { tag?: string; url?: string } = {}) =>
-  makeChannel(
+  createChannel(
     { name: 's', type: 'slack', severity: 'INFO', webhook: server.url('/services/T/B/x'), ...more },
     contextFor(),
   )

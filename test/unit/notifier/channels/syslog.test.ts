@@ -13,7 +13,7 @@ import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import { contextFor, notification, some } from '../../../support/notifier/receiver.ts'
 import { until } from '../../../support/until.ts'
 
@@ -30,7 +30,8 @@ afterEach(async () => {
 
 describe('the log file', () => {
   const file = () => join(folder, 'var/log/netq-notifier.log')
-  const logTo = (logFile: string) => makeChannel({ type: 'syslog', name: 'syslog' }, contextFor({ logFile }))
+  const logTo = (logFile: string) =>
+    createChannel({ type: 'syslog', name: 'syslog' }, contextFor({ logFile }))
 
   it('has lines as operators know them', async () => {
     const one = notification(0, {
@@ -113,7 +114,7 @@ describe('a syslog server', () => {
 
   function sendTo(protocol: 'udp' | 'tcp', port: number, timeoutMs = 5000) {
     const server = { protocol, host: '127.0.0.1', port }
-    const channel = makeChannel(
+    const channel = createChannel(
       { type: 'syslog-server', name: 'syslog-server', server },
       contextFor({ timeoutMs }),
     )

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto'
 import { createServer } from 'node:http'
 import { afterEach, describe, expect, it } from 'vitest'
-import { makeChannel } from '../../../../src/notifier/channels/index.ts'
+import { createChannel } from '../../../../src/notifier/channels/index.ts'
 import type { Notification } from '../../../../src/notifier/channels/types.ts'
 import {
   contextFor,
@@ -27,7 +27,7 @@ async function listening(behave?: Parameters<typeof receiver>[0]) {
 }
 
 function webhookTo(url: string, timeoutMs = 5000) {
-  return makeChannel(
+  return createChannel(
     { name: 'chat', type: 'webhook', severity: 'INFO', url, secret },
     contextFor({ timeoutMs }),
   )
@@ -86,7 +86,7 @@ describe('a webhook', () => {
     const events = some(40)
     let attempts = 0
     for (let done = 0; done < events.length; attempts++) {
-      done += (await channel.send(events.slice(done, done + 10), never)).taken
+      done += (await channel.send(events.slice(done, done + 10), never)).accepted
     }
     expect(attempts).toBe(8)
     const taken = server.received.filter((_, n) => n % 2 === 1)
@@ -206,8 +206,8 @@ describe('a webhook', () => {
       return true
     })
     const channel = webhookTo(server.url('/SECRET'))
-    const { taken, problem, refused } = await channel.send([notification(0)], never)
-    expect({ taken, refused }).toEqual({ taken: 0, refused: undefined })
+    const { accepted, problem, refused } = await channel.send([notification(0)], never)
+    expect({ taken: accepted, refused }).toEqual({ taken: 0, refused: undefined })
     expect(problem).toMatch(new RegExp(`^127.0.0.1:${server.port} could not be reached \\([A-Z_]+\\)$`))
     expect(await channel.send([notification(0)], never)).toEqual({ taken: 1 })
   })
@@ -218,8 +218,8 @@ describe('a webhook', () => {
       reply.writeHead(307, { location: elsewhere.url('/stolen') }).end()
       return true
     })
-    const { taken, problem, refused } = await webhookTo(server.url('/')).send([notification(0)], never)
-    expect({ taken, refused }).toEqual({ taken: 0, refused: undefined })
+    const { accepted, problem, refused } = await webhookTo(server.url('/')).send([notification(0)], never)
+    expect({ taken: accepted, refused }).toEqual({ taken: 0, refused: undefined })
     expect(problem).toContain('answered 307 (Temporary Redirect): redirects are not followed')
     expect(problem).not.toContain('stolen')
     expect(elsewhere.received).toEqual([])

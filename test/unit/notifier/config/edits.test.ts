@@ -2,24 +2,25 @@ import { describe, expect, test } from 'vitest'
 import { notifierCommands } from '../../../../src/cli/commands/notifier.ts'
 import { done } from '../../../../src/model/messages/results.ts'
 import type { NotifierEdit } from '../../../../src/model/protocol/local-api.ts'
-import { applyEdit, type Sections } from '../../../../src/notifier/config/edits.ts'
-import type { Arguments } from '../../../../src/tables/core/table.ts'
+import { applyNotifierEdit, type EditableSections } from '../../../../src/notifier/config/edits.ts'
+import type { QueryArguments } from '../../../../src/tables/core/table.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 
 /** What an operator is told of this command. */
-const told = (sections: Sections, edit: NotifierEdit) => done.words(applyEdit(sections, edit, NOW))
+const told = (sections: EditableSections, edit: NotifierEdit) =>
+  done.words(applyNotifierEdit(sections, edit, NOW))
 
 /** The sections after these commands, from nothing. */
-function made(...edits: NotifierEdit[]): Sections {
-  const sections: Sections = {}
-  for (const edit of edits) applyEdit(sections, edit, NOW)
+function made(...edits: NotifierEdit[]): EditableSections {
+  const sections: EditableSections = {}
+  for (const edit of edits) applyNotifierEdit(sections, edit, NOW)
   return sections
 }
 
 const slack = { do: 'add-integration', type: 'slack', name: 'ops', keys: { webhook: 'https://a/b' } } as const
 const filter = (name: string, more: object = {}): NotifierEdit => ({ do: 'add-filter', name, ...more })
-const names = (sections: Sections) => sections['notifier-filters']?.map(({ name }) => name)
+const names = (sections: EditableSections) => sections['notifier-filters']?.map(({ name }) => name)
 
 describe('integrations', () => {
   test('adding one again changes it; another type under its name is refused', () => {
@@ -27,7 +28,7 @@ describe('integrations', () => {
     expect(sections['notifier-integrations']).toEqual([
       { name: 'ops', type: 'slack', webhook: 'https://c/d', severity: 'ERROR' },
     ])
-    expect(() => applyEdit(sections, { ...slack, type: 'webhook' }, NOW)).toThrow(
+    expect(() => applyNotifierEdit(sections, { ...slack, type: 'webhook' }, NOW)).toThrow(
       'ops is an integration of type slack. Nothing was changed. Take another name',
     )
   })
@@ -37,7 +38,7 @@ describe('integrations', () => {
       ['del-syslog', 'No syslog server is set. Nothing was changed'],
       ['del-loglevel', 'No log level is set. Nothing was changed'],
     ] as const) {
-      expect(() => applyEdit({}, { do: what }, NOW)).toThrow(said)
+      expect(() => applyNotifierEdit({}, { do: what }, NOW)).toThrow(said)
     }
   })
 
@@ -61,12 +62,12 @@ describe('an integration that filters use', () => {
   test('is not deleted, and the filters that use it are named', () => {
     const one = made(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd' }))
     const before = structuredClone(one)
-    expect(() => applyEdit(one, del, NOW)).toThrow(
+    expect(() => applyNotifierEdit(one, del, NOW)).toThrow(
       'The filter f1 uses ops: change that first. Nothing was changed. E.g.: netq config ts del notifier filter f1',
     )
     expect(one).toEqual(before)
     const two = made(slack, filter('f1', { output: 'ops' }), filter('f2', { output: 'pd,ops' }))
-    expect(() => applyEdit(two, del, NOW)).toThrow('The filters f1, f2 use ops: change that first.')
+    expect(() => applyNotifierEdit(two, del, NOW)).toThrow('The filters f1, f2 use ops: change that first.')
   })
 
   test('is deleted once none does, or where they use all', () => {
@@ -85,7 +86,7 @@ describe("another machine's syslog", () => {
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug', syslog_server: 'tcp://10.0.0.9:601' })
     expect(told(sections, { do: 'del-syslog' })).toBe('The syslog server is told no more.')
     expect(sections['netq-notifier']).toEqual({ log_level: 'debug' })
-    expect(() => applyEdit(sections, { do: 'del-syslog' }, NOW)).toThrow(
+    expect(() => applyNotifierEdit(sections, { do: 'del-syslog' }, NOW)).toThrow(
       'No syslog server is set. Nothing was changed',
     )
   })
@@ -98,7 +99,7 @@ describe("another machine's syslog", () => {
 
 describe('what is typed becomes an edit', () => {
   /** The body of the request that the command with this beginning makes of its values. */
-  function edit(beginning: string, args: Arguments): NotifierEdit {
+  function edit(beginning: string, args: QueryArguments): NotifierEdit {
     const command = notifierCommands.find(({ usage }) =>
       usage.startsWith(`config ts add notifier ${beginning}`),
     )
@@ -192,7 +193,7 @@ describe('filters', () => {
 
   test('an anchor that is not there is refused, and nothing is changed', () => {
     const sections = made(filter('a'))
-    expect(() => applyEdit(sections, filter('b', { before: 'x' }), NOW)).toThrow(
+    expect(() => applyNotifierEdit(sections, filter('b', { before: 'x' }), NOW)).toThrow(
       'There is no filter x. Nothing was changed. The filters are a, default',
     )
     expect(names(sections)).toEqual(['a', 'default'])
@@ -205,7 +206,7 @@ describe('silences', () => {
     expect(told(sections, { do: 'add-silence', rule: ['type', 'Link'], forMs: 60_000 })).toContain(
       'silence-2: nobody is told of events with type Link until 2026-11-23T15:01:00Z',
     )
-    applyEdit(sections, { do: 'add-silence', rule: ['type', 'Fan'], forMs: 60_000 }, NOW + 3_600_000)
+    applyNotifierEdit(sections, { do: 'add-silence', rule: ['type', 'Fan'], forMs: 60_000 }, NOW + 3_600_000)
     expect(sections['notifier-silences']).toEqual([
       { name: 'silence-1', rule: { hostname: 'leaf01' }, until: '2026-11-23T17:00:00Z' },
       { name: 'silence-2', rule: { type: 'Fan' }, until: '2026-11-23T16:01:00Z' },
@@ -219,7 +220,7 @@ test('a silence that ends at a time ends then; one whose end is past is refused,
   const before = structuredClone(sections)
   expect(before['notifier-silences']).toMatchObject([{ until: '2026-11-23T15:01:00Z' }])
   for (const until of [NOW, NOW - 1000])
-    expect(() => applyEdit(sections, silence(until), NOW)).toThrow(
+    expect(() => applyNotifierEdit(sections, silence(until), NOW)).toThrow(
       'The end of that silence is past. Nothing was changed. Give it a later end',
     )
   expect(sections).toEqual(before)
@@ -228,7 +229,7 @@ test('a silence that ends at a time ends then; one whose end is past is refused,
 test('None and ALL are known in whatever capitals', () => {
   const sections = made(filter('a', { output: 'all' }), filter('a', { output: 'ops' }))
   expect(sections['notifier-filters']![0]!.output).toEqual(['ops'])
-  applyEdit(sections, filter('a', { output: 'none' }), NOW)
+  applyNotifierEdit(sections, filter('a', { output: 'none' }), NOW)
   expect(sections['notifier-filters']![0]!.output).toEqual(['none'])
 })
 

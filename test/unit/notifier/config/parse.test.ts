@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest'
 import { ConfigError } from '../../../../src/config/yml-file.ts'
-import { shownOf } from '../../../../src/notifier/channels/index.ts'
-import { readNotifierSections, withNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { redactIntegration } from '../../../../src/notifier/channels/index.ts'
+import { parseNotifierSections, replaceNotifierSections } from '../../../../src/notifier/config/parse.ts'
 
 const lines = (...text: string[]) => `${text.join('\n')}\n`
 const settingsOf = async (...text: string[]) =>
-  (await readNotifierSections(lines(...text), 'netq.yml')).settings
+  (await parseNotifierSections(lines(...text), 'netq.yml')).settings
 
 async function mistakes(...text: string[]): Promise<readonly string[]> {
-  const error = await readNotifierSections(lines(...text), 'netq.yml').then(
+  const error = await parseNotifierSections(lines(...text), 'netq.yml').then(
     () => undefined,
     (thrown: unknown) => thrown,
   )
@@ -112,7 +112,7 @@ describe('the sections of the notifier', () => {
       ],
       silences: [{ name: 'works', rule: { hostname: 'leaf01' }, until: Date.UTC(2026, 10, 23, 17) }],
     })
-    const shown = settings.integrations.map(shownOf)
+    const shown = settings.integrations.map(redactIntegration)
     expect(shown[0]).toMatchObject({ webhook: '(hidden)', tag: '<@netops>' })
     expect(JSON.stringify(shown)).not.toMatch(/hooks\.slack|1234567890|9876543210|0123456789abcdef/)
   })
@@ -233,11 +233,11 @@ describe('writing the sections', () => {
   )
 
   it('replaces what differs, and keeps the rest and its comments', async () => {
-    const { sections } = await readNotifierSections(file, 'netq.yml')
-    expect(await withNotifierSections(file, sections)).toBe(file)
+    const { sections } = await parseNotifierSections(file, 'netq.yml')
+    expect(await replaceNotifierSections(file, sections)).toBe(file)
     const { 'netq-notifier': _gone, ...others } = sections
     const slack = { name: 's', type: 'slack', webhook: 'https://x/' }
-    const fresh = await withNotifierSections(file, { ...others, 'notifier-integrations': [slack] })
+    const fresh = await replaceNotifierSections(file, { ...others, 'notifier-integrations': [slack] })
     expect(fresh).toBe(
       lines(
         '# kept by hand',
@@ -255,14 +255,14 @@ describe('writing the sections', () => {
         '    webhook: https://x/',
       ),
     )
-    expect((await readNotifierSections(fresh, 'netq.yml')).settings.integrations).toHaveLength(1)
+    expect((await parseNotifierSections(fresh, 'netq.yml')).settings.integrations).toHaveLength(1)
   })
 
   it('makes the same settings of the same sections, in whatever file', async () => {
-    const { sections, settings } = await readNotifierSections(file, 'netq.yml')
-    const elsewhere = await withNotifierSections('', JSON.parse(JSON.stringify(sections)))
-    expect((await readNotifierSections(elsewhere, 'other.yml')).settings).toEqual(settings)
-    expect(await withNotifierSections('netq-agent:\n  port: 1\n', sections)).toMatch(
+    const { sections, settings } = await parseNotifierSections(file, 'netq.yml')
+    const elsewhere = await replaceNotifierSections('', JSON.parse(JSON.stringify(sections)))
+    expect((await parseNotifierSections(elsewhere, 'other.yml')).settings).toEqual(settings)
+    expect(await replaceNotifierSections('netq-agent:\n  port: 1\n', sections)).toMatch(
       /^netq-agent:\n {2}port: 1\n/,
     )
   })
@@ -277,6 +277,6 @@ describe('writing the sections', () => {
   )
 
   it('refuses a text that is no YAML', async () => {
-    await expect(withNotifierSections('a: [', {})).rejects.toBeInstanceOf(ConfigError)
+    await expect(replaceNotifierSections('a: [', {})).rejects.toBeInstanceOf(ConfigError)
   })
 })

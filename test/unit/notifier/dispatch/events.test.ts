@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { type LogEntry, lineOf } from '../../../../src/model/protocol/batch.ts'
-import { eventsOf } from '../../../../src/notifier/dispatch/events.ts'
+import { extractEvents } from '../../../../src/notifier/dispatch/events.ts'
 
 const up = '{"interface":"swp1","type":"swp","state":"up","adminState":"up"}'
 const down = '{"interface":"swp1","type":"swp","state":"down","adminState":"up"}'
@@ -19,13 +19,15 @@ function entry(lines: readonly string[], before: readonly string[]): LogEntry {
 }
 
 it('a change is told by its row and the row before, at its line', () => {
-  const placed = eventsOf(entry([lineOf.put('route', 'r', '{}'), lineOf.put('link', 'swp1', down)], ['', up]))
+  const placed = extractEvents(
+    entry([lineOf.put('route', 'r', '{}'), lineOf.put('link', 'swp1', down)], ['', up]),
+  )
   expect(placed.map(({ event, line }) => [event.id, event.hostname, line])).toEqual([['5-0.1', 'leaf01', 1]])
 })
 
 it('what is no row is neither a change nor the end of the row before', () => {
   for (const text of ['{"state":}', '{"state":"down"} {}', '{no row}']) {
-    expect(eventsOf(entry([lineOf.put('link', 'swp1', text)], [up])), text).toEqual([])
-    expect(() => eventsOf(entry([lineOf.put('link', 'swp1', down)], [text])), text).not.toThrow()
+    expect(extractEvents(entry([lineOf.put('link', 'swp1', text)], [up])), text).toEqual([])
+    expect(() => extractEvents(entry([lineOf.put('link', 'swp1', down)], [text])), text).not.toThrow()
   }
 })

@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Event, SEVERITIES } from '../../../../src/notifier/channels/types.ts'
-import { type NotifierSettings, readNotifierSections } from '../../../../src/notifier/config/parse.ts'
-import { explain, routesOf } from '../../../../src/notifier/dispatch/routing.ts'
+import { type NotifierSettings, parseNotifierSections } from '../../../../src/notifier/config/parse.ts'
+import { explainRouting, routeEvent } from '../../../../src/notifier/dispatch/routing.ts'
 import { notification } from '../../../support/notifier/receiver.ts'
 
 const integrations = `
@@ -11,7 +11,7 @@ notifier-integrations:
 - {name: pd, type: pagerduty, severity: ERROR, api_integration_key: k}
 `
 const settingsOf = async (text: string) =>
-  (await readNotifierSections(integrations + text, 'netq.yml')).settings
+  (await parseNotifierSections(integrations + text, 'netq.yml')).settings
 const withFilters = (...filters: string[]) =>
   settingsOf(`notifier-filters:\n${filters.map((filter) => `- {${filter}}\n`).join('')}`)
 
@@ -23,7 +23,7 @@ const bgp: Partial<Event> = {
   subject: 'BgpSession leaf-01 swp51',
 }
 const routed = (event: Partial<Event>, settings: NotifierSettings) =>
-  [...routesOf(notification(0, event).event, settings)].map(
+  [...routeEvent(notification(0, event).event, settings)].map(
     ([name, { filter, silenced }]) => `${name} by ${filter}${silenced ? ', silenced' : ''}`,
   )
 
@@ -132,7 +132,7 @@ describe('the explanation', () => {
       'name: default, output: [ALL]',
       'name: late, output: [ALL]',
     )
-    const { lines, ...forPrograms } = explain(notification(0, bgp).event, settings)
+    const { lines, ...forPrograms } = explainRouting(notification(0, bgp).event, settings)
     expect(lines).toEqual([
       'Event: BgpSession on leaf-01, WARNING: BGP: leaf-01 swp51: session state changed from established to failed',
       'Filter drop: does not match, as hostname "leaf-01" is not spine-.*',
@@ -150,7 +150,7 @@ describe('the explanation', () => {
     const settings = await settingsOf(
       'notifier-filters: [{name: a, rule: {type: Link}}]\nnotifier-silences: [{name: works, until: 2099-01-01T00:00:00Z}]',
     )
-    const { lines, ...forPrograms } = explain(notification(0, bgp).event, settings)
+    const { lines, ...forPrograms } = explainRouting(notification(0, bgp).event, settings)
     expect(lines.slice(1)).toEqual([
       'Filter a: does not match, as type "BgpSession" is not Link',
       'No filter matches',
@@ -179,9 +179,9 @@ describe('whatever the event', () => {
     })
     fc.assert(
       fc.property(anything, (event) => {
-        const names = [...routesOf(event, settings).keys()]
+        const names = [...routeEvent(event, settings).keys()]
         expect(names[0]).toBe('syslog')
-        expect(explain(event, settings).lines.at(-1)).toBe(`Sent to: ${names.join(', ')}`)
+        expect(explainRouting(event, settings).lines.at(-1)).toBe(`Sent to: ${names.join(', ')}`)
       }),
       { numRuns: 500 },
     )

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Row, StoredRow } from '../../../../src/tables/core/table.ts'
-import { link } from '../../../../src/tables/link/link.ts'
+import { linkTable } from '../../../../src/tables/link/link.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
 
 const MINUTE = 60 * SECOND
@@ -24,7 +24,7 @@ const cable = (hostname: string, own: string, peerHostname: string, peerInterfac
 
 /** An interface as `show interfaces` has it, with what counts here. */
 function interfaceOf(hostname: string, name: string, changed: Partial<Row> = {}): StoredRow {
-  const row = Object.fromEntries(link.fields.map((field) => [field, null]))
+  const row = Object.fromEntries(linkTable.fields.map((field) => [field, null]))
   const usual = {
     type: 'swp',
     state: 'up',

@@ -10,7 +10,7 @@ import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { tables } from '../../../../src/tables/index.ts'
-import { link } from '../../../../src/tables/link/link.ts'
+import { linkTable } from '../../../../src/tables/link/link.ts'
 import { needed } from '../../../support/needed.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
@@ -75,11 +75,11 @@ const reader = Object.assign(
 const past = new PastMade(NOW - 2 * HOUR)
 const learned = { macAddress: '00:02:00:00:00:11', vlan: 10, bridge: 'bridge', egressPort: 'swp1' }
 past.add(NOW - HOUR / 2, 'leaf01', {
-  link: shownRows(link).map((row) => ({ ...row, state: 'up' })),
+  link: shownRows(linkTable).map((row) => ({ ...row, state: 'up' })),
   mac: { ...learned, origin: false, vtep: null, remote: false },
   address: { address: '10.0.0.1/24', interface: 'swp1', vrf: 'default' },
 })
-past.add(NOW - HOUR / 3, 'leaf01', { link: shownRows(link).map((row) => ({ ...row, state: 'down' })) })
+past.add(NOW - HOUR / 3, 'leaf01', { link: shownRows(linkTable).map((row) => ({ ...row, state: 'down' })) })
 past.see(NOW - HOUR / 3, 'cluster', 'cluster', 'validation peering', {
   ...{ check: 'bgp', every: HOUR, verdict: 'failed', at: NOW - HOUR / 3, since: NOW - HOUR / 3 },
   ...{ judged: 8, failed: 1, unknown: 0, what: 'leaf01 swp51: not established' },

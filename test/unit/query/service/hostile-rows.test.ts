@@ -113,11 +113,11 @@ it('what changed is told beside a row whose lists were exchanged', async () => {
 
 it.each(
   tables
-    .filter(({ happening }) => happening)
-    .map(({ name, happening, fields }) => ({
+    .filter(({ toEvent }) => toEvent)
+    .map(({ name, toEvent, fields }) => ({
       name,
       fields,
-      happening: happening!,
+      happening: toEvent!,
     })),
 )('the notifier is not held up by rows of $name', async ({ fields, happening }) => {
   const [before, after] = [rowsWith(fields, list), rowsWith(fields, other)]

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { notes } from '../../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { tableNamed } from '../../../../src/tables/index.ts'
+import { findTable } from '../../../../src/tables/index.ts'
 import { wrapText } from '../../../../src/text/format/wrap.ts'
 import {
   agent,
@@ -16,7 +16,7 @@ import {
 } from '../../../support/query/fake-reader.ts'
 import { captured, handwritten } from '../../../support/tables/fixtures.ts'
 
-const interfaces = tableNamed('link')!.parse([handwritten('addr'), handwritten('vlan')])
+const interfaces = findTable('link')!.parse([handwritten('addr'), handwritten('vlan')])
 const uplinks = interfaces.filter((row) => ['swp1', 'swp2', 'swp10'].includes(String(row.interface)))
 
 function rowsOf(hostname: string, rows: readonly Row[] = uplinks, agentTime?: number, serverTime?: number) {
@@ -209,7 +209,7 @@ describe('show', () => {
   })
 
   it('answers for 200,000 rows of 100 hosts within seconds', async () => {
-    const routes = tableNamed('route')!.parse([captured('route4'), '[]', captured('addr')])
+    const routes = findTable('route')!.parse([captured('route4'), '[]', captured('addr')])
     const hosts = Array.from({ length: 100 }, (_, i) => `leaf${i}`)
     const rows = hosts.flatMap((host) =>
       Array.from({ length: 2000 }, (_, i) =>

@@ -1,14 +1,19 @@
 import { expect, it } from 'vitest'
-import type { Item, News } from '../../../../src/tables/core/table.ts'
-import { mac } from '../../../../src/tables/l2/mac.ts'
-import { route } from '../../../../src/tables/l3/route.ts'
+import type { JsonObject, KernelEvent } from '../../../../src/tables/core/table.ts'
+import { macTable } from '../../../../src/tables/l2/mac.ts'
+import { routeTable } from '../../../../src/tables/l3/route.ts'
 
-const via = (gateway: string, more: Item = {}): Item => ({
+const via = (gateway: string, more: JsonObject = {}): JsonObject => ({
   ...{ type: 'unicast', dst: '10.0.0.0/24', gateway, dev: 'swp1', table: 'main', protocol: 'bgp' },
   ...more,
 })
-const said = (op: News['op'], item: Item, kind: News['kind'] = 'ipv4-route'): News => ({ kind, op, item })
-const after = (items: readonly Item[], news: News) => route.followed!.after(items, news)
+const said = (
+  op: KernelEvent['op'],
+  item: JsonObject,
+  kind: KernelEvent['kind'] = 'ipv4-route',
+): KernelEvent => ({ kind, op, item })
+const after = (items: readonly JsonObject[], news: KernelEvent) =>
+  routeTable.incremental!.applyEvent(items, news)
 const [a, b] = [via('192.0.2.1'), via('192.0.2.2')]
 
 it('a route is added, replaced and gone, and one beside it stays', () => {
@@ -36,8 +41,13 @@ it('where the news do not say what is left, the routes are read again', () => {
 })
 
 it('a kernel that tells of an address behind a VTEP once more, without the VTEP, takes it from nobody', () => {
-  const own: Item = { mac: '02:00:00:00:00:01', ifname: 'vni10', flags: ['self', 'extern_learn'], state: '' }
-  const nameOf = (item: Item) => mac.followed!.nameOf(item, 'fdb')
+  const own: JsonObject = {
+    mac: '02:00:00:00:00:01',
+    ifname: 'vni10',
+    flags: ['self', 'extern_learn'],
+    state: '',
+  }
+  const nameOf = (item: JsonObject) => macTable.incremental!.groupKey(item, 'fdb')
   expect(nameOf({ ...own, dst: '192.0.2.1' })).toBe('02:00:00:00:00:01')
   expect(nameOf({ ...own, nhid: 7 })).toBe('02:00:00:00:00:01')
   expect(nameOf(own)).toBeUndefined()

@@ -1,15 +1,15 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { ItemStream } from '../../../../src/tables/core/json-stream.ts'
-import type { Item } from '../../../../src/tables/core/table.ts'
+import { JsonArrayStream } from '../../../../src/tables/core/json-stream.ts'
+import type { JsonObject } from '../../../../src/tables/core/table.ts'
 
 const argv = ['ip', 'route']
 
 /** What the stream makes of an output that comes in pieces of these lengths, over and over. */
-function read(output: string, lengths: readonly number[]): Item[] {
+function read(output: string, lengths: readonly number[]): JsonObject[] {
   const bytes = Buffer.from(output)
-  const stream = new ItemStream(argv, ['dst'])
-  const items: Item[] = []
+  const stream = new JsonArrayStream(argv, ['dst'])
+  const items: JsonObject[] = []
   for (let at = 0, n = 0; at < bytes.length; n++) {
     const length = lengths[n % lengths.length]!
     items.push(...stream.push(bytes.subarray(at, at + length)))

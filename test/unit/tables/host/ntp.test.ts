@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
-import { ntp } from '../../../../src/tables/host/ntp.ts'
+import { ntpTable } from '../../../../src/tables/host/ntp.ts'
 import { captured, handwritten, screen } from '../../../support/tables/fixtures.ts'
 
-const shown = (output: string, args = {}) => screen(ntp.shows[0]!, ntp.parse([output]), args)
+const shown = (output: string, args = {}) => screen(ntpTable.shows[0]!, ntpTable.parse([output]), args)
 /** Captured from chronyd 4.3, following another one, and asking an address where nobody answers. */
 const synchronised = `chrony\n${captured('chrony-sync.txt')}`
 const alone = `chrony\n${captured('chrony-unsync.txt')}`
@@ -39,18 +39,18 @@ describe('show ntp', () => {
 
 describe('NTP', () => {
   it('has no row where no time daemon is installed', () => {
-    expect(ntp.parse(['none\n'])).toEqual([])
+    expect(ntpTable.parse(['none\n'])).toEqual([])
   })
 
   it('does not change with the offsets', () => {
     const later = synchronised.replace(/-?0\.0\d+/g, '0.5')
     expect(later).not.toBe(synchronised)
-    expect(ntp.parse([later])).toEqual(ntp.parse([synchronised]))
+    expect(ntpTable.parse([later])).toEqual(ntpTable.parse([synchronised]))
   })
 
   it('is refused in one sentence if the output is something else', () => {
     for (const wrong of ['', 'sundial\n', 'chrony\nwhat?\n', 'ntp\nwhat?\n'])
-      expect(() => ntp.parse([wrong])).toThrow(
+      expect(() => ntpTable.parse([wrong])).toThrow(
         /^"the time daemon" printed .*, so what it reports was not read$/,
       )
   })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { sensors } from '../../../../src/tables/host/sensors.ts'
+import { sensorsTable } from '../../../../src/tables/host/sensors.ts'
 import { handwritten, screen } from '../../../support/tables/fixtures.ts'
 
 /**
@@ -7,8 +7,8 @@ import { handwritten, screen } from '../../../support/tables/fixtures.ts'
  * lacks.
  */
 const output = handwritten('hwmon.txt')
-const rows = sensors.parse([output])
-const shown = (args: Record<string, string | true>) => screen(sensors.shows[0]!, rows, args)
+const rows = sensorsTable.parse([output])
+const shown = (args: Record<string, string | true>) => screen(sensorsTable.shows[0]!, rows, args)
 
 describe('show sensors', () => {
   it.each([
@@ -57,7 +57,7 @@ describe('sensors', () => {
       .replace(/(temp1_input):45000/, '$1:52000')
       .replace('fan1_input:8200', 'fan1_input:8140')
     expect(later).not.toBe(output)
-    expect(sensors.parse([later])).toEqual(rows)
+    expect(sensorsTable.parse([later])).toEqual(rows)
   })
 
   it.each([
@@ -68,16 +68,16 @@ describe('sensors', () => {
     ['fan1_input:500\nhwmon/hwmon0/fan1_alarm:1', 'bad'],
     ['fan1_input:500\nhwmon/hwmon0/fan1_fault:1', 'bad'],
   ])('with %j are %s', (values, state) => {
-    expect(sensors.parse([`hwmon/hwmon0/${values}\n`])).toMatchObject([{ state }])
+    expect(sensorsTable.parse([`hwmon/hwmon0/${values}\n`])).toMatchObject([{ state }])
   })
 
   it('are none on a machine without any', () => {
-    expect(sensors.parse([''])).toEqual([])
-    expect(sensors.parse([undefined])).toEqual([])
+    expect(sensorsTable.parse([''])).toEqual([])
+    expect(sensorsTable.parse([undefined])).toEqual([])
   })
 
   it('are refused in one sentence if the output is something else', () => {
-    expect(() => sensors.parse(['no such thing\n'])).toThrow(
+    expect(() => sensorsTable.parse(['no such thing\n'])).toThrow(
       /^"the sensors" printed no value .* was not read$/,
     )
   })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { StoredRow } from '../../../../src/tables/core/table.ts'
-import { services } from '../../../../src/tables/host/services.ts'
+import { servicesTable } from '../../../../src/tables/host/services.ts'
 import { captured, screen } from '../../../support/tables/fixtures.ts'
 
 /**
@@ -9,7 +9,7 @@ import { captured, screen } from '../../../support/tables/fixtures.ts'
  * again yet.
  */
 const outputs = [captured('services.txt'), captured('frr-daemons.txt')]
-const rows = services.parse(outputs)
+const rows = servicesTable.parse(outputs)
 const named = (name: string) => rows.find((row) => row.service === name)
 const withoutPid = (line: string) => line.replace(/\| \d+ \|/, '| PID |').replace(/\| [^|]+$/, '')
 
@@ -28,7 +28,7 @@ function unit(values: Record<string, string>): string {
 
 describe('show services', () => {
   it('says of each whether it runs, and whether it should', () => {
-    expect(screen(services.shows[0]!, rows).map(withoutPid)).toEqual([
+    expect(screen(servicesTable.shows[0]!, rows).map(withoutPid)).toEqual([
       'bgpd | PID | default | yes | yes | yes | ok ',
       'chrony | - | default | yes | no | no | error ',
       'frr | PID | default | yes | yes | yes | ok ',
@@ -50,13 +50,16 @@ describe('show services', () => {
     [{ status: true, fail: true }, 2],
     [{ status: true, error: true, name: 'chrony' }, 1],
   ])('narrowed by %j', (args, count) => {
-    expect(screen(services.shows[0]!, rows, args)).toHaveLength(count)
+    expect(screen(servicesTable.shows[0]!, rows, args)).toHaveLength(count)
   })
 
   it('counts the uptime from when the service started', () => {
-    const row = services.parse([unit({ ActiveEnterTimestamp: 'Mon 2026-11-23 18:33:07 UTC' }), undefined])[0]!
+    const row = servicesTable.parse([
+      unit({ ActiveEnterTimestamp: 'Mon 2026-11-23 18:33:07 UTC' }),
+      undefined,
+    ])[0]!
     const stored: StoredRow = { hostname: 'leaf01', row, agentTime: 0, serverTime: 0 }
-    const uptime = services.shows[0]!.columns.find(({ head }) => head === 'Uptime')!
+    const uptime = servicesTable.shows[0]!.columns.find(({ header }) => header === 'Uptime')!
     expect(uptime.cell(stored, Date.UTC(2026, 10, 23, 20, 34, 8))).toBe('2h:1m:1s')
   })
 })
@@ -70,12 +73,12 @@ describe('services', () => {
     [{ ActiveState: 'inactive', UnitFileState: 'disabled' }, 'ok'],
     [{ ActiveState: 'failed', UnitFileState: 'disabled' }, 'fail'],
   ])('with %j are %s', (values, status) => {
-    expect(services.parse([unit(values), undefined])[0]).toMatchObject({ status })
+    expect(servicesTable.parse([unit(values), undefined])[0]).toMatchObject({ status })
   })
 
   it('of a template are those of a VRF', () => {
     const output = unit({ Id: 'ntp@mgmt.service', UnitFileState: 'enabled' }) + unit({ Id: 'ntp.service' })
-    expect(services.parse([output, undefined]).map(({ service, vrf }) => [service, vrf])).toEqual([
+    expect(servicesTable.parse([output, undefined]).map(({ service, vrf }) => [service, vrf])).toEqual([
       ['ntp', 'default'],
       ['ntp', 'mgmt'],
     ])
@@ -83,12 +86,14 @@ describe('services', () => {
 
   it('that are not there, or masked, have no row', () => {
     const output = unit({ LoadState: 'not-found' }) + unit({ LoadState: 'masked' })
-    expect(services.parse([output, 'bgpd=no\n'])).toEqual([])
-    expect(services.parse(['', ''])).toEqual([])
+    expect(servicesTable.parse([output, 'bgpd=no\n'])).toEqual([])
+    expect(servicesTable.parse(['', ''])).toEqual([])
   })
 
   it('of FRR that are configured and have no pid file do not run though they should', () => {
-    expect(services.parse(['', 'bgpd=yes\nospfd=no\n'])).toMatchObject([{ service: 'bgpd', status: 'error' }])
+    expect(servicesTable.parse(['', 'bgpd=yes\nospfd=no\n'])).toMatchObject([
+      { service: 'bgpd', status: 'error' },
+    ])
   })
 
   it('do not run if their process is another program by now', () => {
@@ -96,9 +101,9 @@ describe('services', () => {
   })
 
   it('are refused in one sentence if the output is something else', () => {
-    expect(() => services.parse(['Failed to connect to bus\n', ''])).toThrow(
+    expect(() => servicesTable.parse(['Failed to connect to bus\n', ''])).toThrow(
       /^"systemctl show" printed no unit of systemd/,
     )
-    expect(() => services.parse(['', 'what?\n'])).toThrow(/^"the daemons of FRR" printed no daemon/)
+    expect(() => servicesTable.parse(['', 'what?\n'])).toThrow(/^"the daemons of FRR" printed no daemon/)
   })
 })

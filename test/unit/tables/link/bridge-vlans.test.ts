@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { together } from '../../../../src/tables/link/bridge-vlans.ts'
+import { mergeVlanRanges } from '../../../../src/tables/link/bridge-vlans.ts'
 import { isInRanges } from '../../../../src/text/parse/ranges.ts'
 
 it.each([
@@ -14,7 +14,7 @@ it.each([
   [['1-4094', '7'], ['1-4094']],
   [[], []],
 ])('the VLANs %j of several ports are %j together', (vlans, all) => {
-  expect(together(vlans)).toEqual(all)
+  expect(mergeVlanRanges(vlans)).toEqual(all)
 })
 
 it('a VLAN is among ranges by its number, and not by its digits', () => {

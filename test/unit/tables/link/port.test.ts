@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { port } from '../../../../src/tables/link/port.ts'
+import { portTable } from '../../../../src/tables/link/port.ts'
 import { handwritten, screen } from '../../../support/tables/fixtures.ts'
 
 /** In ethtool 6.1's form; that of eth0 is what it said of a virtual machine's port. */
 const outputs = [handwritten('ports.txt'), handwritten('ethtool.txt')]
-const shown = (args = {}) => screen(port.shows[0]!, port.parse(outputs), args)
+const shown = (args = {}) => screen(portTable.shows[0]!, portTable.parse(outputs), args)
 
 describe('show interfaces physical', () => {
   it('shows the ports and what is plugged into them', () => {
@@ -31,7 +31,7 @@ describe('show interfaces physical', () => {
 
 describe('ports', () => {
   it('are known without ethtool, too', () => {
-    const rows = port.parse([outputs[0], ''])
+    const rows = portTable.parse([outputs[0], ''])
     expect(rows.map((row) => [row.interface, row.speed, row.module])).toEqual([
       ['eth0', null, null],
       ['swp1', '100G', null],
@@ -39,15 +39,15 @@ describe('ports', () => {
       ['swp2', '100M', null],
       ['swp3', null, null],
     ])
-    for (const row of rows) expect(Object.keys(row)).toEqual(port.fields)
+    for (const row of rows) expect(Object.keys(row)).toEqual(portTable.fields)
   })
 
   it('are none on a host without hardware', () => {
-    expect(port.parse(['', ''])).toEqual([])
+    expect(portTable.parse(['', ''])).toEqual([])
   })
 
   it('are refused in one sentence if the output is something else', () => {
-    expect(() => port.parse(['what?\n', ''])).toThrow(/^"the ports" printed no state .* was not read$/)
-    expect(() => port.parse(['', 'what?\n'])).toThrow(/^"ethtool" printed no port .* was not read$/)
+    expect(() => portTable.parse(['what?\n', ''])).toThrow(/^"the ports" printed no state .* was not read$/)
+    expect(() => portTable.parse(['', 'what?\n'])).toThrow(/^"ethtool" printed no port .* was not read$/)
   })
 })

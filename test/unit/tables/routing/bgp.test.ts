@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { RowDiffer } from '../../../../src/agent/collect/differ.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
-import { bgp, bgpPrefixes } from '../../../../src/tables/routing/bgp.ts'
-import { bgpDetails } from '../../../../src/tables/routing/bgp-details.ts'
+import { bgpPrefixesTable, bgpTable } from '../../../../src/tables/routing/bgp.ts'
+import { bgpDetailsTable } from '../../../../src/tables/routing/bgp-details.ts'
 import { captured, screen } from '../../../support/tables/fixtures.ts'
 
 /**
@@ -10,12 +10,12 @@ import { captured, screen } from '../../../support/tables/fixtures.ts'
  * neighbour that does not answer, one that is shut down, and a session in a VRF.
  */
 const output = captured('bgp')
-const shown = (args = {}) => screen(bgp.shows[0]!, completed(), args)
+const shown = (args = {}) => screen(bgpTable.shows[0]!, completed(), args)
 
 /** As netqd gives them to the screen. */
 function completed(): Row[] {
-  const prefixes = new Map(bgpPrefixes.parse([output]).map((row) => [`${row.vrf} ${row.peerName}`, row]))
-  return bgp.parse([output]).map((row) => ({ ...prefixes.get(`${row.vrf} ${row.peerName}`), ...row }))
+  const prefixes = new Map(bgpPrefixesTable.parse([output]).map((row) => [`${row.vrf} ${row.peerName}`, row]))
+  return bgpTable.parse([output]).map((row) => ({ ...prefixes.get(`${row.vrf} ${row.peerName}`), ...row }))
 }
 
 describe('show bgp', () => {
@@ -54,23 +54,25 @@ describe('BGP sessions', () => {
       .replace(/"(msgRcvd|msgSent|peerUptimeMsec|peerUptimeEstablishedEpoch|pfxRcd)":\d+/g, '"$1":4711')
       .replaceAll('"Active"', '"Connect"')
     expect(later).not.toBe(output)
-    expect(bgp.parse([later])).toEqual(bgp.parse([output]))
-    expect(bgpPrefixes.parse([later])).not.toEqual(bgpPrefixes.parse([output]))
+    expect(bgpTable.parse([later])).toEqual(bgpTable.parse([output]))
+    expect(bgpPrefixesTable.parse([later])).not.toEqual(bgpPrefixesTable.parse([output]))
   })
 
   it('are none where bgpd does not run or knows of none, and vtysh is not installed', () => {
-    for (const none of ['no bgpd\n', '{\n}\n', undefined]) expect(bgp.parse([none])).toEqual([])
+    for (const none of ['no bgpd\n', '{\n}\n', undefined]) expect(bgpTable.parse([none])).toEqual([])
   })
 
   it('are refused in one sentence if the output is something else', () => {
     for (const wrong of ['', '[]', '"text"', '{"default": {"a": 1}}', `${output.slice(0, 500)}\nno bgpd\n`])
-      expect(() => bgp.parse([wrong])).toThrow(/^"vtysh .*" printed .*, so what it reports was not read$/)
+      expect(() => bgpTable.parse([wrong])).toThrow(
+        /^"vtysh .*" printed .*, so what it reports was not read$/,
+      )
   })
 })
 
 describe('what both ends of a session agree on', () => {
   const neighbors = captured('frr/bgp-neighbors')
-  const at = (ms: number, text = neighbors) => bgpDetails.parse([text], ms)
+  const at = (ms: number, text = neighbors) => bgpDetailsTable.parse([text], ms)
 
   it('is dated by the time of the reading', () => {
     const [first] = at(1_795_446_000_000)
@@ -79,7 +81,7 @@ describe('what both ends of a session agree on', () => {
 
   it('is no news while only counters and ages change, whatever is lost by rounding', () => {
     const differ = new RowDiffer()
-    differ.full(bgpDetails, at(1_795_446_000_400))
+    differ.full(bgpDetailsTable, at(1_795_446_000_400))
     const later = neighbors
       .replace(/"(\w+(?:Sent|Recv)|bgpTimer(?:Up|Last)\w+|\w+PrefixCounter)":\d+/g, '"$1":4711')
       .replace(
@@ -87,7 +89,7 @@ describe('what both ends of a session agree on', () => {
         (_, name: string, ms: string) => name + (Number(ms) + 16_000),
       )
     expect(later).not.toBe(neighbors)
-    expect(differ.changes(bgpDetails, at(1_795_446_015_600, later))).toEqual([])
-    expect(differ.changes(bgpDetails, at(1_795_446_099_000, neighbors))).toHaveLength(1)
+    expect(differ.changes(bgpDetailsTable, at(1_795_446_015_600, later))).toEqual([])
+    expect(differ.changes(bgpDetailsTable, at(1_795_446_099_000, neighbors))).toHaveLength(1)
   })
 })
