@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { agentOver } from '../lab/cluster/synthetic-agent.ts'
 import { signalled } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
-import { changesIn, isOfRow } from '../src/model/protocol/batch.ts'
+import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
 import { type MadeUp, madeUp } from './made-up.ts'
 
 /** What a process of agents is to do. */
@@ -76,7 +76,7 @@ class Counted {
       },
       observer: {
         spooled: ({ seq, payload }) => {
-          const changes = changesIn(payload).filter(isOfRow).length
+          const changes = parsePayload(payload).filter(isRowChange).length
           this.made += changes
           this.waiting.push({ seq, changes, bytes: payload.length })
         },

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import type { LabServer } from '../lab/cluster/server.ts'
 import type { ShowRequest } from '../src/model/protocol/local-api.ts'
-import { checkLines } from '../src/model/queries/check-specs.ts'
+import { checkSpecs } from '../src/model/queries/check-specs.ts'
 import { callDaemon } from '../src/platform/net/rpc-client.ts'
 import { Clos } from './clos.ts'
 import { withCluster } from './clusters.ts'
@@ -33,7 +33,7 @@ export const checks: Bench = {
         return answer
       }
       // The first one starts the thread that answers them.
-      await answered(server!, { question: checkLines.agents.name, args: { json: true } })
+      await answered(server!, { question: checkSpecs.agents.name, args: { json: true } })
       const [first, last] = [clos.leaves[0]!, clos.leaves.length - 1]
       const way = { ip: clos.hostOn(last), source: first.name, vrf: 'red' }
       for (let n = 0; n < trials; n++) {
@@ -43,9 +43,9 @@ export const checks: Bench = {
           findings.fact(`the trace has ${pathCount} ways, of ${(paths as Way[])[0]?.hops.length} nodes each`)
       }
       for (const name of ['bgp', 'mtu', 'vxlan', 'addresses'] as const)
-        await timed(`netq check ${name}`, checkLines[name].name)
+        await timed(`netq check ${name}`, checkSpecs[name].name)
       for (let n = 0; n < trials; n++) {
-        const { checks } = await timed(ALL, checkLines.all.name)
+        const { checks } = await timed(ALL, checkSpecs.all.name)
         if (n === 0) healthy(checks as Line[], findings)
       }
       const status = readFileSync(`/proc/${netqd}/status`, 'utf8')

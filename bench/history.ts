@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { until } from '../lab/util/until.ts'
 import { HistoryFile } from '../src/history/storage/history-db.ts'
-import { isBefore } from '../src/model/protocol/entry-id.ts'
+import { isEntryBefore } from '../src/model/protocol/entry-id.ts'
 import { finish, withAgents } from './agents.ts'
 import { ADDRESSES, adminOf, keepPast, withCluster, withFormed } from './clusters.ts'
 import type { Bench, Findings } from './frame.ts'
@@ -104,7 +104,7 @@ async function caughtUp(cluster: LabCluster): Promise<void> {
   const pasts = cluster.servers.map(({ paths }) => new HistoryFile(paths.history, true))
   await until(
     'all of the log is in the past',
-    () => pasts.every((past) => !isBefore(past.marks()!.cursor, last!)),
+    () => pasts.every((past) => !isEntryBefore(past.marks()!.cursor, last!)),
     300_000,
   )
   for (const past of pasts) past.close()

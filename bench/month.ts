@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite'
 import type { PastAgent } from '../src/history/ingest/agent-snapshots.ts'
 import { seal, TABLES } from '../src/history/ingest/compactor.ts'
 import { HistoryFile } from '../src/history/storage/history-db.ts'
-import { changeIn, lineOf } from '../src/model/protocol/batch.ts'
+import { batchLines, parseBatchLine } from '../src/model/protocol/batch.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
 import { OBJECTS, type Objects, objectRow } from './made-up.ts'
@@ -96,7 +96,7 @@ export function plainBytes(changes: number): number {
   )
   const insert = plain.prepare('insert into change values (?, ?, ?, ?, ?)')
   for (let i = 0; i < changes; i++) {
-    const change = changeIn(somethingNew())
+    const change = parseBatchLine(somethingNew())
     if (change?.op === 'P') insert.run(`leaf${i % MADE}`, change.table, change.key, i * 1000, change.row)
   }
   plain.exec('commit')
@@ -114,5 +114,5 @@ export function somethingNew(): string {
 
 function put(name: Objects, i: number, round: number): string {
   const row = objectRow(name, i, round)
-  return lineOf.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
+  return batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))
 }

@@ -10,7 +10,7 @@ import {
   listServicesInStopOrder,
   type ServiceName,
 } from '../src/platform/service-catalog.ts'
-import { influxConfig } from '../src/stats/influx/config.ts'
+import { renderInfluxConfig } from '../src/stats/influx/config.ts'
 import { type Cpu, copyModule, licencesIn, modulesOf, packageFolder } from './deb-modules.ts'
 import { node24 } from './modules.mjs'
 
@@ -148,7 +148,7 @@ function agent(place: string, { root, version, cpu, cache, time }: Build): void 
 }
 
 function server(place: string, { root, version }: Build): void {
-  put(place, 'etc/netq/influxdb.conf', influxConfig(resolvePaths('/'), undefined))
+  put(place, 'etc/netq/influxdb.conf', renderInfluxConfig(resolvePaths('/'), undefined))
   const release = readFileSync(join(root, 'packaging/netq-ts/app-release'), 'utf8')
   put(place, 'etc/app-release', release.replace('@version@', version))
   for (const name of ['cts-backup', 'cts-support']) {

@@ -1,5 +1,5 @@
 import { readSecrets } from '../../src/config/secrets.ts'
-import { timeOfEntry } from '../../src/model/protocol/entry-id.ts'
+import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { MasterFinder } from '../../src/store/ingest/master-discovery.ts'
@@ -152,7 +152,7 @@ async function heldAt(master: LabServer): Promise<Pick<Finding, 'hosts' | 'logMs
     const [first] = await redis.xrange(keys.log, '-', '+', 'COUNT', 1)
     return {
       hosts: await redis.scard(keys.hosts),
-      logMs: first ? Date.now() - timeOfEntry(first[0]) : 0,
+      logMs: first ? Date.now() - parseEntryTime(first[0]) : 0,
     }
   } finally {
     redis.disconnect()

@@ -11,7 +11,7 @@ import { replaceFile } from '../../src/platform/files.ts'
 import { callDaemon } from '../../src/platform/net/rpc-client.ts'
 import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
-import { influxConfig } from '../../src/stats/influx/config.ts'
+import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
 import { endAllIn } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import { transcript } from './transcript.ts'
@@ -58,7 +58,7 @@ export class LabServer {
     await this.services.start('cts-auth')
     if (!this.netqdWhenAsked) await this.services.start('netqd')
     if (this.extras.includes('netq-influxdb'))
-      replaceFile(this.paths.influxConfig, influxConfig(this.paths, this.address))
+      replaceFile(this.paths.influxConfig, renderInfluxConfig(this.paths, this.address))
     if (this.extras.includes('netq-gui')) this.letAccountsIn()
     for (const name of this.extras) await this.services.start(name)
   }

@@ -15,7 +15,7 @@ import {
   quoteForShell,
 } from '../../src/platform/installation.ts'
 import { errorMessage } from '../../src/platform/log.ts'
-import { INFLUX_BACKUP_PORT, INFLUX_OWN_PORT, INFLUX_PORT } from '../../src/stats/influx/constants.ts'
+import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../src/stats/influx/constants.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { formCluster, ok } from '../cluster/form.ts'
 import { portsInUse } from '../cluster/preflight.ts'
@@ -225,7 +225,7 @@ async function statisticsServices(addresses: readonly string[]): Promise<Service
   const missing = spawnSync('influxd', ['version'], { stdio: 'ignore' }).error !== undefined
   const [taken] = missing
     ? []
-    : await portsInUse(addresses, [INFLUX_PORT, INFLUX_OWN_PORT, INFLUX_BACKUP_PORT])
+    : await portsInUse(addresses, [INFLUX_PROXY_PORT, INFLUX_HTTP_PORT, INFLUX_BACKUP_PORT])
   if (!missing && taken === undefined) return ['netq-influxdb', 'netq-stats-pushd']
   const why = taken ?? 'there is no influxd (Debian: apt-get install influxdb)'
   process.stdout.write(`  Without interface statistics: ${why}.\n`)

@@ -1,4 +1,4 @@
-import { type Batch, changesIn, isOfRow } from '../../src/model/protocol/batch.ts'
+import { type Batch, isRowChange, parsePayload } from '../../src/model/protocol/batch.ts'
 
 /**
  * One thing that happened to an agent, and when: in ms of the machine's monotonic clock, which all processes
@@ -94,7 +94,7 @@ export class AgentTruth {
     let changes = 0
     for (let seq = from; seq <= Math.min(to, this.acknowledged); seq++) {
       const payload = this.made.get(seq)?.at(-1)?.payload ?? ''
-      changes += changesIn(payload).filter(isOfRow).length
+      changes += parsePayload(payload).filter(isRowChange).length
     }
     return changes
   }

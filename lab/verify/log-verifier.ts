@@ -1,12 +1,12 @@
 import {
   type Batch,
-  changeIn,
+  batchLines,
   type LogEntry,
-  lineOf,
-  linesOf,
-  storedIn,
+  parseBatchLine,
+  parseStoredRowText,
+  splitPayload,
 } from '../../src/model/protocol/batch.ts'
-import { timeOfEntry } from '../../src/model/protocol/entry-id.ts'
+import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import type { AgentTruth } from './agent-journal.ts'
 import { StateModel } from './state-model.ts'
 
@@ -109,8 +109,8 @@ class Walker {
   entry(entry: LogEntry): void {
     const { host } = this.truth
     const { prev, seq } = entry
-    const lines = linesOf(entry.text)
-    this.at = timeOfEntry(entry.id)
+    const lines = splitPayload(entry.text)
+    this.at = parseEntryTime(entry.id)
     if (seq <= this.mark || prev < this.mark) {
       this.duplicated += lines.length
       this.faults.push(
@@ -119,7 +119,7 @@ class Walker {
       return
     }
     this.silently(prev)
-    const first = changeIn(lines[0]!)
+    const first = parseBatchLine(lines[0]!)
     if (first?.op === 'G') this.gap(first.from, first.to, first.reason)
     else this.batch(entry)
     this.mark = seq
@@ -146,7 +146,7 @@ class Walker {
 
   private batch({ id, seq, prev, text }: LogEntry): void {
     const { truth, model } = this
-    const lines = linesOf(text)
+    const lines = splitPayload(text)
     const skipped = truth.acknowledgedIn(prev + 1, seq - 1)
     if (skipped > 0) {
       this.faults.push(
@@ -189,7 +189,7 @@ class Walker {
     } else if (!permitted.diskFull && !restored) {
       this.faults.push(`${truth.host}: there is a gap ${from}-${to} (${reason}), and no reason for one`)
     }
-    this.carryOut(lineOf.gap(from, to, reason))
+    this.carryOut(batchLines.gap(from, to, reason))
   }
 
   /** Whether these lines are those of a batch that is in the journal under another number. */
@@ -226,7 +226,7 @@ export function stateFaults(
   { base }: Walked,
   state: ReadonlyMap<string, string>,
 ): string[] {
-  const stored = new Map([...state].map(([key, row]) => [key, storedIn(row).row]))
+  const stored = new Map([...state].map(([key, row]) => [key, parseStoredRowText(row).row]))
   const differing = (other: ReadonlyMap<string, string>) =>
     [...new Set([...stored.keys(), ...other.keys()])].filter((key) => stored.get(key) !== other.get(key))
   const found: string[] = []

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { type LogEntry, logEntryOf, type RawEntry } from '../../src/model/protocol/batch.ts'
+import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../src/model/protocol/batch.ts'
 
 /** An entry of the log, and all of its fields as they are, to be compared with those of another server. */
 export interface ReadEntry extends LogEntry {
@@ -11,8 +11,8 @@ const ENTRIES_AT_ONCE = 2000
 /** All entries of the log `key` after the one with the id `after`, in order; '' for the beginning. */
 export async function* entriesOf(redis: Redis, key: string, after = ''): AsyncGenerator<ReadEntry> {
   for (let from = after === '' ? '-' : `(${after}`; ; ) {
-    const entries = (await redis.xrange(key, from, '+', 'COUNT', ENTRIES_AT_ONCE)) as RawEntry[]
-    for (const entry of entries) yield { ...logEntryOf(entry), raw: entry[1].join('\0') }
+    const entries = (await redis.xrange(key, from, '+', 'COUNT', ENTRIES_AT_ONCE)) as RawStreamEntry[]
+    for (const entry of entries) yield { ...parseLogEntry(entry), raw: entry[1].join('\0') }
     const last = entries.at(-1)
     if (!last || entries.length < ENTRIES_AT_ONCE) return
     from = `(${last[0]}`

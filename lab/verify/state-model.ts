@@ -1,4 +1,4 @@
-import { changeIn, lineOf, linesOf } from '../../src/model/protocol/batch.ts'
+import { batchLines, parseBatchLine, splitPayload } from '../../src/model/protocol/batch.ts'
 
 /**
  * What the store has to do with the batches of one agent, done once more by other means: the rules are those
@@ -11,7 +11,7 @@ export class StateModel {
 
   /** Carries the lines of a payload out. @returns the lines that the log has to keep */
   apply(payload: string): string[] {
-    return linesOf(payload).flatMap((text) => this.line(text))
+    return splitPayload(payload).flatMap((text) => this.line(text))
   }
 
   /** What `apply` would return, without doing it. */
@@ -27,7 +27,7 @@ export class StateModel {
   }
 
   private line(text: string): string[] {
-    const change = changeIn(text)
+    const change = parseBatchLine(text)
     switch (change?.op) {
       case 'P':
         this.rows.set(placeOf(change), change.row)
@@ -46,7 +46,7 @@ export class StateModel {
         this.readings.get(table)?.add(at)
         if (this.rows.get(at) === row) return []
         this.rows.set(at, row)
-        return [lineOf.put(table, key, row)]
+        return [batchLines.put(table, key, row)]
       }
       case 'E':
         return this.endOfReading(change.table)
@@ -65,7 +65,7 @@ export class StateModel {
     this.readings.delete(table)
     const gone = [...this.rows.keys()].filter((at) => at.startsWith(`${table}\t`) && !seen.has(at))
     for (const at of gone) this.rows.delete(at)
-    return gone.map((at) => lineOf.gone(table, at.slice(table.length + 1)))
+    return gone.map((at) => batchLines.delete(table, at.slice(table.length + 1)))
   }
 }
 

@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { KnownServers } from '../http/known-servers.ts'
-import { type Batch, Payloads } from '../model/protocol/batch.ts'
+import { type Batch, PayloadBuilder } from '../model/protocol/batch.ts'
 import type { AgentStatus } from '../model/protocol/local-api.ts'
 import { PROTOCOL_VERSION } from '../model/protocol/version.ts'
-import type { AgentInfo, Unreadable } from '../model/queries/store-reader.ts'
+import type { AgentInfo, CollectionFailure } from '../model/queries/store-reader.ts'
 import { readFileIfExists, replaceFile } from '../platform/files.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
@@ -33,7 +33,7 @@ export interface RowSource {
   readAll(): void
   stop(): Promise<void>
   /** The tables that cannot be read, by name; absent: this does not say. */
-  readonly unreadable?: Readonly<Record<string, Unreadable>>
+  readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** How many rows of each table it leaves out, by name. */
   readonly leftOut?: Readonly<Record<string, number>>
 }
@@ -107,7 +107,7 @@ export class Agent {
   private readonly differ = new RowDiffer()
   private readonly backlog = new Backlog((payload, ageMs) => this.append(payload, ageMs))
   /** A table that was unknown stays so until its rows are in the store: old ones would pass for new. */
-  private readonly unreadableBefore = new Map<string, { readonly was: Unreadable; lastSeq?: number }>()
+  private readonly unreadableBefore = new Map<string, { readonly was: CollectionFailure; lastSeq?: number }>()
   private readonly fullReadingOf = new Set<string>()
   private spool: Spool | undefined
   private pusher: Pusher | undefined
@@ -258,14 +258,14 @@ export class Agent {
       )
       return
     }
-    const payloads = new Payloads()
+    const payloads = new PayloadBuilder()
     try {
       for (const line of this.options.sample!.lines()) payloads.add(line)
     } catch (error) {
       this.reporter.warn(`the counters of the interfaces cannot be read: ${errorMessage(error)}`)
       return
     }
-    for (const payload of payloads.end()) this.append(payload)
+    for (const payload of payloads.finish()) this.append(payload)
   }
 
   /** Every table is sent whole with its next reading, which is now. */

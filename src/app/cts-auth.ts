@@ -10,10 +10,10 @@ import {
 } from '../config/secrets.ts'
 import { limitConnectionsPerUser, logThrottledClients } from '../http/connection-limiter.ts'
 import type { ServerReport } from '../model/cluster/report.ts'
-import { reasons } from '../model/messages/controller-reasons.ts'
-import { FIGURES, pastFigures } from '../model/protocol/history-stats.ts'
+import { controllerReasons } from '../model/messages/controller-reasons.ts'
+import { HISTORY_STATS_PATH, historyStatsSchema } from '../model/protocol/history-stats.ts'
 import { type ClusterView, HEALTH_PORT } from '../model/protocol/local-api.ts'
-import { PAST_BYTES, PEER_PORT } from '../model/protocol/peer.ts'
+import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../model/protocol/peer.ts'
 import { registerNotifierRoutes } from '../notifier/api.ts'
 import { requireMasterAddress } from '../notifier/notifier.ts'
 import { readNotifierSilenceSeconds } from '../notifier/status.ts'
@@ -78,9 +78,9 @@ import { StorePolicing } from '../server/ratelimit/nft-policer.ts'
 import { RefusedAddresses } from '../server/ratelimit/throttled-clients.ts'
 import { LocalConnections } from '../server/redis/admin-connections.ts'
 import { outdatedIn } from '../server/redis/config-drift.ts'
-import { influxOf } from '../stats/influx/credentials.ts'
-import { Database } from '../stats/influx/store.ts'
-import { statisticsFor } from '../stats/peer-client.ts'
+import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
+import { InfluxStore } from '../stats/influx/store.ts'
+import { handleStatsPeerRequest } from '../stats/peer-client.ts'
 import { hasAdminSocket } from '../store/client/admin-connection.ts'
 import { pluralize } from '../text/format/plural.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
@@ -171,7 +171,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
         policed: refused.besides(policing.policed),
       }
     },
-    watch: feeding(watch, () => systemd.alive(reasons.words(controller.decision.why))),
+    watch: feeding(watch, () => systemd.alive(controllerReasons.format(controller.decision.why))),
   })
 
   const store = new HealthStore({ paths, secrets: () => controller.secrets }, evaluateLiveness)
@@ -228,7 +228,7 @@ async function start(parts: CtsAuthParts): Promise<void> {
   registerClearTextRoutes(api, tokens)
   refused.hearOn(api)
   await openSockets(api, callers, parts)
-  const statistics = new Database(influxOf(paths))
+  const statistics = new InfluxStore(toInfluxEndpoint(paths))
   const server = peerServer(identity, state, {
     report: () => controller.report(),
     clusterKey: (ip) => {
@@ -277,9 +277,9 @@ async function start(parts: CtsAuthParts): Promise<void> {
       state.member()
       await writeLimitLocally({ local, controller }, edit)
     },
-    stats: (question) => statisticsFor(statistics, question),
+    stats: (question) => handleStatsPeerRequest(statistics, question),
     past: (question) =>
-      callDaemon(paths.historySocket, '/v1/past', question, undefined, { maxBytes: PAST_BYTES }),
+      callDaemon(paths.historySocket, '/v1/past', question, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
   })
   logThrottledClients(server.server, `port ${PEER_PORT}`, log, refused.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
@@ -396,7 +396,8 @@ async function serveHealth(
   refused: RefusedAddresses,
   { paths, log, shutdownHooks }: CtsAuthParts,
 ): Promise<void> {
-  const past = () => callDaemon(paths.historySocket, FIGURES, {}, PAST_MS, { schema: pastFigures })
+  const past = () =>
+    callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, PAST_MS, { schema: historyStatsSchema })
   const server = healthServer({ version: VERSION, store, situation, past })
   logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, refused.add)
   shutdownHooks.add('the port for health', () => server.close())

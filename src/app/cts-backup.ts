@@ -34,7 +34,7 @@ export async function backUp(words: readonly string[], paths: Paths): Promise<nu
     return await make(paths, log, words.includes('--due') && !wasAskedFor(paths))
   } catch (error) {
     log.error(`no backup was made: ${errorMessage(error)}`)
-    return EXIT.no
+    return EXIT.negative
   }
 }
 
@@ -42,16 +42,16 @@ async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this is no telemetry server: cts-auth has not run here yet')
-  let status: number = EXIT.done
+  let status: number = EXIT.success
   const afterBackup = (): Promise<void> =>
     runHistoryBackup(paths, settings, log).catch((error: unknown) => {
       log.error(`the history was not backed up: ${errorMessage(error)}`)
-      status = EXIT.no
+      status = EXIT.negative
     })
   const made = await takeBackup({ paths, secrets, settings, log, ifDue, afterBackup })
   if (typeof made !== 'string' || ifDue) return status
   log.info(`no backup was made: ${made}`)
-  return EXIT.no
+  return EXIT.negative
 }
 
 async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log: Log): Promise<void> {

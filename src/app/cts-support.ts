@@ -3,7 +3,7 @@ import { readSecrets } from '../config/secrets.ts'
 import { EXIT } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { makeArchive } from '../support/archive.ts'
+import { createSupportArchive } from '../support/archive.ts'
 
 /**
  * `cts-support`: an archive of configuration, logs and state for a support case; it works with every daemon
@@ -22,13 +22,13 @@ export async function support(
   }
   try {
     const source = { paths, address, secrets: readSecrets(paths) }
-    const archive = await makeArchive(source, address ?? hostname())
+    const archive = await createSupportArchive(source, address ?? hostname())
     process.stdout.write(
       `${archive}\nIt holds configuration, logs and state of this server, and no passwords or keys.\n`,
     )
-    return EXIT.done
+    return EXIT.success
   } catch (error) {
     process.stderr.write(`No archive was made: ${errorMessage(error)}\n`)
-    return EXIT.no
+    return EXIT.negative
   }
 }

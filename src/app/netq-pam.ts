@@ -1,11 +1,11 @@
-import type { AccountAnswer, AccountRequest, LogInAnswer, LogInRequest } from '../model/protocol/login.ts'
+import type { AccountRequest, AccountResponse, LoginRequest, LoginResponse } from '../model/protocol/login.ts'
 import { isAdministrator } from '../platform/accounts.ts'
 import { lookUpUnixAccount } from '../platform/native/ffi.ts'
 import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/pam.ts'
 import type { Paths } from '../platform/paths.ts'
 
 /** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */
-export async function answerLogIn(json: string, paths: Paths): Promise<LogInAnswer | AccountAnswer> {
+export async function answerLogIn(json: string, paths: Paths): Promise<LoginResponse | AccountResponse> {
   const question = questionIn(json)
   if ('account' in question) return { administers: await administers(question.account, paths) }
   const { user, password } = question
@@ -21,9 +21,9 @@ async function administers(user: string, paths: Paths): Promise<boolean> {
   return account !== undefined && isAdministrator(account.uid, account.groups, paths)
 }
 
-function questionIn(json: string): LogInRequest | AccountRequest {
+function questionIn(json: string): LoginRequest | AccountRequest {
   try {
-    return JSON.parse(json) as LogInRequest | AccountRequest
+    return JSON.parse(json) as LoginRequest | AccountRequest
   } catch {
     // The parser's own message would quote the password.
     throw new Error('what it was asked is not JSON')

@@ -3,14 +3,14 @@ import { Daemon } from '../platform/daemon/daemon.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { errorMessage } from '../platform/log.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
-import { Filler } from '../stats/backfill.ts'
-import { INFLUX_PORT, influxHost } from '../stats/influx/constants.ts'
-import { ensurePassword, influxOf } from '../stats/influx/credentials.ts'
-import { Door } from '../stats/influx/read-proxy.ts'
-import { Database } from '../stats/influx/store.ts'
-import { othersBy } from '../stats/peer-client.ts'
+import { StatsBackfill } from '../stats/backfill.ts'
+import { INFLUX_PROXY_PORT, resolveInfluxHost } from '../stats/influx/constants.ts'
+import { ensureInfluxPassword, toInfluxEndpoint } from '../stats/influx/credentials.ts'
+import { InfluxReadProxy } from '../stats/influx/read-proxy.ts'
+import { InfluxStore } from '../stats/influx/store.ts'
+import { createStatsPeers } from '../stats/peer-client.ts'
 import { StatsStream } from '../stats/stream.ts'
-import { Pushd } from '../stats/writer.ts'
+import { StatsWriter } from '../stats/writer.ts'
 import { VERSION } from '../version.ts'
 
 /**
@@ -21,23 +21,28 @@ export class StatsPushd extends Daemon {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     requireSupportedFiles(paths, 'netq-stats-pushd')
     const { retentionDays } = (await readNetqConfig(paths)).stats
-    const database = new Database(influxOf(paths))
+    const database = new InfluxStore(toInfluxEndpoint(paths))
     const passwords = () =>
-      [ensurePassword(paths.influxPassword), ensurePassword(paths.grafanaPassword)] as const
+      [ensureInfluxPassword(paths.influxPassword), ensureInfluxPassword(paths.grafanaPassword)] as const
     const stream = new StatsStream(paths)
     shutdownHooks.add('the connection to Redis', () => stream.close())
-    const filler = new Filler({ database, others: othersBy(paths.ctsAuthSocket), retentionDays, log })
-    const onGap = () => filler.begin()
-    const pushd = new Pushd({ stream, database, passwords, retentionDays, onGap, log })
+    const filler = new StatsBackfill({
+      database,
+      others: createStatsPeers(paths.ctsAuthSocket),
+      retentionDays,
+      log,
+    })
+    const onGap = () => filler.reset()
+    const pushd = new StatsWriter({ stream, database, passwords, retentionDays, onGap, log })
     const passed = () => systemd.alive()
     const pushing = new BackgroundLoop('statistics', log, () => pushd.step(), passed)
     shutdownHooks.add('the pushing', () => pushing.stop())
     const filling = new BackgroundLoop('statistics of before', log, (signal) => filler.step(signal))
     shutdownHooks.add('the filling', () => filling.stop())
-    const door = new Door(influxOf(paths))
+    const door = new InfluxReadProxy(toInfluxEndpoint(paths))
     shutdownHooks.add('the port for Grafana', () => door.close())
     try {
-      await door.open(influxHost(address), INFLUX_PORT)
+      await door.open(resolveInfluxHost(address), INFLUX_PROXY_PORT)
     } catch (error) {
       log.warning(`Grafana cannot ask for the statistics here, and all else works: ${errorMessage(error)}`)
     }

@@ -5,7 +5,7 @@ import { getClientId, limitConnectionsPerUser, logThrottledClients } from '../ht
 import { KnownServers } from '../http/known-servers.ts'
 import { type HttpReply, toProblemReply } from '../http/reply.ts'
 import { ResponseBudget } from '../http/response-budget.ts'
-import { problemOf } from '../model/messages/problem.ts'
+import { createProblem } from '../model/messages/problem.ts'
 import type { ShowRequest } from '../model/protocol/local-api.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
@@ -98,7 +98,7 @@ export class Netqd extends Daemon {
     if (servers.join() === '127.0.0.1') {
       const problem =
         'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.'
-      return toProblemReply(problemOf(503, 'told-of-no-server', problem))
+      return toProblemReply(createProblem(503, 'told-of-no-server', problem))
     }
     const now = () => readUpstreamServers(paths.agentStatus, servers)
     this.relay = new QueryRelay(now, new KnownServers(paths.knownServers, log), log, toVrfDevice(vrf))

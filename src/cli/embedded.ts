@@ -1,4 +1,4 @@
-import { EXIT, Refusal } from '../model/messages/exit.ts'
+import { EXIT, UserError } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
@@ -33,7 +33,7 @@ export async function runAfar(words: readonly string[], visitor: Visitor, io: Io
     if (help) return await helpAfter(rest, { io, commands })
     if (version && rest.length === 0) {
       await io.out(`netq ${VERSION}\n`)
-      return EXIT.done
+      return EXIT.success
     }
     if (on !== undefined || watch !== undefined)
       throw new Error('`--on` and `--watch` are for a terminal: leave them out here.')
@@ -46,7 +46,7 @@ export async function runAfar(words: readonly string[], visitor: Visitor, io: Io
     return await ('run' in command ? command.run(args, context) : ask(command, args, context))
   } catch (error) {
     const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
-    return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
+    return refuse(io, asked, refused, error instanceof UserError ? EXIT.negative : EXIT.failed, 'netq: ')
   }
 }
 

@@ -1,4 +1,4 @@
-import { EXIT, Refusal } from '../model/messages/exit.ts'
+import { EXIT, UserError } from '../model/messages/exit.ts'
 import { errorMessage } from '../platform/log.ts'
 import type { QueryArguments } from '../tables/core/table.ts'
 import { tables } from '../tables/index.ts'
@@ -28,14 +28,14 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
     if (words[0] === completionWord) {
       const candidates = await complete(commands, words.slice(1), readPlaces(env))
       await io.out(candidates.map((candidate) => `${candidate}\n`).join(''))
-      return EXIT.done
+      return EXIT.success
     }
     const { rest, on, help, version, watch: seconds } = readOptions(words)
     if (help && !isDemoCommand(rest))
       return await paged((to) => helpAfter(rest, { io: to, commands }), io, env)
     if (version) {
       await io.out(`netq ${VERSION}\n`)
-      return EXIT.done
+      return EXIT.success
     }
     const understood = isDemoCommand(rest)
       ? { command: demoCommand, args: {} }
@@ -60,7 +60,7 @@ export async function run(words: readonly string[], env: NodeJS.ProcessEnv, io: 
     const status = error instanceof NeedsRoot ? await runAsRoot(words) : undefined
     if (status !== undefined) return status
     const refused = { code: 'said', facts: {}, sentence: ensurePeriod(errorMessage(error)) }
-    return refuse(io, asked, refused, error instanceof Refusal ? EXIT.no : EXIT.failed, 'netq: ')
+    return refuse(io, asked, refused, error instanceof UserError ? EXIT.negative : EXIT.failed, 'netq: ')
   }
 }
 

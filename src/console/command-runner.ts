@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Visitor } from '../cli/embedded.ts'
-import type { ConsoleSaid } from '../model/protocol/console.ts'
-import { LONGEST_WORD } from '../model/protocol/local-api.ts'
+import type { ConsoleOutput } from '../model/protocol/console.ts'
+import { MAX_ARGUMENT_CHARS } from '../model/protocol/local-api.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
 
@@ -39,7 +39,7 @@ export class Commands {
     this.running.push(user)
     try {
       response.writeHead(200, { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' })
-      const say = (said: ConsoleSaid) => written(response, `${toSafeJson(said)}\n`)
+      const say = (said: ConsoleOutput) => written(response, `${toSafeJson(said)}\n`)
       const decoder = new TextDecoder()
       const { runAfar } = await command()
       const exit = await runAfar(words, visitor, {
@@ -67,7 +67,7 @@ export class Commands {
 const areWords = (words: unknown): words is string[] =>
   Array.isArray(words) &&
   words.length <= MOST_WORDS &&
-  words.every((word) => typeof word === 'string' && word.length <= LONGEST_WORD)
+  words.every((word) => typeof word === 'string' && word.length <= MAX_ARGUMENT_CHARS)
 
 function wordsIn(text = ''): readonly string[] | undefined {
   try {

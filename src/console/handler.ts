@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { sendReply, toErrorReply } from '../http/reply.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
-import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { ConsoleCompletion, ConsoleSession } from '../model/protocol/console.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
 import { readBodyText } from '../platform/net/body.ts'
@@ -206,6 +206,6 @@ function json(response: ServerResponse, value: object): void {
 }
 
 function refuse(response: ServerResponse, status: number, code: string, sentence: string): void {
-  response.writeHead(status, { 'content-type': PROBLEM_TYPE, 'cache-control': 'no-store' })
-  response.end(`${toSafeJson(problemOf(status, code, sentence))}\n`)
+  response.writeHead(status, { 'content-type': PROBLEM_CONTENT_TYPE, 'cache-control': 'no-store' })
+  response.end(`${toSafeJson(createProblem(status, code, sentence))}\n`)
 }

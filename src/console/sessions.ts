@@ -1,6 +1,6 @@
 import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
-import type { SessionAnswer, WhoseAnswer } from '../model/protocol/login.ts'
+import type { LoginSessionResponse, SessionLookupResponse } from '../model/protocol/login.ts'
 import type { Paths } from '../platform/paths.ts'
 import { askCtsAuth } from './auth-client.ts'
 
@@ -19,7 +19,7 @@ const STRANGE = { burst: 100, perSecond: 20 }
 const STRANGE_OF_ONE = { burst: 20, perSecond: 4 }
 
 /** Who is logged in, and may change something or not. */
-export type Person = Extract<WhoseAnswer, { user: string }>
+export type Person = Extract<SessionLookupResponse, { user: string }>
 
 /** Who is who in the console. cts-auth knows: the console has no right to. */
 export class Accounts {
@@ -33,9 +33,9 @@ export class Accounts {
   }
 
   /** Rejects with a sentence if cts-auth cannot find out. */
-  async logIn(user: string, password: string): Promise<SessionAnswer> {
+  async logIn(user: string, password: string): Promise<LoginSessionResponse> {
     const asked = { user, password }
-    const answer = await askCtsAuth<SessionAnswer>(this.paths, '/v1/log-in', asked, LOG_IN_MS)
+    const answer = await askCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', asked, LOG_IN_MS)
     if (answer.ok) this.remember(answer.session, answer)
     return answer
   }
@@ -50,7 +50,7 @@ export class Accounts {
     if (known && now < known.until) return known.person
     if (!known && !(this.strangeOfOne.tryTake(from, now) && this.strange.tryTake('', now)))
       throw new OverloadedError('Too many sessions are shown that are not known here.', 1)
-    const person = await askCtsAuth<WhoseAnswer>(this.paths, '/v1/log-in/session', { session })
+    const person = await askCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
     if (person.user === undefined) {
       this.known.delete(session)
       return undefined

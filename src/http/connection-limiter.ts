@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Server, Socket } from 'node:net'
-import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import type { Log } from '../platform/log.ts'
 import type { PeerCredentials } from '../platform/native/ffi.ts'
 import { TokenBucket } from './token-bucket.ts'
@@ -140,8 +140,12 @@ class Strangers {
 
 function tellTooMany(reply: ServerResponse): void {
   const why = `Too many questions came from there at once: no more are heard for ${SHUT_OUT_S} s.`
-  const problem = problemOf(503, 'busy', why)
-  const headers = { 'content-type': PROBLEM_TYPE, 'retry-after': String(SHUT_OUT_S), connection: 'close' }
+  const problem = createProblem(503, 'busy', why)
+  const headers = {
+    'content-type': PROBLEM_CONTENT_TYPE,
+    'retry-after': String(SHUT_OUT_S),
+    connection: 'close',
+  }
   reply.writeHead(503, headers).end(`${JSON.stringify(problem)}\n`)
 }
 

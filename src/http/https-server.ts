@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import type { RequestListener } from 'node:http'
 import { createServer, type Server } from 'node:https'
 import type { Duplex } from 'node:stream'
-import { PROBLEM_TYPE, problemOf } from '../model/messages/problem.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import { readFileIfExists } from '../platform/files.ts'
 import type { Log } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
@@ -100,11 +100,11 @@ function refuse({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
     socket.destroy()
     return
   }
-  const problem = problemOf(...(FAULTS[code] ?? [400, 'not-http', 'That is no HTTP.']))
+  const problem = createProblem(...(FAULTS[code] ?? [400, 'not-http', 'That is no HTTP.']))
   const body = `${JSON.stringify(problem)}\n`
   const head = [
     `HTTP/1.1 ${problem.status} ${problem.title}`,
-    `Content-Type: ${PROBLEM_TYPE}`,
+    `Content-Type: ${PROBLEM_CONTENT_TYPE}`,
     `Content-Length: ${body.length}`,
     'Connection: close',
   ]

@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import { Agent, request } from 'node:https'
 import type { Socket } from 'node:net'
-import { PROBLEM_TYPE } from '../model/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE } from '../model/messages/problem.ts'
 import { readBodyText } from '../platform/net/body.ts'
 import { connectTls, getPeerFingerprint, type TlsConnectOptions } from '../platform/net/tls-connect.ts'
 import { formatSiUnits } from '../text/format/units.ts'
@@ -57,7 +57,7 @@ export class PinnedHttpsClient {
     onProcessing,
   }: PinnedRequest): PendingResponse {
     const content = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body ?? '') }
-    const headers = { accept: PROBLEM_TYPE, ...(body === undefined ? {} : content) }
+    const headers = { accept: PROBLEM_CONTENT_TYPE, ...(body === undefined ? {} : content) }
     const options = { host, port, path, agent: this.agent, headers }
     const call = request({ ...options, method: body === undefined ? 'GET' : 'POST' })
     const { promise, resolve, reject } = Promise.withResolvers<IncomingMessage>()

@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Readable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
-import { problemFor } from '../model/messages/error-http.ts'
-import { Declined } from '../model/messages/errors.ts'
-import { PROBLEM_TYPE, type Problem, problemOf } from '../model/messages/problem.ts'
-import { EXIT_HEADER, NOTE_HEADER } from '../model/protocol/local-api.ts'
+import { errorToProblem } from '../model/messages/error-http.ts'
+import { ApiError } from '../model/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../model/messages/problem.ts'
+import { EXIT_HEADER, WARNING_HEADER } from '../model/protocol/local-api.ts'
 import { errorMessage, type Log } from '../platform/log.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
@@ -16,7 +16,7 @@ export interface HttpReply {
   readonly type: string
   readonly body: string | Readable
   /** Why there is no answer; it is the body then. */
-  readonly problem?: Problem
+  readonly problem?: ProblemDetails
   /** What the operator should know before believing the answer, a line each, without the last line end. */
   readonly warningText?: string
   /** The exit status of the command (exit.ts), if not 0. */
@@ -26,11 +26,17 @@ export interface HttpReply {
 
 /** There is no answer, for this reason. */
 export function toProblemReply(
-  reason: Problem,
+  reason: ProblemDetails,
   more: Pick<HttpReply, 'note' | 'exit' | 'headers'> = {},
 ): HttpReply {
   const problem = { ...reason, detail: ensurePeriod(reason.detail) }
-  return { ...more, status: problem.status, type: PROBLEM_TYPE, body: `${toSafeJson(problem)}\n`, problem }
+  return {
+    ...more,
+    status: problem.status,
+    type: PROBLEM_CONTENT_TYPE,
+    body: `${toSafeJson(problem)}\n`,
+    problem,
+  }
 }
 
 /** After how many seconds something may be there again that is missing. */
@@ -38,18 +44,18 @@ const RETRY_S = 5
 
 /** The answer to a question that ended with this error. */
 export function toErrorReply(error: unknown, log: Log): HttpReply {
-  if (error instanceof Declined) return toProblemReply(problemFor(error))
+  if (error instanceof ApiError) return toProblemReply(errorToProblem(error))
   const [code, seconds] =
     error instanceof OverloadedError ? ['busy', error.retryAfterSeconds] : ['unavailable', RETRY_S]
   if (code === 'unavailable') log.warning(errorMessage(error))
-  return toProblemReply(problemOf(503, code, errorMessage(error)), {
+  return toProblemReply(createProblem(503, code, errorMessage(error)), {
     headers: { 'retry-after': String(seconds) },
   })
 }
 
 /** As whoever asked understands it: a former version shows a refusal as it comes, and gets the sentence. */
 export function negotiateReply({ headers }: IncomingMessage, reply: HttpReply): HttpReply {
-  if (!reply.problem || headers.accept?.includes(PROBLEM_TYPE)) return reply
+  if (!reply.problem || headers.accept?.includes(PROBLEM_CONTENT_TYPE)) return reply
   return { ...reply, type: 'text/plain', body: `${reply.problem.detail}\n` }
 }
 
@@ -59,7 +65,7 @@ export async function sendReply(response: ServerResponse, reply: HttpReply): Pro
   response.statusCode = status
   response.setHeader('content-type', type)
   for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
-  if (warningText !== undefined) response.setHeader(NOTE_HEADER, headerOf(warningText))
+  if (warningText !== undefined) response.setHeader(WARNING_HEADER, headerOf(warningText))
   if (exitStatus !== undefined) response.setHeader(EXIT_HEADER, exitStatus)
   if (typeof body !== 'string') return pipeline(body, response)
   response.end(body)

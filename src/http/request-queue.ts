@@ -1,5 +1,5 @@
 import type { ShowRequest } from '../model/protocol/local-api.ts'
-import { laneOf } from '../model/queries/specs.ts'
+import { classifyQuery } from '../model/queries/specs.ts'
 import type { QueryClass } from '../tables/core/table.ts'
 
 /** Too much is asked; whoever asks may do so again after this many seconds. */
@@ -40,7 +40,7 @@ export class QueryQueues {
   }
 
   of(asked: ShowRequest): RequestQueue {
-    return this.gates[laneOf(asked)]
+    return this.gates[classifyQuery(asked)]
   }
 }
 

@@ -1,21 +1,21 @@
 import { hostname } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { ConfigError } from '../config/yml-file.ts'
-import { wellFormed } from '../model/messages/error-http.ts'
-import { Declined, refusals } from '../model/messages/errors.ts'
+import { validateRequest } from '../model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../model/messages/errors.ts'
 import { EXIT } from '../model/messages/exit.ts'
-import { type Done, done, doneText } from '../model/messages/results.ts'
+import { type CommandResult, commandResults, formatCommandResults } from '../model/messages/results.ts'
 import {
   type ClusterView,
+  type CompletionNames,
   EXIT_HEADER,
   type JsonRequest,
-  type Names,
   type NotifierEdit,
-  type NotifierExplain,
-  type NotifierService,
-  type NotifierTest,
+  type NotifierExplainRequest,
+  type NotifierServiceRequest,
+  type NotifierTestRequest,
 } from '../model/protocol/local-api.ts'
-import { NOTIFIER_BYTES, questions } from '../model/protocol/peer.ts'
+import { MAX_NOTIFIER_BODY_BYTES, peerRequestSchemas } from '../model/protocol/peer.ts'
 import type { ServiceSupervisor } from '../platform/daemon/supervisor.ts'
 import type { Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
@@ -50,7 +50,7 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
   const { paths, services, local, log } = parts
   const text = 'text/plain'
   server.post<{ Body: NotifierEdit & JsonRequest }>('/v1/notifier/edit', async (call, reply) => {
-    return reply.type(text).send(doneText(call.body, await edit(parts, call.body)))
+    return reply.type(text).send(formatCommandResults(call.body, await edit(parts, call.body)))
   })
   server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (call, reply) => {
     const store = await local.store()
@@ -72,7 +72,7 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
       : reply.type(text).send(formatNotifierOverview(shown, paths.notifierLog, Date.now()))
   })
   // For the completion at a prompt.
-  server.post('/v1/notifier/names', async (): Promise<Names> => {
+  server.post('/v1/notifier/names', async (): Promise<CompletionNames> => {
     const { integrations, filters, silences } = await readNotifierSettings(await local.store())
     const ofType = Object.groupBy(integrations, ({ type }) => type)
     const namesOf = (all: readonly { readonly name: string }[] = []) => all.map(({ name }) => name)
@@ -83,10 +83,10 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
       silence: namesOf(silences),
     }
   })
-  server.post<{ Body: NotifierTest & JsonRequest }>('/v1/notifier/test', async (call, reply) => {
-    return reply.type(text).send(doneText(call.body, [await test(parts, call.body.integration)]))
+  server.post<{ Body: NotifierTestRequest & JsonRequest }>('/v1/notifier/test', async (call, reply) => {
+    return reply.type(text).send(formatCommandResults(call.body, [await test(parts, call.body.integration)]))
   })
-  server.post<{ Body: NotifierExplain & JsonRequest }>('/v1/notifier/explain', async (call, reply) => {
+  server.post<{ Body: NotifierExplainRequest & JsonRequest }>('/v1/notifier/explain', async (call, reply) => {
     const settings = await readNotifierSettings(await local.store())
     const explained = explainRouting(exampleEvent(call.body?.event ?? {}), settings)
     if (call.body?.json) return explained
@@ -94,27 +94,33 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
   })
   // Of the notifier of this server: it told of what the store could not take, and the master's is asked to
   // write it down.
-  server.post('/v1/notifier/record', { bodyLimit: NOTIFIER_BYTES }, async (call) => {
-    const { records } = wellFormed(questions.notifier.options[2], call.body, 'these are no records')
+  server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (call) => {
+    const { records } = validateRequest(
+      peerRequestSchemas.notifier.options[2],
+      call.body,
+      'these are no records',
+    )
     await (await parts.master(await parts.view())).record(records)
     return {}
   })
-  server.post<{ Body: NotifierService & JsonRequest }>('/v1/notifier/service', async (call, reply) => {
+  server.post<{ Body: NotifierServiceRequest & JsonRequest }>('/v1/notifier/service', async (call, reply) => {
     const name = 'netq-notifier'
     const { do: what } = call.body
     const running = await services.running(name)
-    const exit = what === 'status' && !running ? EXIT.no : EXIT.done
-    const say = (said: Done) =>
+    const exit = what === 'status' && !running ? EXIT.negative : EXIT.success
+    const say = (said: CommandResult) =>
       reply
         .header(EXIT_HEADER, exit)
         .type(text)
-        .send(doneText(call.body, [said], exit))
-    if (running && what === 'status') return say(done.of('notifier-runs', { pid: running.pid }))
-    if (running && what === 'start') return say(done.of('notifier-ran-already', { pid: running.pid }))
-    if (what === 'status' || (what === 'stop' && !running)) return say(done.of('notifier-stopped'))
+        .send(formatCommandResults(call.body, [said], exit))
+    if (running && what === 'status') return say(commandResults.create('notifier-runs', { pid: running.pid }))
+    if (running && what === 'start')
+      return say(commandResults.create('notifier-ran-already', { pid: running.pid }))
+    if (what === 'status' || (what === 'stop' && !running))
+      return say(commandResults.create('notifier-stopped'))
     log.info(`${what} of netq-notifier, as asked for`)
     await services[what](name)
-    return say(done.of('notifier-told', { do: what }))
+    return say(commandResults.create('notifier-told', { do: what }))
   })
 }
 
@@ -122,14 +128,14 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
  * Changes the settings of all servers, from those of now; what was edited by hand on this server is taken in
  * first.
  */
-async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<Done[]> {
+async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<CommandResult[]> {
   const { settingsSync } = parts
   for (;;) {
     const store = await parts.local.store()
     const view = await parts.view()
     await settingsSync.sync(store, () => parts.master(view))
     if (settingsSync.errors.length > 0)
-      throw new Declined(refusals.of('mistakes', { mistakes: settingsSync.errors }))
+      throw new ApiError(apiErrors.create('mistakes', { mistakes: settingsSync.errors }))
     try {
       const master = await parts.master(view)
       const { version, text } = await master.settings()
@@ -137,7 +143,10 @@ async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<Done[
       const said = applyNotifierEdit(sections, wanted, Date.now())
       const published = await checked(sections)
       await master.publish(version, published)
-      return [said, ...(view.formed ? [done.of('used-by-all', { servers: view.servers.length })] : [])]
+      return [
+        said,
+        ...(view.formed ? [commandResults.create('used-by-all', { servers: view.servers.length })] : []),
+      ]
     } catch (error) {
       // Somebody else was faster: the same again, from theirs.
       if (!(error instanceof VersionConflictError)) throw error
@@ -155,17 +164,17 @@ async function checked(sections: EditableSections): Promise<string> {
     )
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    throw new Declined(refusals.of('mistakes', { mistakes: error.issues.map(({ message }) => message) }))
+    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.issues.map(({ message }) => message) }))
   }
 }
 
-async function test({ paths, local, log }: NotifierApiDeps, name: string): Promise<Done> {
+async function test({ paths, local, log }: NotifierApiDeps, name: string): Promise<CommandResult> {
   const settings = await readNotifierSettings(await local.store())
   const receivers = listReceivers(settings)
   const receiver = receivers.find((one) => one.name === name)
   if (!receiver) {
     const known = receivers.map((one) => one.name)
-    throw new Declined(refusals.of('no-integration', { name, known }))
+    throw new ApiError(apiErrors.create('no-integration', { name, known }))
   }
   const channel = createChannel(receiver, {
     server: hostname(),
@@ -179,14 +188,14 @@ async function test({ paths, local, log }: NotifierApiDeps, name: string): Promi
       severity: 'INFO',
     })
     const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_MS))
-    if (sent.accepted === 1) return done.of('test-taken', { name })
-    throw new Declined(refusals.of('test-not-taken', { name, problem: sent.problem ?? '' }))
+    if (sent.accepted === 1) return commandResults.create('test-taken', { name })
+    throw new ApiError(apiErrors.create('test-not-taken', { name, problem: sent.problem ?? '' }))
   } finally {
     await channel.close()
   }
 }
 
-function exampleEvent(given: NotifierExplain['event']): Event {
+function exampleEvent(given: NotifierExplainRequest['event']): Event {
   const { hostname: host = 'leaf01', severity = 'ERROR', message } = given
   const type = typeOf(given.type ?? 'Link')
   const change = type === 'Link' ? 'swp1: state changed from up to down' : 'an example'
@@ -204,12 +213,12 @@ function exampleEvent(given: NotifierExplain['event']): Event {
 
 function typeOf(word: string): Event['type'] {
   const known = EVENT_TYPES.find((type) => type.toLowerCase() === word.toLowerCase())
-  if (!known) throw new Declined(refusals.of('no-type', { type: word, known: [...EVENT_TYPES] }))
+  if (!known) throw new ApiError(apiErrors.create('no-type', { type: word, known: [...EVENT_TYPES] }))
   return known
 }
 
 function severityOf(word: string): Event['severity'] {
   const known = SEVERITIES.find((severity) => severity === word.toUpperCase())
-  if (!known) throw new Declined(refusals.of('no-severity', { severity: word, known: SEVERITIES }))
+  if (!known) throw new ApiError(apiErrors.create('no-severity', { severity: word, known: SEVERITIES }))
   return known
 }

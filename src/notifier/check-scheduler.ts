@@ -1,11 +1,11 @@
 import { z } from 'zod'
-import { VALIDATION } from '../model/events/validation-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../model/events/validation-events.ts'
 import {
-  isDue,
-  isQuiet,
+  isQuietValidation,
+  isValidationDue,
   type Validation,
   type ValidationResult,
-  withBuiltIn,
+  withBuiltinValidations,
 } from '../model/settings/validation.ts'
 import { errorMessage } from '../platform/log.ts'
 import { callDaemon } from '../platform/net/rpc-client.ts'
@@ -54,7 +54,7 @@ export class CheckScheduler {
   async runDueChecks(): Promise<number> {
     const store = await this.local.store()
     if (!(await store.isMaster())) return LOOK_MS
-    const all = withBuiltIn(await store.validations())
+    const all = withBuiltinValidations(await store.validations())
     const results = resultsIn(await store.readObservations())
     const gone = [...results.keys()].filter((name) => all.every((one) => one.name !== name))
     await store.writeObservations(gone.map((name) => observationOf(name, undefined)))
@@ -66,7 +66,7 @@ export class CheckScheduler {
       const now = Date.now()
       // 0: a server that has just been made the master has not said yet since when it takes data.
       const isSettled = writableSince > 0 && now - writableSince > SETTLED_MS
-      if (!isDue(one, since, now) || (one.created === 0 && !isSettled)) continue
+      if (!isValidationDue(one, since, now) || (one.created === 0 && !isSettled)) continue
       const made = await this.made(one)
       if (made.verdict === 'unknown' && !isSettled) continue
       await store.writeObservations([observationOf(one.name, resultOf(one, made, last, now))])
@@ -112,12 +112,12 @@ function resultOf(
     ...{ check: one.check, every: one.every, at },
     ...made,
     ...(since === undefined ? {} : { since }),
-    ...(isQuiet(one) ? { quiet: true } : {}),
+    ...(isQuietValidation(one) ? { quiet: true } : {}),
   }
 }
 
 const observationOf = (name: string, row: ValidationResult | undefined): Observation => ({
-  ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION}${name}`, row },
+  ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
 
 /** `leaf01 default swp51: not established`: the columns of a check stand between the host and the reason. */

@@ -1,10 +1,10 @@
-import { freeIn, LOW_ROOM } from '../model/cluster/view.ts'
-import { LIMIT, UNREADABLE } from '../model/events/system-events.ts'
-import { type Limited, limitations, REACHED_MS } from '../model/messages/quota-reasons.ts'
-import { statuses, steady } from '../model/messages/server-status.ts'
+import { computeFreeFractions, LOW_FREE_FRACTION } from '../model/cluster/view.ts'
+import { LIMIT_REACHED_KEY, UNREADABLE_KEY_PREFIX } from '../model/events/system-events.ts'
+import { LIMIT_ACTIVE_MS, type QuotaViolation, quotaReasons } from '../model/messages/quota-reasons.ts'
+import { serverStatuses, stripVolatileFacts } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
-import { ASKS_NOW_MS, type Asking } from '../model/settings/enrollment.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
 import { findTable } from '../tables/index.ts'
 import type { Observation } from './store/store.ts'
 
@@ -29,7 +29,7 @@ export type UnreadableTableLister = (agents: readonly AgentRecord[]) => readonly
 /** What the master's notifier looks at. Times are milliseconds since the epoch. */
 export interface ObserverSnapshot {
   readonly agents: readonly AgentRecord[]
-  readonly asking: readonly Asking[]
+  readonly asking: readonly PendingAgent[]
   readonly health: StoreHealth
   readonly view: ClusterView
   readonly now: number
@@ -78,8 +78,8 @@ export class ClusterObserver {
       want('agent', agent.hostname, agent.hostname, { status })
     }
     for (const { hostname, limited } of look.agents) {
-      const row = limitRow(limited, look.now, rowIn(observed, `agent\t${hostname}\t${LIMIT}`))
-      if (row) want('agent', hostname, LIMIT, row)
+      const row = limitRow(limited, look.now, rowIn(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`))
+      if (row) want('agent', hostname, LIMIT_REACHED_KEY, row)
     }
     for (const one of this.readability(look, observed)) want('agent', one.host, one.key, one.row)
     const known = (host: string, key: string) => rowIn(observed, `cluster\t${host}\t${key}`)
@@ -87,7 +87,7 @@ export class ClusterObserver {
       want('cluster', row.server, `server ${row.server}`, row.row)
     for (const { server, room } of look.view.servers) {
       if (!room) continue
-      const { memory, disk } = freeIn(room)
+      const { memory, disk } = computeFreeFractions(room)
       want('cluster', server, `memory ${server}`, roomRow(memory, known(server, `memory ${server}`)))
       want('cluster', server, `disk ${server}`, roomRow(disk, known(server, `disk ${server}`)))
     }
@@ -117,7 +117,7 @@ export class ClusterObserver {
     observed: Readonly<Record<string, string>>,
   ): Omit<Observation, 'table'>[] {
     const unreadable = this.unreadableOf(look.agents)
-    const keyOf = (table: string) => `${UNREADABLE}${table}`
+    const keyOf = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
     const isTold = (host: string, key: string) =>
       rowIn(observed, `agent\t${host}\t${key}`)?.state === 'unreadable'
     const fresh = new Set(
@@ -137,7 +137,8 @@ export class ClusterObserver {
     const ends = Object.keys(observed).flatMap((field): Omit<Observation, 'table'>[] => {
       const [table, host = '', key = ''] = field.split('\t')
       const agent = agents.get(host)
-      if (table !== 'agent' || !key.startsWith(UNREADABLE) || !agent || !isTold(host, key)) return []
+      if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isTold(host, key))
+        return []
       const one = `${host}\t${key}`
       // Of a host that is not heard it is not known to be read.
       if (still.has(one) || !fresh.has(host)) {
@@ -159,7 +160,7 @@ export class ClusterObserver {
   private settledServers({ servers }: ClusterView): { server: string; row: object }[] {
     const rows = servers.map(({ server, status, role }) => ({
       server,
-      row: { status: statuses.words(steady(status)), code: status.code, role },
+      row: { status: serverStatuses.format(stripVolatileFacts(status)), code: status.code, role },
     }))
     const texts = new Map(rows.map(({ server, row }) => [server, JSON.stringify(row)]))
     const settled = rows.filter(({ server }) => this.lastLook.get(server) === texts.get(server))
@@ -189,7 +190,9 @@ function asked({
   now,
 }: ObserverSnapshot): { readonly key: string; readonly hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
-  const here = asking.filter((one) => now - one.asked < ASKS_NOW_MS).map(({ hostname }) => hostname)
+  const here = asking
+    .filter((one) => now - one.asked < PENDING_AGENT_ACTIVE_MS)
+    .map(({ hostname }) => hostname)
   return [
     { key: 'names', hosts: here.filter((host) => known.has(host)) },
     { key: 'enrolment', hosts: here.filter((host) => !known.has(host)) },
@@ -213,21 +216,21 @@ function crowdRow(
 
 /** What is told of a host's limits; undefined: it never reached one. */
 function limitRow(
-  limited: Limited | undefined,
+  limited: QuotaViolation | undefined,
   now: number,
   known: Readonly<Record<string, unknown>> | undefined,
 ): object | undefined {
-  const is = limited !== undefined && now - limited.last < REACHED_MS
+  const is = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
   // Which of its limits it is may change with each batch: that is no news.
   if (is)
     return known?.state === 'limited'
       ? known
-      : { state: 'limited', why: limitations.words(limited.limitation) }
+      : { state: 'limited', why: quotaReasons.format(limited.limitation) }
   return known ? { state: 'free' } : undefined
 }
 
 function roomRow(free: number, known: Readonly<Record<string, unknown>> | undefined): object {
-  const low = free < LOW_ROOM || (known?.state === 'low' && free < ENOUGH)
+  const low = free < LOW_FREE_FRACTION || (known?.state === 'low' && free < ENOUGH)
   if ((known?.state === 'low') === low && known) return known
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }

@@ -1,6 +1,6 @@
-import { eventOf } from '../model/events/events.ts'
-import { happeningOfCluster } from '../model/events/system-events.ts'
-import { isSilent, statuses, takesNoWrites } from '../model/messages/server-status.ts'
+import { draftToEvent } from '../model/events/events.ts'
+import { toClusterEvent } from '../model/events/system-events.ts'
+import { isRedisUnresponsive, isWriteOutage, serverStatuses } from '../model/messages/server-status.ts'
 import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { Event } from './channels/types.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
@@ -71,14 +71,16 @@ export function findResponsiveMaster({
 }: ClusterView): ClusterView['servers'][number] | undefined {
   // Until the cluster is formed, or with HA off, this server is the one that its agents write to.
   const members = formed ? servers : servers.filter(({ server }) => server === self)
-  return members.find(({ role, status }) => role === 'master' && !isSilent(status))
+  return members.find(({ role, status }) => role === 'master' && !isRedisUnresponsive(status))
 }
 
 /** Why no write is possible as this view has it; undefined if some server is a master that takes them. */
 export function getWriteOutageReason(view: ClusterView): string | undefined {
   const master = findResponsiveMaster(view)
   if (!master) return 'no server is the master, or it does not answer'
-  return takesNoWrites(master.status) ? `${master.server}: ${statuses.words(master.status)}` : undefined
+  return isWriteOutage(master.status)
+    ? `${master.server}: ${serverStatuses.format(master.status)}`
+    : undefined
 }
 
 type Writes = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
@@ -86,5 +88,5 @@ type Writes = { readonly taken: boolean; readonly reason: string | null; readonl
 function writesEvent(before: Writes, after: Writes, since: number, now: number): Event {
   const change = { hostname: CLUSTER_PSEUDO_HOST, key: 'writes', before, after }
   const id = `writes-${since}${after.taken ? '-end' : ''}`
-  return { id, ...eventOf(CLUSTER_PSEUDO_HOST, now, happeningOfCluster(change)!) }
+  return { id, ...draftToEvent(CLUSTER_PSEUDO_HOST, now, toClusterEvent(change)!) }
 }

@@ -1,35 +1,35 @@
 import type { Log } from '../platform/log.ts'
 import { errorMessage } from '../platform/log.ts'
 import { pluralize } from '../text/format/plural.ts'
-import type { Database, Range } from './influx/store.ts'
+import type { InfluxStore, SampleRange } from './influx/store.ts'
 
 /** Points asked for at once: more than one minute only while it is no more than these. 10,000 are 2 MB. */
-const POINTS_AT_ONCE = 10_000
+const MAX_POINTS_PER_FETCH = 10_000
 const MINUTE_MS = 60_000
 const DAY_MS = 24 * 3600 * 1000
 /** How long to wait while there is nothing to fill, in milliseconds. */
-const IDLE_MS = 5000
+const IDLE_INTERVAL_MS = 5000
 
 /**
  * By how much the time of a sample may be after that of its entry: what an agent's clock may be wrong, and
  * more.
  */
-const AHEAD_MS = MINUTE_MS
+const MAX_SAMPLE_SKEW_MS = MINUTE_MS
 
-export type Counts = readonly (readonly [minute: number, count: number])[]
+export type MinuteCounts = readonly (readonly [minute: number, count: number])[]
 
 /** What a server's InfluxDB has of a range. */
-export interface Holding {
-  readonly counts: Counts
+export interface SampleInventory {
+  readonly counts: MinuteCounts
   /** Up to when it has written the stream, ms since the epoch. */
   readonly upTo: number
 }
 
 /** The other servers of the cluster, as this server's cts-auth reaches them. */
-export interface Others {
-  servers(): Promise<readonly string[]>
-  holding(server: string, range: Range): Promise<Holding>
-  points(server: string, range: Range): Promise<readonly string[]>
+export interface StatsPeers {
+  list(): Promise<readonly string[]>
+  fetchInventory(server: string, range: SampleRange): Promise<SampleInventory>
+  fetchPoints(server: string, range: SampleRange): Promise<readonly string[]>
 }
 
 /**
@@ -37,15 +37,19 @@ export interface Others {
  * joined where they follow one another. Counting finds what late agents delivered too, hours after it was
  * sampled.
  */
-export function rangesToFetch(mine: Counts, theirs: Counts, pointsAtOnce = POINTS_AT_ONCE): Range[] {
-  const here = new Map(mine)
-  const ranges: Range[] = []
+export function findRangesToFetch(
+  local: MinuteCounts,
+  remote: MinuteCounts,
+  maxPoints = MAX_POINTS_PER_FETCH,
+): SampleRange[] {
+  const localCounts = new Map(local)
+  const ranges: SampleRange[] = []
   let points = 0
-  for (const [minute, count] of theirs) {
-    if (here.get(minute) === count) continue
+  for (const [minute, count] of remote) {
+    if (localCounts.get(minute) === count) continue
     const last = ranges.at(-1)
     const to = minute + MINUTE_MS
-    if (last?.to === minute && points + count <= pointsAtOnce) {
+    if (last?.to === minute && points + count <= maxPoints) {
       ranges[ranges.length - 1] = { from: last.from, to }
       points += count
     } else {
@@ -60,45 +64,45 @@ export function rangesToFetch(mine: Counts, theirs: Counts, pointsAtOnce = POINT
  * Fills the gaps that Pushd has noted, from the InfluxDBs of the other servers, and closes a gap when every
  * one of them was asked: the one that answers first may itself have been down.
  */
-export class Filler {
-  private readonly database: Database
-  private readonly others: Others
+export class StatsBackfill {
+  private readonly database: InfluxStore
+  private readonly others: StatsPeers
   private readonly retentionDays: number
   private readonly log: Log
   /** The servers of which everything before a time was taken, as `<time> <server>`. */
-  private readonly taken = new Set<string>()
+  private readonly completed = new Set<string>()
   /** Counts the gaps that were noted: what was taken for one that was noted before says nothing. */
-  private noted = 0
+  private generation = 0
 
-  constructor(parts: { database: Database; others: Others; retentionDays: number; log: Log }) {
-    this.database = parts.database
-    this.others = parts.others
-    this.retentionDays = parts.retentionDays
-    this.log = parts.log
+  constructor(deps: { database: InfluxStore; others: StatsPeers; retentionDays: number; log: Log }) {
+    this.database = deps.database
+    this.others = deps.others
+    this.retentionDays = deps.retentionDays
+    this.log = deps.log
   }
 
   /**
    * A gap is about to be noted: all servers are asked for it. It may end at the time of one that was closed
    * before: the database was lost since, and what was taken is gone with it.
    */
-  begin(): void {
-    this.noted += 1
-    this.taken.clear()
+  reset(): void {
+    this.generation += 1
+    this.completed.clear()
   }
 
   /** @returns the milliseconds until the next step; rejects with a sentence if a server could not be asked */
   async step(signal: AbortSignal): Promise<number> {
     // While Pushd has not made the database there is no gap either.
-    const { noted } = this
-    const gap = Math.max(0, ...(await this.database.gaps().catch(() => [])))
-    if (gap === 0) return IDLE_MS
+    const { generation } = this
+    const gap = Math.max(0, ...(await this.database.listGaps().catch(() => [])))
+    if (gap === 0) return IDLE_INTERVAL_MS
     const failures: string[] = []
-    for (const server of await this.others.servers()) {
-      if (this.taken.has(`${gap} ${server}`)) continue
+    for (const server of await this.others.list()) {
+      if (this.completed.has(`${gap} ${server}`)) continue
       try {
         const points = await this.fillFrom(server, gap, signal)
-        if (signal.aborted || noted !== this.noted) return 0
-        this.taken.add(`${gap} ${server}`)
+        if (signal.aborted || generation !== this.generation) return 0
+        this.completed.add(`${gap} ${server}`)
         this.log.info(
           `${server} gave ${pluralize(points, 'sample')} of before ${new Date(gap).toISOString()}`,
         )
@@ -108,8 +112,8 @@ export class Filler {
     }
     if (failures.length > 0)
       throw new Error(`samples may be missing until they are had of ${failures.join('; ')}`)
-    if (noted !== this.noted) return 0
-    await this.database.close(gap)
+    if (generation !== this.generation) return 0
+    await this.database.closeGap(gap)
     return 0
   }
 
@@ -118,13 +122,13 @@ export class Filler {
     // Of the oldest hour InfluxDB may be deleting already.
     const begin = Date.now() - this.retentionDays * DAY_MS + 60 * MINUTE_MS
     let written = 0
-    for (let to = upToMinute(before + AHEAD_MS); to > begin; to -= DAY_MS) {
+    for (let to = ceilToMinute(before + MAX_SAMPLE_SKEW_MS); to > begin; to -= DAY_MS) {
       const day = { from: Math.max(to - DAY_MS, begin - (begin % MINUTE_MS)), to }
-      const theirs = await this.others.holding(server, day)
-      if (theirs.upTo < before) throw new Error('it has not written them itself yet')
-      for (const range of rangesToFetch(await this.database.counts(day), theirs.counts)) {
+      const remote = await this.others.fetchInventory(server, day)
+      if (remote.upTo < before) throw new Error('it has not written them itself yet')
+      for (const range of findRangesToFetch(await this.database.countByMinute(day), remote.counts)) {
         if (signal.aborted) return written
-        const points = await this.others.points(server, range)
+        const points = await this.others.fetchPoints(server, range)
         if (points.length > 0) await this.database.write(points)
         written += points.length
       }
@@ -133,4 +137,4 @@ export class Filler {
   }
 }
 
-const upToMinute = (time: number) => Math.ceil(time / MINUTE_MS) * MINUTE_MS
+const ceilToMinute = (time: number) => Math.ceil(time / MINUTE_MS) * MINUTE_MS

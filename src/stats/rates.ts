@@ -1,29 +1,35 @@
-import { Declined, refusals } from '../model/messages/errors.ts'
-import type { Series } from './influx/client.ts'
-import { COUNTERS, type Counter, DATABASE, MEASUREMENT, SAMPLES } from './influx/constants.ts'
-import type { Database, Range } from './influx/store.ts'
-import { within } from './influx/store.ts'
+import { ApiError, apiErrors } from '../model/messages/errors.ts'
+import type { InfluxSeries } from './influx/client.ts'
+import {
+  INFLUX_DATABASE,
+  INTERFACE_COUNTERS,
+  type InterfaceCounter,
+  SAMPLES_MEASUREMENT,
+  SAMPLES_SOURCE,
+} from './influx/constants.ts'
+import type { InfluxStore, SampleRange } from './influx/store.ts'
+import { formatTimeCondition } from './influx/store.ts'
 
 /** The counters of an interface at one time. What is above 2^53 is rounded, by 2 KB at most. */
-export type Counters = Readonly<Record<Counter, number>>
+export type CounterValues = Readonly<Record<InterfaceCounter, number>>
 
-export interface Sample {
+export interface CounterSample {
   /** Milliseconds since the epoch. */
   readonly time: number
-  readonly counters: Counters
+  readonly counters: CounterValues
 }
 
 /** What an interface did between the first and the last of its samples in a range. */
-export interface Usage {
+export interface InterfaceUsage {
   readonly hostname: string
   readonly interface: string
   readonly from: number
   readonly to: number
   readonly samples: number
-  readonly totals: Counters
+  readonly totals: CounterValues
 }
 
-const TURN = 2 ** 32
+const WRAP_32 = 2 ** 32
 
 /**
  * By how much the counters grew between two samples. Where none went down, by the difference. Where some did,
@@ -31,44 +37,44 @@ const TURN = 2 ** 32
  * half a turn; or all counters began again at 0, because the node or the driver was restarted, and grew by
  * what they are now. 64-bit counters do not turn over in the life of an interface.
  */
-export function increase(before: Counters, after: Counters): Counters {
-  const down = COUNTERS.filter((counter) => after[counter] < before[counter])
-  const turned = (counter: Counter) =>
-    before[counter] < TURN && after[counter] + TURN - before[counter] < TURN / 2
-  const restarted = down.length > 0 && !down.every(turned)
-  const grown = (counter: Counter) => {
+export function computeCounterIncrease(before: CounterValues, after: CounterValues): CounterValues {
+  const decreased = INTERFACE_COUNTERS.filter((counter) => after[counter] < before[counter])
+  const hasWrapped = (counter: InterfaceCounter) =>
+    before[counter] < WRAP_32 && after[counter] + WRAP_32 - before[counter] < WRAP_32 / 2
+  const restarted = decreased.length > 0 && !decreased.every(hasWrapped)
+  const growth = (counter: InterfaceCounter) => {
     if (restarted) return after[counter]
-    return after[counter] - before[counter] + (down.includes(counter) ? TURN : 0)
+    return after[counter] - before[counter] + (decreased.includes(counter) ? WRAP_32 : 0)
   }
-  return countersBy(grown)
+  return mapCounters(growth)
 }
 
 /** By how much they grew from the first sample to the last, step by step. */
-export function totalOf(samples: readonly Sample[]): Counters {
+export function sumCounterIncreases(samples: readonly CounterSample[]): CounterValues {
   return samples
     .slice(1)
-    .map(({ counters }, i) => increase(samples[i]!.counters, counters))
+    .map(({ counters }, i) => computeCounterIncrease(samples[i]!.counters, counters))
     .reduce(
-      (sum, step) => countersBy((counter) => sum[counter] + step[counter]),
-      countersBy(() => 0),
+      (sum, step) => mapCounters((counter) => sum[counter] + step[counter]),
+      mapCounters(() => 0),
     )
 }
 
 /** Samples come every 15 s, so this is how many there are of a time and a number of interfaces, at most. */
-const SAMPLE_EVERY_MS = 15_000
+const SAMPLE_INTERVAL_MS = 15_000
 /**
  * Up to so many, every sample is looked at: of 2,700 interfaces those of 5 minutes, of 54 those of 4 hours.
  */
-const EXACT = 60_000
+const MAX_EXACT_SAMPLES = 60_000
 /**
  * Beyond these an answer would take longer than anybody waits for it: 650,000 took 5 s on two cores with
  * other work.
  */
-const MOST = 1_000_000
+const MAX_SAMPLES = 1_000_000
 
 /** More samples than are added up at once; the message says what to do. */
 
-interface Asked {
+interface InterfaceFilter {
   readonly hostname?: string
   readonly interface?: string
 }
@@ -77,40 +83,47 @@ interface Asked {
  * What the interfaces did in a range. Of a long one only the last sample of each step is looked at: a restart
  * is seen all the same, as a counter is smaller then than a step before, but what was counted in its step
  * before it is lost.
- * @param asked only this host, only this interface
+ * @param filter only this host, only this interface
  * @throws Declined
  */
 export async function usageIn(
-  database: Database,
-  range: Range,
-  asked: Asked,
-  exact = EXACT,
-): Promise<Usage[]> {
-  const tags = Object.entries(asked).map(([tag, value]) => `"${tag}" = ${quoted(value)}`)
+  database: InfluxStore,
+  range: SampleRange,
+  filter: InterfaceFilter,
+  exact = MAX_EXACT_SAMPLES,
+): Promise<InterfaceUsage[]> {
+  const tags = Object.entries(filter).map(([tag, value]) => `"${tag}" = ${quoteString(value)}`)
   // Not SHOW SERIES CARDINALITY: exact or not, InfluxDB 1.x counts an interface once for each shard, thirty
   // times by default.
   const [[series] = []] = await database.query(
-    `SHOW SERIES ON "${DATABASE}" FROM "${MEASUREMENT}"${tags.length > 0 ? ` WHERE ${tags.join(' AND ')}` : ''}`,
+    `SHOW SERIES ON "${INFLUX_DATABASE}" FROM "${SAMPLES_MEASUREMENT}"${tags.length > 0 ? ` WHERE ${tags.join(' AND ')}` : ''}`,
   )
   const interfaces = series?.values.length ?? 0
-  const samples = Math.round((interfaces * (range.to - range.from)) / SAMPLE_EVERY_MS)
-  if (samples > MOST) throw new Declined(refusals.of('many-samples', { samples, interfaces }))
-  const where = `FROM ${SAMPLES} WHERE ${[within(range), ...tags].join(' AND ')}`
-  if (samples <= exact) return everySample(database, where)
-  const steps = Math.max(10, Math.floor(EXACT / interfaces))
-  return stepwise(database, where, Math.ceil((range.to - range.from) / steps))
+  const samples = Math.round((interfaces * (range.to - range.from)) / SAMPLE_INTERVAL_MS)
+  if (samples > MAX_SAMPLES) throw new ApiError(apiErrors.create('many-samples', { samples, interfaces }))
+  const where = `FROM ${SAMPLES_SOURCE} WHERE ${[formatTimeCondition(range), ...tags].join(' AND ')}`
+  if (samples <= exact) return readExact(database, where)
+  const steps = Math.max(10, Math.floor(MAX_EXACT_SAMPLES / interfaces))
+  return readDownsampled(database, where, Math.ceil((range.to - range.from) / steps))
 }
 
-async function everySample(database: Database, where: string): Promise<Usage[]> {
-  const [found = []] = await database.query(`SELECT ${COUNTERS.join(', ')} ${where} ${BY_INTERFACE}`)
-  return found.map((series) => usageOf(series, samplesOf(series), series.values.length))
+async function readExact(database: InfluxStore, where: string): Promise<InterfaceUsage[]> {
+  const [found = []] = await database.query(
+    `SELECT ${INTERFACE_COUNTERS.join(', ')} ${where} ${BY_INTERFACE}`,
+  )
+  return found.map((series) => toUsage(series, toSamples(series), series.values.length))
 }
 
 /** @param step the length of a step in milliseconds */
-async function stepwise(database: Database, where: string, step: number): Promise<Usage[]> {
+async function readDownsampled(
+  database: InfluxStore,
+  where: string,
+  step: number,
+): Promise<InterfaceUsage[]> {
   // The other counters are those of the sample that has this rx_bytes, first or last.
-  const [, ...others] = COUNTERS
-  const select = (which: string) => `SELECT ${which}(rx_bytes) AS rx_bytes, ${others.join(', ')} ${where}`
+  const [, ...others] = INTERFACE_COUNTERS
+  const select = (selector: string) =>
+    `SELECT ${selector}(rx_bytes) AS rx_bytes, ${others.join(', ')} ${where}`
   const [firsts = [], steps = [], lasts = [], counts = []] = await database.query(
     [
       `${select('first')} ${BY_INTERFACE}`,
@@ -127,33 +140,40 @@ async function stepwise(database: Database, where: string, step: number): Promis
     const [inSteps, last, counted] = [between!.get(name), end!.get(name), count!.get(name)]
     // Samples may have gone or come between two of the statements.
     if (!inSteps || !last || !counted) return []
-    const looked = [...samplesOf(first), ...samplesOf(inSteps), ...samplesOf(last)]
-    return [usageOf(first, looked, Number(counted.values[0]![1]))]
+    const examined = [...toSamples(first), ...toSamples(inSteps), ...toSamples(last)]
+    return [toUsage(first, examined, Number(counted.values[0]![1]))]
   })
 }
 
 const BY_INTERFACE = 'GROUP BY hostname, interface'
 
-function usageOf({ tags = {} }: Series, looked: readonly Sample[], samples: number): Usage {
+function toUsage(
+  { tags = {} }: InfluxSeries,
+  examined: readonly CounterSample[],
+  samples: number,
+): InterfaceUsage {
   const { hostname = '', interface: name = '' } = tags
-  const [from, to] = [looked[0]!.time, looked.at(-1)!.time]
-  return { hostname, interface: name, from, to, samples, totals: totalOf(looked) }
+  const [from, to] = [examined[0]!.time, examined.at(-1)!.time]
+  return { hostname, interface: name, from, to, samples, totals: sumCounterIncreases(examined) }
 }
 
-const seriesName = ({ tags }: Series) => `${tags?.hostname} ${tags?.interface}`
+const seriesName = ({ tags }: InfluxSeries) => `${tags?.hostname} ${tags?.interface}`
 
-function samplesOf({ columns, values }: Series): Sample[] {
+function toSamples({ columns, values }: InfluxSeries): CounterSample[] {
   return values.map((row) => ({
     time: Number(row[0]),
-    counters: countersBy((counter) => Number(row[columns.indexOf(counter)] ?? 0)),
+    counters: mapCounters((counter) => Number(row[columns.indexOf(counter)] ?? 0)),
   }))
 }
 
-function countersBy(value: (counter: Counter) => number): Counters {
-  return Object.fromEntries(COUNTERS.map((counter) => [counter, value(counter)])) as Record<Counter, number>
+function mapCounters(value: (counter: InterfaceCounter) => number): CounterValues {
+  return Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, value(counter)])) as Record<
+    InterfaceCounter,
+    number
+  >
 }
 
 /** A string of InfluxQL. */
-function quoted(text: string): string {
+function quoteString(text: string): string {
   return `'${text.replace(/[\\']/g, '\\$&').replace(/\n/g, '\\n')}'`
 }

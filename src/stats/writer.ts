@@ -1,20 +1,20 @@
-import { isBefore, timeOfEntry } from '../model/protocol/entry-id.ts'
+import { isEntryBefore, parseEntryTime } from '../model/protocol/entry-id.ts'
 import type { Log } from '../platform/log.ts'
-import { KnownInterfaces } from './cardinality-limit.ts'
-import { pointsOf } from './influx/line-protocol.ts'
-import type { Database, Progress } from './influx/store.ts'
+import { CardinalityLimiter } from './cardinality-limit.ts'
+import { entryToPoints } from './influx/line-protocol.ts'
+import type { InfluxStore, StatsCheckpoint } from './influx/store.ts'
 import type { StatsStream } from './stream.ts'
 
 /** How long to wait once everything is written, in milliseconds. */
-const IDLE_MS = 1000
+const IDLE_INTERVAL_MS = 1000
 /**
  * How far is gone back after a change of master, in milliseconds. What the lost master had given out may have
  * been read here and never reached the new one, whose numbers may then overlap with it, by as much as the
  * servers' clocks differ.
  */
-const GO_BACK_MS = 10 * 60 * 1000
+const FAILOVER_REWIND_MS = 10 * 60 * 1000
 
-const NOTHING: Progress = { id: '0-0', replid: '' }
+const INITIAL_CHECKPOINT: StatsCheckpoint = { id: '0-0', replid: '' }
 
 /**
  * Carries the stream of statistics from this server's Redis into this server's InfluxDB. It keeps no sample
@@ -22,20 +22,20 @@ const NOTHING: Progress = { id: '0-0', replid: '' }
  * there. So whatever dies, samples may be written twice, which makes no difference to InfluxDB (a series has
  * one point a time), and never not.
  */
-export class Pushd {
+export class StatsWriter {
   private readonly stream: StatsStream
-  private readonly database: Database
+  private readonly database: InfluxStore
   private readonly passwords: () => readonly [admin: string, reader: string]
   private readonly retentionDays: number
   private readonly onGap: () => void
   private readonly log: Log
-  private readonly interfaces: KnownInterfaces
+  private readonly limiter: CardinalityLimiter
   private ready = false
-  private refusal: string | undefined
+  private lastRejection: string | undefined
 
-  constructor(parts: {
+  constructor(deps: {
     stream: StatsStream
-    database: Database
+    database: InfluxStore
     /** Of the users of InfluxDB; they are made if there are none. */
     passwords: () => readonly [admin: string, reader: string]
     retentionDays: number
@@ -43,19 +43,19 @@ export class Pushd {
     onGap: () => void
     log: Log
   }) {
-    this.stream = parts.stream
-    this.database = parts.database
-    this.passwords = parts.passwords
-    this.retentionDays = parts.retentionDays
-    this.onGap = parts.onGap
-    this.log = parts.log
-    this.interfaces = new KnownInterfaces(parts.log)
+    this.stream = deps.stream
+    this.database = deps.database
+    this.passwords = deps.passwords
+    this.retentionDays = deps.retentionDays
+    this.onGap = deps.onGap
+    this.log = deps.log
+    this.limiter = new CardinalityLimiter(deps.log)
   }
 
   /** @returns the milliseconds until the next step; rejects with a sentence if something does not answer */
   async step(): Promise<number> {
     try {
-      return await this.carry()
+      return await this.copyNextPage()
     } catch (error) {
       // It may be that the database is gone, or is another one when InfluxDB is back.
       this.ready = false
@@ -63,43 +63,48 @@ export class Pushd {
     }
   }
 
-  private async carry(): Promise<number> {
+  private async copyNextPage(): Promise<number> {
     if (!this.ready) {
       await this.database.ensureUsers(...this.passwords())
-      await this.database.ensure(this.retentionDays)
+      await this.database.ensureDatabase(this.retentionDays)
     }
     this.ready = true
-    const before = (await this.database.progress()) ?? NOTHING
-    const look = await this.stream.after(before.id)
-    const { replid, oldestRetainedId } = look
+    const previous = (await this.database.readCheckpoint()) ?? INITIAL_CHECKPOINT
+    const page = await this.stream.readAfter(previous.id)
+    const { replid, oldestRetainedId } = page
     const gap =
-      oldestRetainedId !== undefined && isBefore(before.id, oldestRetainedId) ? oldestRetainedId : undefined
-    const changed = before.replid !== '' && before.replid !== replid
-    if (changed)
+      oldestRetainedId !== undefined && isEntryBefore(previous.id, oldestRetainedId)
+        ? oldestRetainedId
+        : undefined
+    const masterChanged = previous.replid !== '' && previous.replid !== replid
+    if (masterChanged)
       this.log.info('the stream has another source now: its last ten minutes are written once more')
-    const { entries, isAll } = changed ? await this.stream.after(goneBack(before.id)) : look
+    const { entries, isAll } = masterChanged ? await this.stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
-    if (last) await this.writeAll(entries.flatMap((entry) => pointsOf(this.interfaces.within(entry))))
+    if (last) await this.writeAll(entries.flatMap((entry) => entryToPoints(this.limiter.limit(entry))))
     if (gap !== undefined) this.onGap()
-    const now: Progress = { replid, id: last?.id ?? gap ?? before.id }
-    if (now.id !== before.id || replid !== before.replid || gap !== undefined)
-      await this.database.note(now, gap === undefined ? undefined : timeOfEntry(gap))
+    const next: StatsCheckpoint = { replid, id: last?.id ?? gap ?? previous.id }
+    if (next.id !== previous.id || replid !== previous.replid || gap !== undefined)
+      await this.database.saveCheckpoint(next, gap === undefined ? undefined : parseEntryTime(gap))
     if (gap !== undefined)
-      this.log.info(`the stream begins at ${isoOf(gap)}; what was before is asked of the other servers`)
-    return isAll ? IDLE_MS : 0
+      this.log.info(
+        `the stream begins at ${formatEntryTime(gap)}; what was before is asked of the other servers`,
+      )
+    return isAll ? IDLE_INTERVAL_MS : 0
   }
 
   private async writeAll(points: readonly string[]): Promise<void> {
-    const refusal = await this.database.write(points)
+    const rejection = await this.database.write(points)
     // How many it is differs from write to write, and is no news.
-    const kind = refusal?.replace(/\d+/g, '')
-    if (kind !== undefined && kind !== this.refusal) this.log.warning(`samples are left out: ${refusal}`)
-    this.refusal = kind
+    const pattern = rejection?.replace(/\d+/g, '')
+    if (pattern !== undefined && pattern !== this.lastRejection)
+      this.log.warning(`samples are left out: ${rejection}`)
+    this.lastRejection = pattern
   }
 }
 
-function goneBack(id: string): string {
-  return `${Math.max(0, timeOfEntry(id) - GO_BACK_MS)}-0`
+function rewind(id: string): string {
+  return `${Math.max(0, parseEntryTime(id) - FAILOVER_REWIND_MS)}-0`
 }
 
-const isoOf = (id: string) => new Date(timeOfEntry(id)).toISOString()
+const formatEntryTime = (id: string) => new Date(parseEntryTime(id)).toISOString()

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto'
 import { closeSync, createReadStream, fstatSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { parsed } from '../model/protocol/primitives.ts'
+import { parseJsonWithSchema } from '../model/protocol/primitives.ts'
 import { listDirectory, openUntrustedFile } from '../platform/files.ts'
 import { requireSupportedVersion } from '../platform/storage-format.ts'
 
@@ -81,9 +81,9 @@ function readManifest({ directory }: HistoryBackupChain, name: string): HistoryM
     fstatSync(file).size > MAX_MANIFEST_BYTES ? '' : readFileSync(file, 'utf8'),
   )
   const invalid = `${path} is not a valid manifest`
-  const { formatVersion } = parsed(z.object({ formatVersion: z.int() }), text, invalid)
+  const { formatVersion } = parseJsonWithSchema(z.object({ formatVersion: z.int() }), text, invalid)
   requireSupportedVersion('history-backup', path, formatVersion)
-  const manifest = parsed(manifestSchema, text, invalid)
+  const manifest = parseJsonWithSchema(manifestSchema, text, invalid)
   requireSupportedVersion('history', path, manifest.historyVersion)
   return manifest
 }

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { listConfigFiles } from '../config/netq-yml.ts'
 import { parseYamlFile } from '../config/yml-file.ts'
 import { publishFile, readFileIfExists } from '../platform/files.ts'
-import { collect, type Piece, type Source } from './collect.ts'
+import { collectSupportFiles, type SupportContext, type SupportFile } from './collect.ts'
 import { Redactor } from './redact.ts'
 
 /**
@@ -13,7 +13,7 @@ import { Redactor } from './redact.ts'
  * @param name what the server is called, for the name of the archive
  * @returns where it is
  */
-export async function makeArchive(source: Source, name: string): Promise<string> {
+export async function createSupportArchive(source: SupportContext, name: string): Promise<string> {
   const { paths } = source
   const redactor = new Redactor(source.secrets)
   for (const path of listConfigFiles(paths)) {
@@ -25,23 +25,23 @@ export async function makeArchive(source: Source, name: string): Promise<string>
   const time = new Date().toISOString().slice(0, 19).replace(/[-:]/g, '').replace('T', '_')
   const title = `cts-support_${name}_${time}`
   mkdirSync(paths.support, { recursive: true, mode: 0o750 })
-  const folder = mkdtempSync(join(paths.support, '.making-'))
+  const tempDir = mkdtempSync(join(paths.support, '.making-'))
   try {
-    for (const { path, text } of await collect(source))
-      put(folder, title, { path, text: redactor.clean(text) })
+    for (const { path, text } of await collectSupportFiles(source))
+      writeEntry(tempDir, title, { path, text: redactor.redact(text) })
     const archive = join(paths.support, `${title}.tar.gz`)
-    const fresh = join(folder, 'archive')
-    execFileSync('tar', ['-czf', fresh, '-C', folder, title], { stdio: 'pipe' })
-    chmodSync(fresh, 0o640)
-    publishFile(fresh, archive)
+    const tempArchive = join(tempDir, 'archive')
+    execFileSync('tar', ['-czf', tempArchive, '-C', tempDir, title], { stdio: 'pipe' })
+    chmodSync(tempArchive, 0o640)
+    publishFile(tempArchive, archive)
     return archive
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(tempDir, { recursive: true, force: true })
   }
 }
 
-function put(folder: string, title: string, { path, text }: Piece): void {
-  const place = join(folder, title, path)
-  mkdirSync(dirname(place), { recursive: true, mode: 0o750 })
-  writeFileSync(place, text, { mode: 0o640 })
+function writeEntry(tempDir: string, title: string, { path, text }: SupportFile): void {
+  const target = join(tempDir, title, path)
+  mkdirSync(dirname(target), { recursive: true, mode: 0o750 })
+  writeFileSync(target, text, { mode: 0o640 })
 }

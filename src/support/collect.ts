@@ -15,17 +15,17 @@ import { connectAsReader } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
 /** Of a log its last part, in bytes: days of a quiet server, hours of a busy one. */
-const LOG_BYTES = 2 << 20
+const MAX_LOG_BYTES = 2 << 20
 /** How long anything that is asked may take, in milliseconds. */
-const ANSWER_MS = 10_000
+const REQUEST_TIMEOUT_MS = 10_000
 
 /** A file of the archive: where it is in there, and its text; a text that could not be had says why. */
-export interface Piece {
+export interface SupportFile {
   readonly path: string
   readonly text: string
 }
 
-export interface Source {
+export interface SupportContext {
   readonly paths: Paths
   readonly address: string | undefined
   readonly secrets: ClusterSecrets | undefined
@@ -35,73 +35,81 @@ export interface Source {
  * All that a support case needs of this server. Nothing of it rejects: what cannot be had is said in its
  * place.
  */
-export async function collect(source: Source): Promise<Piece[]> {
-  const { paths } = source
+export async function collectSupportFiles(context: SupportContext): Promise<SupportFile[]> {
+  const { paths } = context
   return Promise.all([
-    ...configurationOf(paths).map((path) =>
-      piece(`configuration/${below(paths, path)}`, () =>
-        [paths.redisConfig, paths.sentinelConfig].includes(path) ? endOf(path) : readFileSync(path, 'utf8'),
+    ...listConfigFiles(paths).map((path) =>
+      capture(`configuration/${relativeToRoot(paths, path)}`, () =>
+        [paths.redisConfig, paths.sentinelConfig].includes(path)
+          ? readTail(path)
+          : readFileSync(path, 'utf8'),
       ),
     ),
-    ...logsOf(paths).map((path) => piece(`logs/${below(paths, path)}`, () => endOf(path))),
-    ...asked(source),
-    piece('services.txt', () => stateOf(paths)),
-    piece('versions.txt', versions),
-    piece('files.txt', () =>
+    ...listLogFiles(paths).map((path) =>
+      capture(`logs/${relativeToRoot(paths, path)}`, () => readTail(path)),
+    ),
+    ...queryDaemons(context),
+    capture('services.txt', () => describeServices(paths)),
+    capture('versions.txt', describeVersions),
+    capture('files.txt', () =>
       run('ls', '-lR', ...[paths.redisData, paths.archive, paths.backup, paths.olderBackups]),
     ),
-    piece('disk.txt', () =>
+    capture('disk.txt', () =>
       run('df', '-h', '-i', paths.root).then(async (inodes) => (await run('df', '-h')) + inodes),
     ),
-    piece('memory.txt', () => readFileSync('/proc/meminfo', 'utf8')),
-    piece('load.txt', () => run('uptime')),
-    piece('addresses.txt', () => run('ip', 'address')),
-    piece('routes.txt', () => run('ip', 'route')),
-    piece('sockets.txt', () => run('ss', '-tlnp')),
-    piece('units.txt', () => run('systemctl', 'status', '--no-pager', '--lines=20', 'netq*', 'cts*')),
+    capture('memory.txt', () => readFileSync('/proc/meminfo', 'utf8')),
+    capture('load.txt', () => run('uptime')),
+    capture('addresses.txt', () => run('ip', 'address')),
+    capture('routes.txt', () => run('ip', 'route')),
+    capture('sockets.txt', () => run('ss', '-tlnp')),
+    capture('units.txt', () => run('systemctl', 'status', '--no-pager', '--lines=20', 'netq*', 'cts*')),
   ])
 }
 
 /** What the daemons, Redis and the Sentinel say. */
-function asked(source: Source): Promise<Piece>[] {
+function queryDaemons(context: SupportContext): Promise<SupportFile>[] {
   const cts = (path: string, body: object = {}) =>
-    callDaemon<unknown>(source.paths.ctsAuthSocket, path, body, ANSWER_MS).then(json)
-  const redis = (...words: string[]) => askRedis(asReader(source), words)
-  const sentinel = (...words: string[]) =>
-    askRedis(connectAsAdmin(source, 'sentinel', { commandMs: ANSWER_MS }), words)
+    callDaemon<unknown>(context.paths.ctsAuthSocket, path, body, REQUEST_TIMEOUT_MS).then(toJson)
+  const redis = (...argv: string[]) => callRedis(asReader(context), argv)
+  const sentinel = (...argv: string[]) =>
+    callRedis(connectAsAdmin(context, 'sentinel', { commandMs: REQUEST_TIMEOUT_MS }), argv)
   return [
-    piece('cluster/servers.json', () => cts('/v1/servers/show', { json: true })),
-    piece('cluster/config.json', () => cts('/v1/servers/config', { json: true })),
-    piece('cluster/history.json', () => cts('/v1/history', { json: true })),
-    piece('cluster/view.json', () => cts('/v1/view')),
-    piece('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
-    piece('past.json', () =>
-      callDaemon<unknown>(source.paths.historySocket, '/v1/past/figures', {}, ANSWER_MS).then(json),
+    capture('cluster/servers.json', () => cts('/v1/servers/show', { json: true })),
+    capture('cluster/config.json', () => cts('/v1/servers/config', { json: true })),
+    capture('cluster/history.json', () => cts('/v1/history', { json: true })),
+    capture('cluster/view.json', () => cts('/v1/view')),
+    capture('cluster/backups.json', () => cts('/v1/backups/show', { json: true })),
+    capture('past.json', () =>
+      callDaemon<unknown>(context.paths.historySocket, '/v1/past/figures', {}, REQUEST_TIMEOUT_MS).then(
+        toJson,
+      ),
     ),
-    piece('redis/info.txt', () => redis('INFO', 'everything')),
-    piece('redis/role.txt', () => redis('ROLE')),
-    piece('sentinel/info.txt', () => sentinel('INFO')),
-    ...['MASTER', 'REPLICAS', 'SENTINELS', 'CKQUORUM'].map((what) =>
-      piece(`sentinel/${what.toLowerCase()}.txt`, () => sentinel('SENTINEL', what, SENTINEL_MASTER_NAME)),
+    capture('redis/info.txt', () => redis('INFO', 'everything')),
+    capture('redis/role.txt', () => redis('ROLE')),
+    capture('sentinel/info.txt', () => sentinel('INFO')),
+    ...['MASTER', 'REPLICAS', 'SENTINELS', 'CKQUORUM'].map((subcommand) =>
+      capture(`sentinel/${subcommand.toLowerCase()}.txt`, () =>
+        sentinel('SENTINEL', subcommand, SENTINEL_MASTER_NAME),
+      ),
     ),
   ]
 }
 
-function asReader({ paths, secrets }: Source): Promise<Redis> {
-  return connectAsReader({ paths, commandMs: ANSWER_MS }, secrets?.reader ?? '')
+function asReader({ paths, secrets }: SupportContext): Promise<Redis> {
+  return connectAsReader({ paths, commandMs: REQUEST_TIMEOUT_MS }, secrets?.reader ?? '')
 }
 
-async function askRedis(opening: Promise<Redis>, [command = '', ...args]: string[]): Promise<string> {
-  const redis = await opening
+async function callRedis(connecting: Promise<Redis>, [command = '', ...args]: string[]): Promise<string> {
+  const redis = await connecting
   try {
-    const answer = await redis.call(command, ...args)
-    return typeof answer === 'string' ? answer : json(answer)
+    const reply = await redis.call(command, ...args)
+    return typeof reply === 'string' ? reply : toJson(reply)
   } finally {
     redis.disconnect()
   }
 }
 
-async function piece(path: string, text: () => string | Promise<string>): Promise<Piece> {
+async function capture(path: string, text: () => string | Promise<string>): Promise<SupportFile> {
   try {
     return { path, text: await text() }
   } catch (error) {
@@ -113,13 +121,13 @@ async function piece(path: string, text: () => string | Promise<string>): Promis
  * The files with the settings; those with nothing but secrets (the key of the cluster, the identity) are left
  * out.
  */
-function configurationOf(paths: Paths): string[] {
-  const more = [paths.netqConfigDir, paths.checks].flatMap((folder) =>
+function listConfigFiles(paths: Paths): string[] {
+  const dropIns = [paths.netqConfigDir, paths.checks].flatMap((folder) =>
     listDirectory(folder).map((name) => join(folder, name)),
   )
   return [
     paths.netqConfig,
-    ...more,
+    ...dropIns,
     paths.clusterState,
     paths.redisConfig,
     paths.sentinelConfig,
@@ -127,23 +135,23 @@ function configurationOf(paths: Paths): string[] {
   ]
 }
 
-function logsOf(paths: Paths): string[] {
-  const folders = [paths.ctsLogs, dirname(paths.logs.netqd)]
+function listLogFiles(paths: Paths): string[] {
+  const directories = [paths.ctsLogs, dirname(paths.logs.netqd)]
   // The one before, too: a rotation may have been a minute ago.
-  const wanted = /^(cts|netq)[\w-]*\.log(\.1)?$/
-  return folders.flatMap((folder) =>
+  const logName = /^(cts|netq)[\w-]*\.log(\.1)?$/
+  return directories.flatMap((folder) =>
     listDirectory(folder)
-      .filter((name) => wanted.test(name))
+      .filter((name) => logName.test(name))
       .map((name) => join(folder, name)),
   )
 }
 
 /** Of a file in a folder of the services' user, of which an archive must not have what only root may read. */
-function endOf(path: string): string {
+function readTail(path: string): string {
   const file = openUntrustedFile(path)
   try {
     const { size } = fstatSync(file)
-    const from = Math.max(0, size - LOG_BYTES)
+    const from = Math.max(0, size - MAX_LOG_BYTES)
     const bytes = Buffer.alloc(size - from)
     readSync(file, bytes, 0, bytes.length, from)
     const text = bytes.toString('utf8')
@@ -155,28 +163,28 @@ function endOf(path: string): string {
   }
 }
 
-async function stateOf(paths: Paths): Promise<string> {
-  const made = createSupervisor(paths)
+async function describeServices(paths: Paths): Promise<string> {
+  const services = createSupervisor(paths)
   const lines = filterServices(() => true).map(async (name) => {
-    const running = await made.running(name).catch(() => undefined)
+    const running = await services.running(name).catch(() => undefined)
     return `${name.padEnd(18)}${running ? `runs, pid ${running.pid}` : 'does not run'}\n`
   })
   return (await Promise.all(lines)).join('')
 }
 
-async function versions(): Promise<string> {
-  const programs = ['redis-server --version', 'influxd version', 'uname -a', 'cat /etc/os-release']
-  const said = programs.map((line) => {
+async function describeVersions(): Promise<string> {
+  const commands = ['redis-server --version', 'influxd version', 'uname -a', 'cat /etc/os-release']
+  const outputs = commands.map((line) => {
     const [command = '', ...args] = line.split(' ')
     return run(command, ...args).catch((error: unknown) => `${line}: ${errorMessage(error)}\n`)
   })
-  return `netq ${VERSION}\nnode ${process.version}\n${(await Promise.all(said)).join('')}`
+  return `netq ${VERSION}\nnode ${process.version}\n${(await Promise.all(outputs)).join('')}`
 }
 
 /** What a program prints, also where it fails; rejects if there is no such program. */
 function run(command: string, ...args: string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(command, args, { timeout: ANSWER_MS, maxBuffer: LOG_BYTES }, (error, out, err) => {
+    execFile(command, args, { timeout: REQUEST_TIMEOUT_MS, maxBuffer: MAX_LOG_BYTES }, (error, out, err) => {
       if ((error as NodeJS.ErrnoException | null)?.code === 'ENOENT')
         reject(new Error(`there is no ${command} here`))
       else resolve(out + err)
@@ -184,6 +192,6 @@ function run(command: string, ...args: string[]): Promise<string> {
   })
 }
 
-const json = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`
-const below = (paths: Paths, path: string) =>
+const toJson = (value: unknown) => `${JSON.stringify(value, null, 2)}\n`
+const relativeToRoot = (paths: Paths, path: string) =>
   path.startsWith(paths.root) ? path.slice(paths.root.length).replace(/^\//, '') : basename(path)

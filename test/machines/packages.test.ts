@@ -7,7 +7,7 @@ import { baseImage, whyNoMachines } from '../../lab/machines/base-image.ts'
 import type { Machine } from '../../lab/machines/machine.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { until as within } from '../../lab/util/until.ts'
-import { basic } from '../../src/stats/influx/client.ts'
+import { formatBasicAuth } from '../../src/stats/influx/client.ts'
 import { skip } from '../setup/skip.ts'
 import { complaintsOf, installOn, keepLogsOfFailures, packageFile } from '../support/machines.ts'
 import { expectHealthy } from '../support/page.ts'
@@ -138,7 +138,7 @@ function story() {
   it('keep the statistics from whoever is on the server without a log-in', async () => {
     const asked = async (user: string, password?: string) => {
       const script = `
-        const headers = ${JSON.stringify(password === undefined ? {} : { authorization: basic('grafana', password) })}
+        const headers = ${JSON.stringify(password === undefined ? {} : { authorization: formatBasicAuth('grafana', password) })}
         const ask = (port, path, q) =>
           fetch('http://127.0.0.1:' + port + path, q ? { method: 'POST', headers, body: new URLSearchParams({ q }) } : {})
             .then(({ status }) => status, ({ cause }) => cause.code)

@@ -7,7 +7,13 @@ import { type SyntheticAgent, syntheticAgent } from '../../lab/cluster/synthetic
 import { allEntriesOf } from '../../lab/verify/read-log.ts'
 import { History } from '../../lab/verify/recorder.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
-import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../src/model/protocol/batch.ts'
+import {
+  type Batch,
+  batchLines,
+  parsePayload,
+  parseStoredRowText,
+  splitPayload,
+} from '../../src/model/protocol/batch.ts'
 import type { connectRedis } from '../../src/store/client/connection.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { until } from './until.ts'
@@ -104,8 +110,8 @@ export class Remembering extends History {
       const faults: string[] = []
       for (const [host, batches] of this.batches) {
         const own = entries.filter((entry) => entry.host === host)
-        const lines = own.flatMap(({ text }) => linesOf(text))
-        const gaps = own.flatMap(({ text }) => changesIn(text)).filter((change) => change.op === 'G')
+        const lines = own.flatMap(({ text }) => splitPayload(text))
+        const gaps = own.flatMap(({ text }) => parsePayload(text)).filter((change) => change.op === 'G')
         const counts = new Map<string, number>()
         for (const text of lines) counts.set(text, (counts.get(text) ?? 0) + 1)
         for (const [text, count] of counts)
@@ -115,17 +121,17 @@ export class Remembering extends History {
           const gone = gaps.some(({ from, to }) => seq >= from && seq <= to)
           if (gone && seq <= (whole.get(host) ?? 0))
             faults.push(`${host}: batch ${seq} of before the backup is missing`)
-          for (const change of changesIn(payload)) {
+          for (const change of parsePayload(payload)) {
             if (change.op !== 'P' && change.op !== 'S') continue
             const { op, table, key, row } = change
             state.set(key, row)
-            if (!gone && op === 'P' && !counts.has(lineOf.put(table, key, row)))
+            if (!gone && op === 'P' && !counts.has(batchLines.put(table, key, row)))
               faults.push(`${host}: batch ${seq} is not in the log`)
           }
         }
         const held = await redis.hgetall(buildStoreKeys(prefix).state('link', host))
         for (const [key, row] of state)
-          if (storedIn(held[key] ?? '').row !== row)
+          if (parseStoredRowText(held[key] ?? '').row !== row)
             faults.push(`${host}: ${key} is ${held[key]}, not ${row}`)
       }
       return faults

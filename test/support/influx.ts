@@ -3,9 +3,13 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { resolvePaths } from '../../src/platform/paths.ts'
-import { influxConfig } from '../../src/stats/influx/config.ts'
-import { ensurePassword, type InfluxPlace, influxOf } from '../../src/stats/influx/credentials.ts'
-import { Database } from '../../src/stats/influx/store.ts'
+import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
+import {
+  ensureInfluxPassword,
+  type InfluxEndpoint,
+  toInfluxEndpoint,
+} from '../../src/stats/influx/credentials.ts'
+import { InfluxStore } from '../../src/stats/influx/store.ts'
 import { skip } from '../setup/skip.ts'
 import { freshAddresses } from './addresses.ts'
 import { until } from './until.ts'
@@ -22,7 +26,7 @@ export function needsInflux(): void {
 export class TestInflux {
   readonly paths = resolvePaths(mkdtempSync(join(tmpdir(), 'in-')))
   readonly address: string
-  readonly place: InfluxPlace = influxOf(this.paths)
+  readonly place: InfluxEndpoint = toInfluxEndpoint(this.paths)
   private child: ChildProcess | undefined
 
   constructor(address = freshAddresses()[0]) {
@@ -34,7 +38,7 @@ export class TestInflux {
 
   /** @param changed what is written in the place of this version's configuration */
   configure(changed = (text: string) => text): void {
-    writeFileSync(this.paths.influxConfig, changed(influxConfig(this.paths, this.address)))
+    writeFileSync(this.paths.influxConfig, changed(renderInfluxConfig(this.paths, this.address)))
   }
 
   /** Does nothing where there is no InfluxDB. */
@@ -52,11 +56,11 @@ export class TestInflux {
 
   /** What netq-stats-pushd does first. */
   private logIn(): Promise<void> {
-    return new Database(this.place).ensureUsers(...this.passwords())
+    return new InfluxStore(this.place).ensureUsers(...this.passwords())
   }
 
   passwords(): [admin: string, reader: string] {
-    return [ensurePassword(this.paths.influxPassword), ensurePassword(this.paths.grafanaPassword)]
+    return [ensureInfluxPassword(this.paths.influxPassword), ensureInfluxPassword(this.paths.grafanaPassword)]
   }
 
   async kill(): Promise<void> {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { Agent } from '../../src/agent/agent.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
-import { pointsOf } from '../../src/stats/influx/line-protocol.ts'
+import { entryToPoints } from '../../src/stats/influx/line-protocol.ts'
 
 /** Agents of made-up hosts that sample made-up counters, and what InfluxDB has to hold of it. */
 export class SampledHosts {
@@ -70,7 +70,7 @@ export class SampledHosts {
         spooled: ({ seq, time, payload }) => {
           mark.spooled = seq
           const lines = payload.replaceAll('A\tinterface-stats\t', '')
-          this.made.push(...pointsOf({ id: '', host, time: String(time), lines }))
+          this.made.push(...entryToPoints({ id: '', host, time: String(time), lines }))
         },
         acknowledged: (seq) => {
           mark.acknowledged = Math.max(mark.acknowledged, seq)

@@ -54,14 +54,14 @@ const [DRY_RUN, NOT_CONFIRMED] = ['dry-run', 'not-confirmed']
 
 /** Whether a plan has ended with a way to carry it out. */
 const isPossible = ({ steps, exit }: Run) =>
-  exit === EXIT.done
+  exit === EXIT.success
     ? steps.some(({ code }) => code === DRY_RUN)
     : steps.some(({ code }) => code === NOT_CONFIRMED)
 
 const ENDS: Readonly<Record<number, readonly [Grade, string]>> = {
-  [EXIT.done]: ['good', 'Done'],
-  [EXIT.no]: ['bad', 'Not done'],
-  [EXIT.unjudged]: ['unknown', 'Not known to be done'],
+  [EXIT.success]: ['good', 'Done'],
+  [EXIT.negative]: ['bad', 'Not done'],
+  [EXIT.indeterminate]: ['unknown', 'Not known to be done'],
   [EXIT.failed]: ['bad', 'Not done'],
 }
 
@@ -88,10 +88,10 @@ export function Act({ action, close, then }: ActProps) {
       setRun((before) => before && { ...before, steps: withStep(before.steps, step) })
     const exit = await carryOut([...words, ...more, 'json'], stepsInto(take)).catch((refusal: Error) => {
       take({ code: 'unanswered', sentence: refusal.message })
-      return EXIT.unjudged
+      return EXIT.indeterminate
     })
     setRun((before) => before && { ...before, exit })
-    if (exit === EXIT.done && !isPlan) then?.()
+    if (exit === EXIT.success && !isPlan) then?.()
   }
   useEffect(() => {
     heading.current?.focus()

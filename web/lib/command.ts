@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ConsoleCommand, ConsoleCompletion, ConsoleSaid } from '../../src/model/protocol/console.ts'
+import type { ConsoleCommand, ConsoleCompletion, ConsoleOutput } from '../../src/model/protocol/console.ts'
 import { ask, fetched, Refusal } from './api.ts'
 
 const BROKEN_OFF = 'The answer broke off: whether it was carried out is not known.'
@@ -10,7 +10,7 @@ const BROKEN_OFF = 'The answer broke off: whether it was carried out is not know
  */
 export async function carryOut(
   words: readonly string[],
-  take: (said: Exclude<ConsoleSaid, { exit: number }>) => void,
+  take: (said: Exclude<ConsoleOutput, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
   const body = JSON.stringify({ words } satisfies ConsoleCommand)
@@ -23,7 +23,7 @@ export async function carryOut(
     const lines = (rest + value).split('\n')
     rest = lines.pop()!
     for (const line of lines) {
-      const said = JSON.parse(line) as ConsoleSaid
+      const said = JSON.parse(line) as ConsoleOutput
       if ('exit' in said) return said.exit
       take(said)
     }

@@ -1,4 +1,4 @@
-import { EPOCH_SECONDS } from '../../src/model/protocol/console.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../src/model/protocol/console.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
 import { type Refusal, useAnswer } from './api.ts'
 import { momentAtVisit, type Words } from './router.ts'
@@ -78,7 +78,7 @@ function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined 
   }
 }
 
-export const isTime = ({ description = '' }: Schema) => description.includes(EPOCH_SECONDS)
+export const isTime = ({ description = '' }: Schema) => description.includes(EPOCH_SECONDS_DESCRIPTION)
 
 /** An hour, as where no time is given in a command. */
 const SPAN_MS = 3_600_000

@@ -73,7 +73,7 @@ export function Terminal() {
       stopping.current.signal,
     ).catch((refusal: Error) => {
       last((entry) => withText(entry, stopping.current?.signal.aborted ? '^C' : refusal.message))
-      return EXIT.unjudged
+      return EXIT.indeterminate
     })
     last((entry) => ({ ...entry, exit }))
   }
@@ -200,14 +200,14 @@ function Answer({
           return colour === '' || colour === '0' ? rest : <b class={`colour-${colour}`}>{rest}</b>
         })}
       </pre>
-      {exit !== undefined && exit !== EXIT.done && <p class="quiet">exit status {exit}</p>}
+      {exit !== undefined && exit !== EXIT.success && <p class="quiet">exit status {exit}</p>}
     </>
   )
 }
 
 /** One that went on when the page was left was given up then. */
 const left = (entry: Entry): Entry =>
-  entry.exit === undefined ? { ...withText(entry, '^C'), exit: EXIT.unjudged } : entry
+  entry.exit === undefined ? { ...withText(entry, '^C'), exit: EXIT.indeterminate } : entry
 
 /** The same with what was said after it. */
 function withText(entry: Entry, text: string, isError = true): Entry {

@@ -1,4 +1,4 @@
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 import { pushing } from './push-loop.ts'
 import type { Sockets, Target } from './sockets.ts'
 
@@ -9,6 +9,6 @@ const ROW_LENGTH = 1000
 export function emptyTheLog(sockets: Sockets, target: Target): Promise<void> {
   return pushing(sockets, target, ['noisy'], (seq) => {
     const row = `{"a":"${String(seq).padEnd(ROW_LENGTH, 'x')}"}`
-    return Array.from({ length: ROWS }, (_, i) => lineOf.put('link', `swp${i}`, row)).join('\n')
+    return Array.from({ length: ROWS }, (_, i) => batchLines.put('link', `swp${i}`, row)).join('\n')
   })
 }

@@ -1,4 +1,4 @@
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 import { LIMITS } from '../../../src/model/settings/limits.ts'
 import { pushing } from './push-loop.ts'
 import type { Sockets, Target } from './sockets.ts'
@@ -15,7 +15,7 @@ const HOSTS = ['vanishing1', 'vanishing2', 'vanishing3', 'vanishing4']
 export function vanishing(sockets: Sockets, target: Target): Promise<void> {
   return pushing(sockets, target, HOSTS, (seq) => {
     const batch = seq % (BATCHES + 1)
-    if (batch === 0) return `${lineOf.begin('t')}\n${lineOf.end('t')}`
-    return Array.from({ length: ROWS }, (_, i) => lineOf.put('t', `${batch}.${i}`, '{}')).join('\n')
+    if (batch === 0) return `${batchLines.beginSync('t')}\n${batchLines.endSync('t')}`
+    return Array.from({ length: ROWS }, (_, i) => batchLines.put('t', `${batch}.${i}`, '{}')).join('\n')
   })
 }

@@ -1,4 +1,4 @@
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 import { pushing } from './push-loop.ts'
 import type { Sockets, Target } from './sockets.ts'
 
@@ -10,6 +10,6 @@ const ROW_LENGTH = 10_000
 export function fillTheStore(sockets: Sockets, target: Target): Promise<void> {
   const row = `{"a":"${'x'.repeat(ROW_LENGTH)}"}`
   return pushing(sockets, target, HOSTS, (seq) =>
-    Array.from({ length: ROWS }, (_, i) => lineOf.put('made-up', `k${seq}-${i}`, row)).join('\n'),
+    Array.from({ length: ROWS }, (_, i) => batchLines.put('made-up', `k${seq}-${i}`, row)).join('\n'),
   )
 }

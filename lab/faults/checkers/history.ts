@@ -1,8 +1,8 @@
 import { eachTransition, type Span } from '../../../src/history/read/change-scan.ts'
 import { stateAt } from '../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
-import { changeIn } from '../../../src/model/protocol/batch.ts'
-import { isBefore, timeOfEntry } from '../../../src/model/protocol/entry-id.ts'
+import { parseBatchLine } from '../../../src/model/protocol/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import type { LabServer } from '../../cluster/server.ts'
 import { until } from '../../util/until.ts'
 import type { Step } from '../../verify/log-verifier.ts'
@@ -56,12 +56,12 @@ export class Pasts {
     last: string,
     restored: boolean,
   ): Promise<string[]> {
-    const late = () => servers.filter(({ paths }) => isBefore(cursorIn(paths.history), last))
+    const late = () => servers.filter(({ paths }) => isEntryBefore(cursorIn(paths.history), last))
     await until('the pasts have all of the log', () => late().length === 0, FOLLOWED_MS).catch(() => {})
     if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
     const pasts = servers.map(({ name, paths }) => ({ name, file: new HistoryFile(paths.history, true) }))
     try {
-      const round = { from: this.end, to: timeOfEntry(last) }
+      const round = { from: this.end, to: parseEntryTime(last) }
       this.end = round.to
       const chosen = this.random
         .shuffled([...new Set(taken.flatMap(({ steps }) => steps.map(({ at }) => at)))])
@@ -107,7 +107,7 @@ function foldOf({ before, steps }: Taken, until: number) {
   const changes: { readonly at: number; readonly text: string }[] = []
   for (const { at, payload } of steps) {
     if (at > until) break
-    for (const change of model.apply(payload).map(changeIn)) {
+    for (const change of model.apply(payload).map(parseBatchLine)) {
       if (change?.op !== 'P' && change?.op !== 'D') continue
       const row = change.op === 'P' ? change.row : undefined
       if (rows.get(change.key) === row) continue

@@ -6,7 +6,7 @@
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/collect/differ.ts'
-import { changesIn } from '../../../src/model/protocol/batch.ts'
+import { parsePayload } from '../../../src/model/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
 import { CLOSELY, syntheticAgent } from '../../cluster/synthetic-agent.ts'
 import type { Settings } from './agent-settings.ts'
@@ -42,7 +42,7 @@ if (kind === 'agent') {
   process.on('message', (message) => {
     if (message === 'resume') return resume()
     quiet()
-    const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(changesIn)
+    const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(parsePayload)
     const held = changes.filter((change) => change.op === 'S')
     journal.holds(new Map(held.map(({ table, key, row }) => [`${table}\t${key}`, row])))
   })
@@ -50,7 +50,7 @@ if (kind === 'agent') {
 } else {
   let row = ''
   const spooled = (batch: { prev: number; seq: number; payload: string }) => {
-    row = changesIn(batch.payload).find((change) => change.op === 'P')!.row
+    row = parsePayload(batch.payload).find((change) => change.op === 'P')!.row
     watch.spooled(batch)
   }
   const writer = new PlainWriter(host, servers, { ...settings, watch: { ...watch, spooled } })

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
-import { type Batch, lineOf } from '../../../src/model/protocol/batch.ts'
+import { type Batch, batchLines } from '../../../src/model/protocol/batch.ts'
 import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
@@ -73,7 +73,7 @@ export class PlainWriter {
     let [, mark] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
     if (this.last > Number(mark)) {
       // The store takes no number but the next one: it is told so much of what it has forgotten.
-      const gap = lineOf.gap(Number(mark) + 1, this.last, 'forgotten')
+      const gap = batchLines.gap(Number(mark) + 1, this.last, 'forgotten')
       await redis.call('FCALL', 'netq_apply', 0, this.host, session, mark!, this.last, Date.now(), gap)
       mark = String(this.last)
     }
@@ -82,7 +82,7 @@ export class PlainWriter {
       const [prev, seq, time] = [Number(mark), this.last, Date.now()]
       const payload =
         (resends ? this.unanswered : undefined) ??
-        lineOf.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
+        batchLines.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
       this.unanswered = payload
       const pipeline = redis.pipeline()
       pipeline.call('FCALL', 'netq_apply', 0, this.host, session, prev, seq, time, payload)

@@ -1,4 +1,4 @@
-import type { Unreadable } from '../../model/queries/store-reader.ts'
+import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { getTableTitle } from '../../tables/index.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
@@ -77,10 +77,10 @@ export class CollectionHealth {
    * As the heartbeat says it, by the names of the tables that operators know: a table that only completes
    * another one is told of as that one. Times are by the clock of now, however it was set since.
    */
-  get unreadable(): Readonly<Record<string, Unreadable>> {
+  get unreadable(): Readonly<Record<string, CollectionFailure>> {
     const zero = Date.now() - performance.now()
     if (Math.abs(zero - this.zero) > CLOCK_SET_MS) this.zero = zero
-    const all: Record<string, Unreadable> = {}
+    const all: Record<string, CollectionFailure> = {}
     for (const [name, { read, failing }] of this.known) {
       if (read !== undefined && !failing) continue
       const since = read === undefined ? this.started : failing!.since
@@ -103,8 +103,8 @@ function setLeft(known: Known, left: number): boolean {
 
 /** With reasons so short that a heartbeat has room for all. */
 export function truncateToFitHeartbeat(
-  all: Readonly<Record<string, Unreadable>>,
-): Readonly<Record<string, Unreadable>> {
+  all: Readonly<Record<string, CollectionFailure>>,
+): Readonly<Record<string, CollectionFailure>> {
   for (const length of LENGTHS) {
     const short = Object.fromEntries(
       Object.entries(all).map(([name, one]) => [name, { ...one, why: truncatePrintable(one.why, length) }]),

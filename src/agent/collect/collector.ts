@@ -1,4 +1,4 @@
-import type { Unreadable } from '../../model/queries/store-reader.ts'
+import type { CollectionFailure } from '../../model/queries/store-reader.ts'
 import type { Log } from '../../platform/log.ts'
 import { newsSocketOf } from '../../tables/core/script.ts'
 import type { Row, Table, TableSource } from '../../tables/core/table.ts'
@@ -116,7 +116,7 @@ export class Collector {
   }
 
   /** The tables that cannot be read, by name. */
-  get unreadable(): Readonly<Record<string, Unreadable>> {
+  get unreadable(): Readonly<Record<string, CollectionFailure>> {
     return this.readability.unreadable
   }
 

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { lineOf } from '../../model/protocol/batch.ts'
+import { batchLines } from '../../model/protocol/batch.ts'
 
 /** How often the counters are read, in milliseconds. */
 export const COUNTER_SAMPLE_INTERVAL_MS = 15_000
@@ -46,7 +46,7 @@ export function toCounterSampleLines(procNetDev: string, wanted: (name: string) 
     if (fields.length < 16 || !fields.every((field) => /^\d+$/.test(field))) return []
     const counters = places.filter(([, place]) => fields[place] !== '0')
     const json = counters.map(([counter, place]) => `"${counter}":${fields[place]}`).join(',')
-    return [lineOf.sample(name, `{${json}}`)]
+    return [batchLines.sample(name, `{${json}}`)]
   })
 }
 

@@ -1,4 +1,4 @@
-import { lineOf, MAX_KEY_BYTES, Payloads } from '../../model/protocol/batch.ts'
+import { batchLines, MAX_KEY_BYTES, PayloadBuilder } from '../../model/protocol/batch.ts'
 import type { Row, Table } from '../../tables/core/table.ts'
 import { formatRowKey } from '../../tables/core/table.ts'
 
@@ -40,11 +40,11 @@ export class RowDiffer {
     const now = new Map<string, string>()
     const full = () => {
       this.known.set(table.name, now)
-      const lines = new Payloads()
-      lines.add(lineOf.begin(table.name))
-      for (const [key, text] of now) lines.add(lineOf.seen(table.name, key, text))
-      lines.add(lineOf.end(table.name))
-      return lines.end()
+      const lines = new PayloadBuilder()
+      lines.add(batchLines.beginSync(table.name))
+      for (const [key, text] of now) lines.add(batchLines.syncRow(table.name, key, text))
+      lines.add(batchLines.endSync(table.name))
+      return lines.finish()
     }
     return {
       add: (rows) => {
@@ -58,16 +58,16 @@ export class RowDiffer {
       full,
       changes: () => {
         if (!before) return full()
-        const lines = new Payloads()
-        for (const key of before.keys()) if (!now.has(key)) lines.add(lineOf.gone(table.name, key))
+        const lines = new PayloadBuilder()
+        for (const key of before.keys()) if (!now.has(key)) lines.add(batchLines.delete(table.name, key))
         for (const [key, text] of now) {
           const known = before.get(key)
           if (known === text) continue
           if (known !== undefined && isAbout(table, known, text)) now.set(key, known)
-          else lines.add(lineOf.put(table.name, key, text))
+          else lines.add(batchLines.put(table.name, key, text))
         }
         this.known.set(table.name, now)
-        return lines.end()
+        return lines.finish()
       },
     }
   }
@@ -80,16 +80,16 @@ export class RowDiffer {
     const known = this.known.get(table.name)
     if (!known) return []
     const now = new Map(after.map((row) => [usableKeyOf(table, row), rowText(table, row)]))
-    const lines = new Payloads()
+    const lines = new PayloadBuilder()
     for (const key of new Set(before.map((row) => formatRowKey(table, row)))) {
-      if (!now.has(key) && known.delete(key)) lines.add(lineOf.gone(table.name, key))
+      if (!now.has(key) && known.delete(key)) lines.add(batchLines.delete(table.name, key))
     }
     for (const [key, text] of now) {
       if (known.get(key) === text) continue
       known.set(key, text)
-      lines.add(lineOf.put(table.name, key, text))
+      lines.add(batchLines.put(table.name, key, text))
     }
-    return lines.end()
+    return lines.finish()
   }
 }
 

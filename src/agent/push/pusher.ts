@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { KnownServers } from '../../http/known-servers.ts'
-import { LOOK_WHEN_WELL_MS } from '../../model/protocol/heartbeat.ts'
+import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { ClusterInfo } from '../../store/ingest/cluster-info.ts'
@@ -288,7 +288,7 @@ export class Pusher {
         void this.lookAround(session).then(async (isWell) => {
           // A connection lasts for months: what kept it from TLS at its beginning may be over.
           if (!found.secure) hasTlsNow ||= await probeTlsSupport(certificates, { host: found.ip, port }, vrf)
-          else if (isWell) nextLook = now + LOOK_WHEN_WELL_MS
+          else if (isWell) nextLook = now + HEALTHY_PROBE_INTERVAL_MS
         })
       }
       if (now >= nextTrim) {

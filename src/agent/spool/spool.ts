@@ -1,5 +1,5 @@
 import { mkdirSync } from 'node:fs'
-import { type Batch, gapBatch } from '../../model/protocol/batch.ts'
+import { type Batch, createGapBatch } from '../../model/protocol/batch.ts'
 import { lockDirectory } from '../../platform/lock.ts'
 import type { Log } from '../../platform/log.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -427,7 +427,7 @@ export class Spool {
   /** Some batches from number `next` on: one gap, or what memory or one segment has up to the next gap. */
   private runFrom(next: number, maxBatches: number, maxBytes: number): Batch[] {
     const lost = this.losses.at(next)
-    if (lost) return [gapBatch(next, lost.to, lost.time, lost.reason)]
+    if (lost) return [createGapBatch(next, lost.to, lost.time, lost.reason)]
     const untilLoss = Math.min(maxBatches, (this.losses.nextAfter(next) ?? Number.POSITIVE_INFINITY) - next)
     const inMemory = this.memory.after(next - 1)
     if (inMemory?.seq === next) return this.fromMemory(next, untilLoss, maxBytes)
@@ -448,7 +448,7 @@ export class Spool {
     const to = Math.min(...ends.filter((end) => end !== undefined)) - 1
     const reason =
       to <= this.trimmed ? 'acknowledged earlier, but the store no longer has them' : 'missing in the spool'
-    return [gapBatch(next, to, Date.now(), reason)]
+    return [createGapBatch(next, to, Date.now(), reason)]
   }
 
   private fromMemory(next: number, maxBatches: number, maxBytes: number): Batch[] {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { listConfigFiles, type NetqConfig, readNetqConfig, VRF_NAME_PATTERN } from '../../config/netq-yml.ts'
 import { type AgentServers, writeAgentServers } from '../../config/netq-yml-edit.ts'
 import { validateServers } from '../../config/servers.ts'
-import { EXIT, Refusal } from '../../model/messages/exit.ts'
+import { EXIT, UserError } from '../../model/messages/exit.ts'
 import { createSupervisor, type ServiceName } from '../../platform/daemon/supervisor.ts'
 import { publishFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -22,20 +22,20 @@ const OWN_ONLY = 0o600
 /** `netq config add server ...` */
 export async function addServers(args: QueryArguments, context: Context): Promise<number> {
   const checked = validateServers(String(args.server).split(' '), 'agent')
-  if ('problem' in checked) throw new Refusal(checked.problem)
+  if ('problem' in checked) throw new UserError(checked.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
   if (port !== undefined && checked.addresses.length > 1) {
-    throw new Refusal(
+    throw new UserError(
       'the three servers of a cluster are always on port 6379. Nothing was changed. Leave out the port.',
     )
   }
   const vrf = typeof args.vrf === 'string' ? args.vrf : undefined
   if (vrf !== undefined && !VRF_NAME_PATTERN.test(vrf)) {
-    throw new Refusal(`${JSON.stringify(vrf)} cannot be the name of a VRF. Nothing was changed.`)
+    throw new UserError(`${JSON.stringify(vrf)} cannot be the name of a VRF. Nothing was changed.`)
   }
   const token = typeof args.token === 'string' ? args.token : undefined
   if (token !== undefined && !/^[\w-]{1,128}$/.test(token)) {
-    throw new Refusal(
+    throw new UserError(
       'that is no enrolment token. Nothing was changed. To make one, on a telemetry server: netq config ts add enrolment-token <name>',
     )
   }
@@ -76,7 +76,7 @@ async function change(
   } catch (error) {
     rmSync(fresh, { force: true })
     await io.err(`${refusalOf(error, paths)}\n`)
-    return EXIT.no
+    return EXIT.negative
   }
   if (token !== undefined) publishFile(fresh, paths.agentToken)
   if (wanted.servers === undefined) {
@@ -86,7 +86,9 @@ async function change(
   const services = createSupervisor(paths)
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
   const answers = (await services.running('netqd')) !== undefined
-  const status = answers ? await perform(io, 'Restarting netqd', () => services.restart('netqd')) : EXIT.done
+  const status = answers
+    ? await perform(io, 'Restarting netqd', () => services.restart('netqd'))
+    : EXIT.success
   return status | (await tellWhatIsUsed(paths, wanted, { brief: answers, changed }, context))
 }
 
@@ -107,13 +109,13 @@ async function tellWhatIsUsed(
   } catch (error) {
     const said = changed ? 'That is written, but netq-agent' : 'netq-agent'
     await io.err(`${said} will refuse its configuration:\n${sentencesOf(error)}\n`)
-    return EXIT.no
+    return EXIT.negative
   }
   const asWanted =
     agent.servers.join() === (wanted.servers ?? ['127.0.0.1']).join() &&
     agent.port === (wanted.port ?? 6379) &&
     agent.vrf === (wanted.vrf ?? 'default')
-  if (asWanted && brief) return EXIT.done
+  if (asWanted && brief) return EXIT.success
   const port = agent.port === 6379 ? '' : ` port ${agent.port}`
   const vrf = agent.vrf === 'default' ? '' : ` vrf ${agent.vrf}`
   await io.out(
@@ -123,10 +125,10 @@ async function tellWhatIsUsed(
     await io.err(
       `This node has no VRF called ${agent.vrf}: netq-agent and netqd reach no server until it has.\n`,
     )
-  if (asWanted) return EXIT.done
+  if (asWanted) return EXIT.success
   const others = listConfigFiles(paths).slice(1).join(', ')
   await io.err(`That is not what ${paths.netqConfig} says: ${others} overrides it. Change it there.\n`)
-  return EXIT.no
+  return EXIT.negative
 }
 
 /** `netq config show server [json]` */
@@ -149,14 +151,14 @@ export async function showServers(args: QueryArguments, context: Context): Promi
       agent: agentJson(view),
     }
     await io.out(`${toSafeJson(json, 4)}\n`)
-    return EXIT.done
+    return EXIT.success
   }
   const now = Date.now()
   const tried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
   const rows = servers.map((row) => [row.server, String(row.port), row.vrf, row.status, tried(row.lastTried)])
   const lines = remarks(view, agent.servers, now).map((line) => `${line}\n`)
   await io.out(formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
-  return EXIT.done
+  return EXIT.success
 }
 
 /** `netq config (start|stop|status|restart) agent` */
@@ -172,23 +174,23 @@ export async function controlAgent(args: QueryArguments, context: Context): Prom
   if (args.start) {
     if (!running) return launch(paths, io, 'Starting', () => services.start(name))
     await io.out(`netq-agent is running already (pid ${running.pid}).\n`)
-    return EXIT.done
+    return EXIT.success
   }
   if (args.stop) {
     if (running) return perform(io, 'Stopping netq-agent', () => services.stop(name))
     await io.out('netq-agent is not running.\n')
-    return EXIT.done
+    return EXIT.success
   }
   if (!running) {
     await io.out('netq-agent is not running. To start it: netq config start agent\n')
-    return EXIT.no
+    return EXIT.negative
   }
   const { status } = readAgent(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
   const lines = [`netq-agent is running (pid ${running.pid})${since}`]
   if (status) lines.push(...remarks({ status }, status.servers, Date.now()))
   await io.out(`${lines.join('\n')}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 /**
@@ -205,7 +207,7 @@ async function launch(
     await readNetqConfig(paths)
   } catch (error) {
     await io.err(`${sentencesOf(error)}\nNothing was started or stopped. Correct the configuration first.\n`)
-    return EXIT.no
+    return EXIT.negative
   }
   return perform(io, `${doing} netq-agent`, async () => {
     await action()
@@ -234,8 +236,8 @@ async function perform(io: Context['io'], what: string, action: () => Promise<vo
   } catch (error) {
     await io.out('Failed!\n')
     await io.err(`netq: ${errorMessage(error)}\n`)
-    return EXIT.no
+    return EXIT.negative
   }
   await io.out('Success!\n')
-  return EXIT.done
+  return EXIT.success
 }

@@ -54,5 +54,5 @@ export const sentencesOf = (error: unknown) =>
 export async function unusable(error: unknown, args: QueryArguments, io: Io): Promise<number> {
   if (error instanceof NeedsRoot) throw error
   const sentence = `netq-agent cannot use its configuration:\n${sentencesOf(error)}`
-  return refuse(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.no)
+  return refuse(io, args, { code: 'bad-configuration', facts: {}, sentence }, EXIT.negative)
 }

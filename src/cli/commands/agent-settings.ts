@@ -22,7 +22,7 @@ export async function showSettings(args: QueryArguments, context: Context): Prom
   const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
   const always = 'Sensors and containers need no setting: they are collected where there are any.'
   await io.out(`${args.json ? toSafeJson({ agent }, 4) : formatTable(['Setting', 'Value'], rows) + always}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 /** `netq config (add|del) [agent] stats` */
@@ -38,11 +38,11 @@ export async function setStats(args: QueryArguments, context: Context): Promise<
       ({ stats }) => stats === on,
     ))
   )
-    return EXIT.no
+    return EXIT.negative
   await io.out(
     `Interface statistics will be ${on ? 'collected' : 'left out'} after: netq config restart agent\n`,
   )
-  return EXIT.done
+  return EXIT.success
 }
 
 /** `netq config (add|del) agent loglevel ...` */
@@ -52,9 +52,9 @@ export async function setLogLevel(args: QueryArguments, context: Context): Promi
   const wanted = level ?? DEFAULT
   mustBeRoot(paths, `config add agent loglevel ${wanted}`)
   const write = () => writeAgentLogLevel(paths, level)
-  if (!(await written(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.no
+  if (!(await written(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.negative
   await context.io.out(`netq-agent logs from ${wanted} on; one that runs does so within 2 s\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 /** `netq config show agent loglevel [json]` */
@@ -62,7 +62,7 @@ export async function showLogLevel(args: QueryArguments, context: Context): Prom
   const { logLevel } = await configuredAgent(pathsOf(context), 'config show agent loglevel')
   const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
   await context.io.out(`${text}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 const LEVELS = ['debug', 'info', 'warning', 'error'] as const
@@ -108,10 +108,10 @@ export async function showStats(args: QueryArguments, context: Context): Promise
   const collecting = status?.stats === true
   if (args.json) {
     await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)
-    return EXIT.done
+    return EXIT.success
   }
   await io.out(`Interface statistics: ${sentence(configured, collecting)}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 function sentence(configured: boolean, collecting: boolean): string {

@@ -1,4 +1,4 @@
-import { LOOK_WHEN_WELL_MS } from '../../model/protocol/heartbeat.ts'
+import { HEALTHY_PROBE_INTERVAL_MS } from '../../model/protocol/heartbeat.ts'
 import type { AgentStatus } from '../../model/protocol/local-api.ts'
 import { readFileIfExists } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -19,7 +19,7 @@ export interface AgentView {
 }
 
 /** An agent says something whenever it asks the other servers; two missed are too old to be believed. */
-const believedMs = 2 * LOOK_WHEN_WELL_MS
+const believedMs = 2 * HEALTHY_PROBE_INTERVAL_MS
 
 /** @param pid of the running agent; what an earlier one left behind does not count */
 export function readAgent(paths: Paths, pid: number | undefined): AgentView {

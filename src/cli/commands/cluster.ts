@@ -1,14 +1,19 @@
-import { checkOutput, unknownCheck } from '../../model/cluster/health.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../model/cluster/health.ts'
 import type {
-  AcceptRequest,
+  AcceptAgentRequest,
   AddServersRequest,
   ConfirmRequest,
   DecommissionRequest,
   ShowServersRequest,
   TrustRequest,
 } from '../../model/protocol/local-api.ts'
-import { CHOICES } from '../../model/settings/enrollment.ts'
-import { LIMITED, limitNames, MOST_OF_A_LIMIT, pastTables } from '../../model/settings/limits.ts'
+import { ENROLLMENT_MODES } from '../../model/settings/enrollment.ts'
+import {
+  historyTableNames,
+  LIMITS_HELP_TEXT,
+  limitNames,
+  MAX_LIMIT_VALUE,
+} from '../../model/settings/limits.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { isGlobPattern } from '../../text/parse/glob.ts'
 import type { Administering } from '../core/command.ts'
@@ -81,8 +86,8 @@ export const serverCommands: readonly Administering[] = [
       'Whether the servers are in order: exit status 0; 1: degraded; 2: no writes, or nothing is known',
     withinMs: CHECK_MS,
     unanswered(why, args) {
-      const checked = unknownCheck({ code: 'unanswered', facts: { problem: why }, sentence: why })
-      return { text: checkOutput(checked, args.json === true), status: checked.exit }
+      const checked = createUnknownHealth({ code: 'unanswered', facts: { problem: why }, sentence: why })
+      return { text: formatClusterHealth(checked, args.json === true), status: checked.exit }
     },
     request: () => ({ path: '/v1/check' }),
   },
@@ -114,7 +119,7 @@ export const serverCommands: readonly Administering[] = [
     examples: ['netq config ts set enrolment approve'],
     changes: true,
     request(args) {
-      return { path: '/v1/enrolment/set', body: { choice: CHOICES.find((choice) => args[choice]) } }
+      return { path: '/v1/enrolment/set', body: { choice: ENROLLMENT_MODES.find((choice) => args[choice]) } }
     },
   },
   {
@@ -148,7 +153,7 @@ export const serverCommands: readonly Administering[] = [
     changes: true,
     confirms: true,
     request(args) {
-      const body: AcceptRequest = {
+      const body: AcceptAgentRequest = {
         hostname: String(args.host),
         ...(typeof args['agent-fingerprint'] === 'string' ? { fingerprint: args['agent-fingerprint'] } : {}),
         ...confirmOf(args),
@@ -157,23 +162,23 @@ export const serverCommands: readonly Administering[] = [
     },
   },
   {
-    usage: `config ts set limit (${limitNames.join('|')}) (<1-${MOST_OF_A_LIMIT}>|default) [${pastTables.join('|')}]`,
+    usage: `config ts set limit (${limitNames.join('|')}) (<1-${MAX_LIMIT_VALUE}>|default) [${historyTableNames.join('|')}]`,
     summary: 'How much one host may have or send, and all together; what is more waits with its agent',
-    values: { [`1-${MOST_OF_A_LIMIT}`]: { about: LIMITED } },
+    values: { [`1-${MAX_LIMIT_VALUE}`]: { about: LIMITS_HELP_TEXT } },
     examples: ['netq config ts set limit rows 2000000', 'netq config ts set limit past-days 7 route'],
     changes: true,
     request(args) {
-      const amount = args[`1-${MOST_OF_A_LIMIT}`]
+      const amount = args[`1-${MAX_LIMIT_VALUE}`]
       const body = {
         name: limitNames.find((name) => args[name]),
         ...(amount ? { amount: Number(amount) } : {}),
-        table: pastTables.find((name) => args[name]),
+        table: historyTableNames.find((name) => args[name]),
       }
       return { path: '/v1/limits/set', body }
     },
   },
   {
-    usage: `config ts add retention (all|${pastTables.join('|')}) <retention>`,
+    usage: `config ts add retention (all|${historyTableNames.join('|')}) <retention>`,
     summary: 'For how long the past is kept, or how much of it: the limits past-days and past-gigabytes',
     examples: ['netq config ts add retention all 90d', 'netq config ts add retention route 20GB'],
     changes: true,
@@ -182,7 +187,7 @@ export const serverCommands: readonly Administering[] = [
       const body = {
         name: retention.endsWith('d') ? 'past-days' : 'past-gigabytes',
         amount: Number.parseInt(retention, 10),
-        table: pastTables.find((name) => args[name]),
+        table: historyTableNames.find((name) => args[name]),
       }
       return { path: '/v1/limits/set', body }
     },

@@ -1,7 +1,7 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { checkLines, checkNameOf } from '../../model/queries/check-specs.ts'
-import { ownLines, questionLines } from '../../model/queries/specs.ts'
+import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
+import { builtinQueries, listQuerySpecs } from '../../model/queries/specs.ts'
 import type { QueryArguments, QuerySpec, Table } from '../../tables/core/table.ts'
 import { type Command, type Context, ofCtsAuth } from '../core/command.ts'
 import { scripts } from '../parse/completion.ts'
@@ -23,21 +23,21 @@ export function commandsAfar(tables: readonly Table[]): Command[] {
 }
 
 const daemonCommands = (tables: readonly Table[]) => [
-  ...questionLines(tables).flatMap(spellingsOf).map(showCommand),
+  ...listQuerySpecs(tables).flatMap(spellingsOf).map(showCommand),
   // Where it is set is where operators look for it.
-  { ...showCommand(ownLines.retention), usage: `config ts ${ownLines.retention.usage}` },
+  { ...showCommand(builtinQueries.retention), usage: `config ts ${builtinQueries.retention.usage}` },
   ...[...serverCommands, ...keptCommands, ...notifierCommands].map(ofCtsAuth),
 ]
 
 /** What NetQ calls these checks since 2.4. */
 const LATER_NAMES = new Map([
-  [checkLines.clag, 'mlag'],
-  [checkLines.os, 'cl-version'],
+  [checkSpecs.clag, 'mlag'],
+  [checkSpecs.os, 'cl-version'],
 ])
 
 function spellingsOf(line: QuerySpec): QuerySpec[] {
   const later = LATER_NAMES.get(line)
-  return later ? [line, { ...line, usage: line.usage.replace(checkNameOf(line), later) }] : [line]
+  return later ? [line, { ...line, usage: line.usage.replace(toCheckName(line), later) }] : [line]
 }
 
 function showCommand({ name: question, usage, summary }: QuerySpec): Command {
@@ -144,7 +144,7 @@ const nodeCommands: readonly Command[] = [
 
 const shellCommands: readonly Command[] = [
   {
-    usage: `[<hostname>] ${ownLines.query.usage.replace('[json|csv]', 'parquet <file>')}`,
+    usage: `[<hostname>] ${builtinQueries.query.usage.replace('[json|csv]', 'parquet <file>')}`,
     summary: 'Write the answer to a query as a file of Parquet, for pandas, DuckDB and the like',
     values: { file: { about: 'a path; an earlier file of Parquet there is replaced' } },
     where: 'here',
@@ -168,7 +168,7 @@ const shellCommands: readonly Command[] = [
     where: 'here',
     async run(args, { io }) {
       await io.out(args.zsh ? scripts.zsh : scripts.bash)
-      return EXIT.done
+      return EXIT.success
     },
   },
 ]

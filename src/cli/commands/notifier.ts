@@ -2,9 +2,9 @@ import type { Value } from '../../grammar/values.ts'
 import { RULE_KEYS, SEVERITIES } from '../../model/events/notifications.ts'
 import type {
   NotifierEdit,
-  NotifierExplain,
-  NotifierService,
-  NotifierTest,
+  NotifierExplainRequest,
+  NotifierServiceRequest,
+  NotifierTestRequest,
 } from '../../model/protocol/local-api.ts'
 import { EVENT_TYPES, type QueryArguments } from '../../tables/core/table.ts'
 import { parseDuration, parseIsoTime } from '../../text/parse/time.ts'
@@ -247,7 +247,7 @@ export const notifierCommands: readonly Administering[] = [
     values: { integration: { about: 'as `show notifier` has it', names: 'integrations' } },
     changes: true,
     request: (args) => {
-      const body: NotifierTest = { integration: text(args, 'integration') }
+      const body: NotifierTestRequest = { integration: text(args, 'integration') }
       return { path: '/v1/notifier/test', body }
     },
   },
@@ -263,7 +263,7 @@ export const notifierCommands: readonly Administering[] = [
     },
     request: (args) => {
       const event = keysOf(args, { hostname: 'host', type: 'type', severity: 'severity', message: 'message' })
-      const body: NotifierExplain = { event }
+      const body: NotifierExplainRequest = { event }
       return { path: '/v1/notifier/explain', body }
     },
   },
@@ -272,7 +272,9 @@ export const notifierCommands: readonly Administering[] = [
     summary: 'Start or stop the notifier of this server, or say how it is',
     changes: true,
     request: (args) => {
-      const body: NotifierService = { do: chosen(args, ['start', 'stop', 'status', 'restart'] as const)! }
+      const body: NotifierServiceRequest = {
+        do: chosen(args, ['start', 'stop', 'status', 'restart'] as const)!,
+      }
       return { path: '/v1/notifier/service', body }
     },
   },

@@ -1,7 +1,7 @@
 import { closeSync, lstatSync, openSync, readSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { EXIT, Refusal } from '../../model/messages/exit.ts'
-import type { ColumnType, QueryColumn } from '../../model/queries/sql-column.ts'
+import { EXIT, UserError } from '../../model/messages/exit.ts'
+import type { SqlColumn, SqlColumnType } from '../../model/queries/sql-column.ts'
 import { replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -10,7 +10,7 @@ import type { Context } from '../core/command.ts'
 import { askJson } from '../core/request-json.ts'
 
 interface Answer {
-  readonly columns: readonly QueryColumn[]
+  readonly columns: readonly SqlColumn[]
   readonly query: readonly Readonly<Record<string, unknown>>[]
   readonly truncatedResult: boolean
 }
@@ -26,7 +26,7 @@ const IN_PARQUET = {
   boolean: { type: 'BOOLEAN', of: Boolean },
   list: { type: 'JSON', of: (value) => value },
   time: { type: 'TIMESTAMP', of: (value) => new Date(value as string) },
-} as const satisfies Record<ColumnType, { type: string; of(value: unknown): unknown }>
+} as const satisfies Record<SqlColumnType, { type: string; of(value: unknown): unknown }>
 
 /**
  * `netq query <sql> parquet <file>`: writes the answer as one file, whole or not at all, with its notes under
@@ -38,7 +38,7 @@ export async function writeParquet(
   context: Context,
 ): Promise<number> {
   const path = String(file)
-  const refused = (why: string, what: string) => new Refusal(`${why}, so nothing was written. ${what}`)
+  const refused = (why: string, what: string) => new UserError(`${why}, so nothing was written. ${what}`)
   const writing = <T>(write: () => T): T => {
     try {
       return write()
@@ -63,7 +63,7 @@ export async function writeParquet(
   })
   writing(() => replaceFile(path, new Uint8Array(bytes), 0o666 & ~process.umask()))
   await context.io.out(`${path} has ${pluralize(rows.length, 'row')}.\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 /** Whether nothing is lost but an earlier answer. Throws where its folder is not there. */

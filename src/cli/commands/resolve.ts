@@ -38,7 +38,7 @@ export async function resolve(args: QueryArguments, context: Context): Promise<n
 
 class Names {
   /** How the questions ended. */
-  status: number = EXIT.done
+  status: number = EXIT.success
   private readonly args: QueryArguments
   private readonly context: Context
   /** By address; '' where nobody has it. */
@@ -60,7 +60,7 @@ class Names {
     const asked = new Set<string>()
     annotateAddresses(text, (address) => void (this.known.has(address) || asked.add(address)))
     const addresses = [...asked]
-    for (let i = 0; i < addresses.length && this.status === EXIT.done; i += AT_ONCE)
+    for (let i = 0; i < addresses.length && this.status === EXIT.success; i += AT_ONCE)
       await this.learn(addresses.slice(i, i + AT_ONCE))
     return Buffer.from(
       annotateAddresses(text, (address) => this.known.get(address) || undefined),

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import { Refusal } from '../../model/messages/exit.ts'
+import { UserError } from '../../model/messages/exit.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
@@ -171,6 +171,6 @@ function fileNamed(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new Refusal(`${path} cannot be read (${errorMessage(error)}). Nothing was changed.`)
+    throw new UserError(`${path} cannot be read (${errorMessage(error)}). Nothing was changed.`)
   }
 }

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
-import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
-import { EXIT_HEADER, NOTE_HEADER } from '../../model/protocol/local-api.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import { EXIT_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
 import { errorMessage } from '../../platform/log.ts'
 
 /** An answer of a daemon as it comes in. */
@@ -60,7 +60,7 @@ export async function post(
     `POST ${path} HTTP/1.1`,
     'Host: localhost',
     'Content-Type: application/json',
-    `Accept: ${PROBLEM_TYPE}`,
+    `Accept: ${PROBLEM_CONTENT_TYPE}`,
     `Content-Length: ${body.length}`,
     'Connection: close',
     ...(session === undefined ? [] : [`Authorization: Bearer ${session}`]),
@@ -82,7 +82,7 @@ export async function post(
     const field = (name: string) => new RegExp(`^${name}: *(.*?) *$`, 'im').exec(first)?.[1]
     const digits = field('content-length')
     const length = digits === undefined ? undefined : Number(digits)
-    const note = field(NOTE_HEADER)
+    const note = field(WARNING_HEADER)
     const exit = field(EXIT_HEADER)
     const chunked = /chunked/i.test(field('transfer-encoding') ?? '')
     return {

@@ -32,8 +32,8 @@ export async function askJson<T>(
   }
   const status = await ask(asJson, args, { ...context, io: { ...io, out } })
   // An answer that has the status 1 says in its notes what is not known.
-  if (status !== EXIT.done && (status !== EXIT.no || parts.length === 0)) return status
+  if (status !== EXIT.success && (status !== EXIT.negative || parts.length === 0)) return status
   const answer = JSON.parse(Buffer.concat(parts).toString()) as T & Noted
   for (const { sentence } of answer.notes ?? []) await io.err(`${sentence}\n`)
-  return status === EXIT.done ? answer : status
+  return status === EXIT.success ? answer : status
 }

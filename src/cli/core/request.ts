@@ -1,5 +1,9 @@
 import { EXIT } from '../../model/messages/exit.ts'
-import { ASK_AGAIN, EXIT_MARK, NEEDS_YES } from '../../model/protocol/local-api.ts'
+import {
+  EXIT_LINE_PREFIX,
+  EXIT_NEEDS_CONFIRMATION,
+  HTTP_RETRY_STATUS,
+} from '../../model/protocol/local-api.ts'
 import { formatDemoCommand } from '../../platform/installation.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
@@ -40,16 +44,16 @@ export async function ask(command: RemoteCommand, args: QueryArguments, context:
   if (args.json) {
     // A program is not asked: it says `yes`, or learns what would be done.
     const status = await askOnce(command, args, context)
-    return status === NEEDS_YES ? refuse(io, args, notSure, EXIT.no) : status
+    return status === EXIT_NEEDS_CONFIRMATION ? refuse(io, args, notSure, EXIT.negative) : status
   }
   const said = new Said(io)
   const status = await askOnce(command, args, { ...context, io: { ...io, out: said.before } })
-  if (status !== NEEDS_YES) return status
+  if (status !== EXIT_NEEDS_CONFIRMATION) return status
   const sure = await io.confirm('Go on?')
   if (sure) return askOnce(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.after } })
-  if (sure === undefined) return refuse(io, args, notSure, EXIT.no)
+  if (sure === undefined) return refuse(io, args, notSure, EXIT.negative)
   await io.err('Nothing was changed.\n')
-  return EXIT.no
+  return EXIT.negative
 }
 
 async function askOnce(command: RemoteCommand, args: QueryArguments, context: Context): Promise<number> {
@@ -85,7 +89,7 @@ async function askOnce(command: RemoteCommand, args: QueryArguments, context: Co
         io,
         args,
         { ...refusal, sentence: ensurePeriod(refusal.sentence) },
-        answer.exit ?? (answer.status < 500 ? EXIT.no : EXIT.failed),
+        answer.exit ?? (answer.status < 500 ? EXIT.negative : EXIT.failed),
       )
     failures.push({ place, why: refusal.sentence, idle: false })
   }
@@ -96,7 +100,7 @@ async function askOnce(command: RemoteCommand, args: QueryArguments, context: Co
     return unknown.status
   }
   const sentence = summaryOf(command, failures, context)
-  const exit = mayHaveChanged(command, failures) ? EXIT.unjudged : EXIT.failed
+  const exit = mayHaveChanged(command, failures) ? EXIT.indeterminate : EXIT.failed
   return refuse(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
 }
 
@@ -108,7 +112,7 @@ async function postAgain(sockets: readonly string[], send: Send): Promise<Answer
   let answer = await postToFirst(sockets, send)
   for (
     const end = performance.now() + startsAnewMs;
-    answer.status === ASK_AGAIN && performance.now() < end;
+    answer.status === HTTP_RETRY_STATUS && performance.now() < end;
   ) {
     for await (const _ of answer.body);
     answer = await untilThere(end, () => postToFirst(sockets, send))
@@ -248,7 +252,7 @@ async function show(
   title: string,
 ): Promise<number> {
   const { io } = context
-  const start = Buffer.from(EXIT_MARK)
+  const start = Buffer.from(EXIT_LINE_PREFIX)
   let held: Buffer = Buffer.alloc(0)
   let why = ''
   let last: number | undefined
@@ -274,7 +278,7 @@ async function show(
     : undefined
   const status = /^(\d{1,3})\s*$/.exec(mark ?? '')?.[1]
   if (status !== undefined) return Number(status)
-  if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.done
+  if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.success
   await io.err(`netq: ${why || 'the answer broke off'}: what ${title} has said above is not all of it.\n`)
-  return command.changes ? EXIT.unjudged : EXIT.failed
+  return command.changes ? EXIT.indeterminate : EXIT.failed
 }

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs'
-import { Refusal } from '../../model/messages/exit.ts'
+import { UserError } from '../../model/messages/exit.ts'
 
 /**
  * A command that only root may do was typed by another user; nothing was changed. The message says what to
  * type.
  */
-export class NeedsRoot extends Refusal {}
+export class NeedsRoot extends UserError {}
 
 /** The installed command, which the package's rule for sudo is about. */
 const installed = '/usr/bin/netq'

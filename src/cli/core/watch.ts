@@ -45,7 +45,7 @@ export async function watch(
     wake = resolve
   })
   let good: Answered | undefined
-  let last: Answered = { text: '', status: EXIT.done, at: performance.now() }
+  let last: Answered = { text: '', status: EXIT.success, at: performance.now() }
   let begun = 0
   const draw = () => {
     if (drawn && !stopped) stdout.write(screenOf({ title, good, last, begun }, stdout))

@@ -1,5 +1,5 @@
-import type { Names, ShowRequest } from '../../model/protocol/local-api.ts'
-import { MOMENT, NAMES } from '../../model/queries/specs.ts'
+import type { CompletionNames, ShowRequest } from '../../model/protocol/local-api.ts'
+import { COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { type Command, grammarOf, valueIn } from '../core/command.ts'
@@ -126,7 +126,7 @@ function questionOf({ command, name, before, typed }: Asked): Question | undefin
     'asking',
   ] as const
   // These are wherever times are asked, so also on nodes, where there is no cts-auth.
-  if (names === 'moments') return netqd({ prefix: typed, argument: MOMENT })
+  if (names === 'moments') return netqd({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
   const ofServers = kept.find((one) => one === names)
   if (ofServers) return { daemon: 'cts-auth', path: '/v1/names', of: ofServers }
   const path = '/v1/notifier/names'
@@ -142,7 +142,7 @@ function questionOf({ command, name, before, typed }: Asked): Question | undefin
 function netqd(args: ShowRequest['args'], hostname?: string): Question {
   return {
     daemon: 'netqd',
-    body: { question: NAMES, args, ...(hostname === undefined ? {} : { hostname }) },
+    body: { question: COMPLETION_QUERY, args, ...(hostname === undefined ? {} : { hostname }) },
   }
 }
 
@@ -158,8 +158,8 @@ async function answerTo(question: Question, place: Place): Promise<readonly stri
     const parts: Buffer[] = []
     for await (const part of answer.body) parts.push(part)
     if (answer.status !== 200) return []
-    const value = JSON.parse(Buffer.concat(parts).toString()) as readonly string[] | Names
-    return (fromNetqd ? (value as readonly string[]) : (value as Names)[question.of]) ?? []
+    const value = JSON.parse(Buffer.concat(parts).toString()) as readonly string[] | CompletionNames
+    return (fromNetqd ? (value as readonly string[]) : (value as CompletionNames)[question.of]) ?? []
   } catch {
     return []
   }

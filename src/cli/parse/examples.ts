@@ -157,11 +157,11 @@ export async function example(args: QueryArguments, { io }: Context): Promise<nu
     const width = Math.max(...TOPICS.map((one) => one.length))
     const lines = TOPICS.map((one) => `netq example ${one.padEnd(width)}  ${EXAMPLES[one]!.about}\n`)
     await io.out(lines.join(''))
-    return EXIT.done
+    return EXIT.success
   }
   const { about, steps } = EXAMPLES[topic]!
   await io.out(`${about}:\n${steps.map(([words, tells]) => `\n  netq ${words}\n      ${tells}\n`).join('')}`)
-  return EXIT.done
+  return EXIT.success
 }
 
 export const exampleUsage = `example [${TOPICS.join('|')}]`

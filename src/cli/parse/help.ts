@@ -40,7 +40,7 @@ const listDocumented = (commands: readonly Command[]) =>
 export async function help(args: QueryArguments, { io, commands }: Context): Promise<number> {
   if (typeof args.keywords !== 'string') {
     await io.out(formatIntro(offersDemo(commands)))
-    return EXIT.done
+    return EXIT.success
   }
   const keywords = args.keywords.toLowerCase().split(' ')
   const having = (textOf: (command: Command) => string) =>
@@ -53,13 +53,13 @@ export async function help(args: QueryArguments, { io, commands }: Context): Pro
   const found = named.length > 0 ? named : having(({ summary }) => summary)
   if (found.length > 0) return show(found, io)
   await io.err(`netq: no command has ${JSON.stringify(args.keywords)} in it. All commands: netq help list\n`)
-  return EXIT.no
+  return EXIT.negative
 }
 
 /** `netq help list` */
 export async function helpList(_args: QueryArguments, { io, commands }: Context): Promise<number> {
   await io.out(`${listDocumented(commands).flatMap(usageLinesOf).join('\n')}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 /** `netq help verbose` */
@@ -74,7 +74,7 @@ export async function helpAfter(
 ): Promise<number> {
   if (words.length === 0) {
     await io.out(formatIntro(offersDemo(commands)))
-    return EXIT.done
+    return EXIT.success
   }
   const { begun, next } = expectedAfter(commands, words)
   if (begun.length === 0) {
@@ -85,12 +85,12 @@ export async function helpAfter(
   const line =
     next.length > 0 ? `After ${quoted(words)} may follow ${either(next)}.` : `${quoted(words)} is complete.`
   await io.out(`\n${line}\n`)
-  return EXIT.done
+  return EXIT.success
 }
 
 async function show(commands: readonly Command[], io: Context['io']): Promise<number> {
   await io.out(commands.map(describe).join(''))
-  return EXIT.done
+  return EXIT.success
 }
 
 function describe(command: Command): string {

@@ -1,5 +1,5 @@
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
-import { silentAfter } from '../../model/protocol/heartbeat.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
 import type { HistoryFile, HotEntry } from '../storage/history-db.ts'
 
@@ -43,7 +43,7 @@ export function hostsOf(file: HistoryFile, entries: readonly HotEntry[]): void {
     // What the servers write of themselves is of no agent.
     if (seq === 0 && !isGone) continue
     if ((known.get(host) ?? file.hasAgent(host)) === isGone)
-      file.addAgent(host, timeOfEntry(id), isGone ? '' : JSON.stringify(NEWCOMER))
+      file.addAgent(host, parseEntryTime(id), isGone ? '' : JSON.stringify(NEWCOMER))
     known.set(host, !isGone)
   }
 }
@@ -65,7 +65,7 @@ export async function agentRecords(store: StoreReader, file: HistoryFile, now: n
 
 function pastOf({ seen, skew, initialized, info }: AgentRecord, now: number): PastAgent {
   // Half of the silence for which it is called rotten: whoever asks for a moment after that is told so.
-  const silent = now - seen > silentAfter(info.heartbeatMs) / 2
+  const silent = now - seen > computeHeartbeatTimeoutMs(info.heartbeatMs) / 2
   return {
     skew: Math.round(skew / SKEW_MS) * SKEW_MS,
     initialized,

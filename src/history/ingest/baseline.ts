@@ -1,6 +1,6 @@
-import { OBSERVED } from '../../model/events/system-events.ts'
-import { logEntryOf, type RawEntry, storedIn } from '../../model/protocol/batch.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { parseLogEntry, parseStoredRowText, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { scanHash } from '../../store/client/scan.ts'
@@ -23,7 +23,7 @@ interface Base {
  * to them again, and as every change has the whole row, all is right by the moment at which this ends.
  */
 export async function baseOf({ redis, keys }: StoreHandle, file: HistoryFile): Promise<Base> {
-  const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
+  const [raw] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
   const pieces: PackedPiece[] = []
   const former = Map.groupBy(file.known(), ({ host }) => host)
   const observed = observedIn(await redis.hgetall(keys.observed))
@@ -31,7 +31,7 @@ export async function baseOf({ redis, keys }: StoreHandle, file: HistoryFile): P
   for (const host of hosts) {
     const before = new Set(former.get(host)?.map(({ table }) => table))
     for (const table of KNOWN) {
-      const isSeen = OBSERVED.includes(table)
+      const isSeen = SERVER_WRITTEN_TABLES.includes(table)
       const seen = observed.get(host)?.filter((one) => one.table === table) ?? []
       const base = isSeen
         ? new Map(seen.map(({ key, stored }) => [key, stored]))
@@ -41,14 +41,14 @@ export async function baseOf({ redis, keys }: StoreHandle, file: HistoryFile): P
         pieces.push({ host, table, ms: 0, bytes: packed({ base, turns: [] }) })
     }
   }
-  const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
+  const [last] = (await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
   const marked = Number((await redis.hget(keys.cluster, 'marker-time')) ?? 0)
-  const begin = Math.max(marked, last ? timeOfEntry(last[0]) : 0)
+  const begin = Math.max(marked, last ? parseEntryTime(last[0]) : 0)
   const replid = new RedisInfo(await redis.info('replication')).text('master_replid') ?? ''
   return {
     pieces: pieces.map((piece) => ({ ...piece, ms: begin })),
     begin,
-    newest: raw ? logEntryOf(raw) : undefined,
+    newest: raw ? parseLogEntry(raw) : undefined,
     replid,
   }
 }
@@ -65,6 +65,6 @@ function observedIn(fields: Readonly<Record<string, string>>) {
 /** What is there from beginning to end comes, once or twice. */
 async function rowsIn({ redis }: Pick<StoreHandle, 'redis'>, key: string): Promise<State> {
   const state: State = new Map()
-  for await (const [field, text] of scanHash(redis, key)) state.set(field, storedIn(text))
+  for await (const [field, text] of scanHash(redis, key)) state.set(field, parseStoredRowText(text))
   return state
 }

@@ -1,4 +1,4 @@
-import type { Gap } from '../../model/queries/store-reader.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
 
 /** By how much the log may seem to be ahead of the clock, in milliseconds: the two are read one by one. */
 const BETWEEN_READINGS_MS = 5000
@@ -14,7 +14,7 @@ export class LogClock {
   /** What it said before it went ahead, and after that. */
   private ahead: { readonly from: number; readonly to: number } | undefined
   /** Of which time nothing is known, while the clock has not come there again. */
-  private timeless: Gap | undefined
+  private timeless: HistoryGap | undefined
 
   /**
    * @param time what the clock says, ms since the epoch; a new time was said after `newest` was written
@@ -22,7 +22,7 @@ export class LogClock {
    * @param at a time in milliseconds that goes on evenly
    * @returns of which time nothing is known, when that is new; the beginning stays
    */
-  look(time: number, newest: number, at = performance.now()): Gap | undefined {
+  look(time: number, newest: number, at = performance.now()): HistoryGap | undefined {
     const { said, timeless } = this
     if (time === said?.time) return undefined
     this.said = { time, at }

@@ -1,4 +1,4 @@
-import { OBSERVED } from '../../model/events/system-events.ts'
+import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
 import { type Piece, packed, type State, type Turn, turn } from '../storage/chunk.ts'
 import type { HistoryFile, HotEntry, PackedPiece } from '../storage/history-db.ts'
@@ -17,7 +17,7 @@ const LETTERS = 2 ** 20
 const AT_ONCE = 8 * 2 ** 20
 
 /** What is kept is of these; where there are others now, the past starts over (log-consumer.ts). */
-export const TABLES = [...tables.map(({ name }) => name), ...OBSERVED].join(' ')
+export const TABLES = [...tables.map(({ name }) => name), ...SERVER_WRITTEN_TABLES].join(' ')
 export const KNOWN: ReadonlySet<string> = new Set(TABLES.split(' '))
 
 /** Brings the entries of a host up to a moment into its pieces, a table each. */

@@ -1,6 +1,6 @@
-import type { LogEntry, RawEntry } from '../../model/protocol/batch.ts'
-import { logEntryOf } from '../../model/protocol/batch.ts'
-import { isBefore, timeOfEntry } from '../../model/protocol/entry-id.ts'
+import type { LogEntry, RawStreamEntry } from '../../model/protocol/batch.ts'
+import { parseLogEntry } from '../../model/protocol/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
 import { computeStoreDigest, requireSupportedStore } from '../../store/client/keys.ts'
 import type { LocalRedisConnection, StoreHandle } from '../../store/client/local-connection.ts'
@@ -74,7 +74,7 @@ export class Follower {
     if (marks.restored !== (restored ?? ''))
       return this.begin(opened, restored ?? '', 'a backup was restored')
     if (marks.tables !== TABLES) return this.begin(opened, marks.restored, 'netq was upgraded')
-    const timeless = this.clock.look(now, timeOfEntry(marks.cursor))
+    const timeless = this.clock.look(now, parseEntryTime(marks.cursor))
     if (timeless) {
       this.file.addGap(timeless)
       this.log.warning(
@@ -124,7 +124,7 @@ export class Follower {
       for (const entry of entries) this.file.append(entry)
       hostsOf(this.file, entries)
       this.file.setMarks(
-        last ? { ...marks, cursor: last.id, until: Math.max(marks.until, timeOfEntry(last.id)) } : marks,
+        last ? { ...marks, cursor: last.id, until: Math.max(marks.until, parseEntryTime(last.id)) } : marks,
       )
     })
   }
@@ -137,13 +137,13 @@ export class Follower {
     for (let offset = 0; ; offset += BACK) {
       const ours = this.file.newest(BACK, offset)
       if (ours.length === 0) return this.begin(await this.own.get(), marks.restored, 'the log is another one')
-      const theirs = (await redis.xrange(keys.log, ours.at(-1)!.id, ours[0]!.id)) as RawEntry[]
-      const byId = new Map(theirs.map((raw) => [raw[0], logEntryOf(raw)]))
+      const theirs = (await redis.xrange(keys.log, ours.at(-1)!.id, ours[0]!.id)) as RawStreamEntry[]
+      const byId = new Map(theirs.map((raw) => [raw[0], parseLogEntry(raw)]))
       const common = ours.findIndex((entry) => isSame(entry, byId.get(entry.id)))
       if (common === -1) continue
       const { id } = ours[common]!
-      if (timeOfEntry(id) < this.file.sealed()) {
-        this.file.setMarks({ ...marks, until: timeOfEntry(id) })
+      if (parseEntryTime(id) < this.file.sealed()) {
+        this.file.setMarks({ ...marks, until: parseEntryTime(id) })
         return this.begin(await this.own.get(), marks.restored, 'the log is another one')
       }
       this.file.atomically(() => {
@@ -196,7 +196,7 @@ export class Follower {
 
   private hostsToSeal(now: number) {
     // The newest stays: by it the next step knows whether the log goes on.
-    const newest = timeOfEntry(this.file.newest(1)[0]?.id ?? '0-0') - 1
+    const newest = parseEntryTime(this.file.newest(1)[0]?.id ?? '0-0') - 1
     return this.file.hostsBefore(Math.min(now - SEAL_NOISY_MS, newest)).flatMap(({ host, bytes, first }) => {
       if (bytes > SEAL_BYTES) return [{ host, until: Math.min(now - SEAL_NOISY_MS, newest) }]
       return first < now - SEAL_AFTER_MS ? [{ host, until: Math.min(now - SETTLED_MS, newest) }] : []
@@ -210,10 +210,10 @@ function following(
   newest: HotEntry | undefined,
   cursor: string,
 ): LogEntry[] | 'gap' | 'fork' {
-  const [first, ...more] = entries.map(logEntryOf)
+  const [first, ...more] = entries.map(parseLogEntry)
   if (!newest) return first ? [first, ...more] : []
   if (isSame(newest, first)) return more
-  if (oldestRetainedId === undefined || isBefore(oldestRetainedId, cursor)) return 'fork'
+  if (oldestRetainedId === undefined || isEntryBefore(oldestRetainedId, cursor)) return 'fork'
   return first || oldestRetainedId !== cursor ? 'gap' : []
 }
 

@@ -1,6 +1,6 @@
 import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { GB, limitsOf } from '../../model/settings/limits.ts'
+import { BYTES_PER_GB, resolveLimits } from '../../model/settings/limits.ts'
 import type { Log } from '../../platform/log.ts'
 import { CLUSTER, NEWCOMER } from '../ingest/agent-snapshots.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
@@ -19,7 +19,7 @@ const AT_ONCE = 100 * 2 ** 20
 
 /** How many bytes the past at `path` may take of its disk now. */
 export function roomFor(file: HistoryFile, path: string): number {
-  return Math.min(limitsOf(file.limits())['past-gigabytes'] * GB, roomOnDisk(file, path))
+  return Math.min(resolveLimits(file.limits())['past-gigabytes'] * BYTES_PER_GB, roomOnDisk(file, path))
 }
 
 function roomOnDisk(file: HistoryFile, path: string): number {

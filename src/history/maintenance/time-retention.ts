@@ -1,4 +1,4 @@
-import { type Limits, pastBytes, pastDays } from '../../model/settings/limits.ts'
+import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { HistoryFile } from '../storage/history-db.ts'
 
@@ -14,7 +14,7 @@ const parts = Map.groupBy(
  * for a moment nor a limit that was mistyped must cost the past of a month.
  * @param now ms since the epoch
  */
-export function forgetOld(file: HistoryFile, limits: Limits, now: number): void {
+export function forgetOld(file: HistoryFile, limits: LimitOverrides, now: number): void {
   file.setLimits(limits)
   const begin = file.begin() ?? now
   file.atomically(() => {
@@ -42,11 +42,17 @@ export function oldestKept(file: HistoryFile, now: number): number {
   return Math.min(...[...parts.keys()].map((shown) => oldestOf(limits, shown, now)))
 }
 
-const oldestOf = (limits: Limits, shown: string, now: number) => now - pastDays(limits, shown) * DAY_MS
+const oldestOf = (limits: LimitOverrides, shown: string, now: number) =>
+  now - resolveHistoryDays(limits, shown) * DAY_MS
 
 /** When what fits into the limit of a table begins; 0 if all does, or there is none. */
-function beginOfLast(file: HistoryFile, limits: Limits, shown: string, names: readonly string[]): number {
-  let left = pastBytes(limits, shown)
+function beginOfLast(
+  file: HistoryFile,
+  limits: LimitOverrides,
+  shown: string,
+  names: readonly string[],
+): number {
+  let left = resolveHistoryBytes(limits, shown)
   if (left === undefined) return 0
   let begin: number | undefined
   for (const { ms, bytes } of file.sizesOfPieces(names)) {

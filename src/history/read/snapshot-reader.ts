@@ -1,13 +1,13 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import { resultIn, VALIDATION } from '../../model/events/validation-events.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
 import type {
   AgentInfo,
   AgentRecord,
-  OnMissing,
+  MissingRowsCallback,
   StoreHealth,
   StoreReader,
 } from '../../model/queries/store-reader.ts'
-import type { Scheduled } from '../../model/settings/validation.ts'
+import type { ValidationStatus } from '../../model/settings/validation.ts'
 import { RowBuffer } from '../../store/read/row-buffer.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
@@ -63,7 +63,7 @@ export class PastReader implements StoreReader {
   async rows(
     tables: readonly string[],
     hostnames: readonly string[],
-    onMissing?: OnMissing,
+    onMissing?: MissingRowsCallback,
     isWanted: (key: string) => boolean = () => true,
   ): Promise<StoredRow[][]> {
     const held = new RowBuffer(tables.length, onMissing)
@@ -95,12 +95,14 @@ export class PastReader implements StoreReader {
     return []
   }
 
-  async validations(): Promise<Scheduled[]> {
+  async validations(): Promise<ValidationStatus[]> {
     // No agent stands for them, of which it could be said.
     if (damagedAt(this.file, this.at).some(({ table }) => table === 'cluster'))
       throw new DamagedPiece(undefined)
     const rows = [...stateAt(this.file, 'cluster', 'cluster', this.at)]
-    return rows.filter(([key]) => key.startsWith(VALIDATION)).map(([key, { row }]) => resultIn(key, row))
+    return rows
+      .filter(([key]) => key.startsWith(VALIDATION_KEY_PREFIX))
+      .map(([key, { row }]) => parseValidationRow(key, row))
   }
 
   async statsEnd(): Promise<undefined> {

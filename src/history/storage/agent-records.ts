@@ -1,4 +1,4 @@
-import type { Gap } from '../../model/queries/store-reader.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { Ledger } from './metadata.ts'
 
 /** What the file of the past has of the agents themselves. Times in ms since the epoch. */
@@ -38,13 +38,13 @@ export class AgentsKept extends Ledger {
   }
 
   /** The hosts of which nothing is known before a while, and something in it. */
-  agentsFirstSeen({ from, until }: Pick<Gap, 'from' | 'until'>): string[] {
+  agentsFirstSeen({ from, until }: Pick<HistoryGap, 'from' | 'until'>): string[] {
     const sql = 'select host from agent group by host having min(ms) > ? and min(ms) < ?'
     return this.all(sql, from, until).map(({ host }) => String(host))
   }
 
   /** Forgets what was known of an agent in a while. */
-  dropAgent(host: string, { from, until }: Pick<Gap, 'from' | 'until'>): void {
+  dropAgent(host: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
     this.run('delete from agent where host = ? and ms >= ? and ms < ?', host, from, until)
   }
 

@@ -1,8 +1,8 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
-import type { Stored } from '../../model/protocol/batch.ts'
+import type { StoredRowText } from '../../model/protocol/batch.ts'
 
 /** The rows of one table of one host, by their keys. */
-export type State = Map<string, Stored>
+export type State = Map<string, StoredRowText>
 
 /** What became of one row. Times are in milliseconds since the epoch. */
 export interface Turn {

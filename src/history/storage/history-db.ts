@@ -1,5 +1,5 @@
 import type { LogEntry } from '../../model/protocol/batch.ts'
-import type { Gap } from '../../model/queries/store-reader.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { installJournal } from '../backup/journal.ts'
 import { AgentsKept } from './agent-records.ts'
 import { type Piece, unpacked } from './chunk.ts'
@@ -177,7 +177,7 @@ export class HistoryFile extends AgentsKept {
   }
 
   /** Forgets the pieces of a table that begin in a while. */
-  dropPieces(host: string, table: string, { from, until }: Pick<Gap, 'from' | 'until'>): void {
+  dropPieces(host: string, table: string, { from, until }: Pick<HistoryGap, 'from' | 'until'>): void {
     this.run('delete from piece where host = ? and tbl = ? and ms >= ? and ms < ?', host, table, from, until)
   }
 

@@ -1,5 +1,5 @@
-import type { Gap } from '../../model/queries/store-reader.ts'
-import type { Limits } from '../../model/settings/limits.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
+import type { LimitOverrides } from '../../model/settings/limits.ts'
 import { Database } from './sqlite.ts'
 
 /** How far the past is known, and of which line of the log. */
@@ -18,7 +18,7 @@ export interface Marks {
 }
 
 /** A while of one table of one host of which nothing is known, as its piece was damaged (scrub.ts). */
-export interface Damage extends Pick<Gap, 'from' | 'until'> {
+export interface Damage extends Pick<HistoryGap, 'from' | 'until'> {
   readonly host: string
   readonly table: string
 }
@@ -58,11 +58,11 @@ export class Ledger extends Database {
   }
 
   /** How much of it is to be kept, as of the last look. */
-  limits(): Limits {
-    return JSON.parse(this.mark('limits') ?? '{}') as Limits
+  limits(): LimitOverrides {
+    return JSON.parse(this.mark('limits') ?? '{}') as LimitOverrides
   }
 
-  setLimits(limits: Limits): void {
+  setLimits(limits: LimitOverrides): void {
     this.setMark('limits', JSON.stringify(limits))
   }
 
@@ -116,16 +116,16 @@ export class Ledger extends Database {
     else this.setMark('fetching', text)
   }
 
-  gaps(): Gap[] {
+  gaps(): HistoryGap[] {
     const rows = this.all('select ms, until, why from gap order by ms')
     return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))
   }
 
-  addGap({ from, until, why }: Gap): void {
+  addGap({ from, until, why }: HistoryGap): void {
     this.run('insert or replace into gap values (?, ?, ?)', from, until, why)
   }
 
-  dropGap({ from }: Pick<Gap, 'from'>): void {
+  dropGap({ from }: Pick<HistoryGap, 'from'>): void {
     this.run('delete from gap where ms = ?', from)
   }
 
@@ -138,7 +138,7 @@ export class Ledger extends Database {
   }
 
   /** Of which whiles something is not known: of all rows, or of one table of one host. */
-  unknown(): Gap[] {
+  unknown(): HistoryGap[] {
     const end = this.marks()?.until ?? 0
     const damaged = this.damages().map(({ host, table, from, until }) => {
       const why = `what it kept of the table ${table} of ${host} was damaged`

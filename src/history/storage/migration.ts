@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite'
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises'
 import { zstdDecompressSync } from 'node:zlib'
-import { storedIn } from '../../model/protocol/batch.ts'
+import { parseStoredRowText } from '../../model/protocol/batch.ts'
 import type { SystemdNotifier } from '../../platform/daemon/sd-notify.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
@@ -110,7 +110,7 @@ function parseVersion1Chunk(text: string): Piece {
   const base: State = new Map()
   for (const line of lines.slice(0, rowCount)) {
     const tab = line.indexOf('\t')
-    base.set(line.slice(0, tab), storedIn(line.slice(tab + 1)))
+    base.set(line.slice(0, tab), parseStoredRowText(line.slice(tab + 1)))
   }
   let at = 0
   const turns = lines.slice(rowCount, rowCount + changeCount).map((times, index) => {

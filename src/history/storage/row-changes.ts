@@ -1,6 +1,6 @@
-import { mayWrite, OBSERVED } from '../../model/events/system-events.ts'
-import { changesIn } from '../../model/protocol/batch.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import { isAuthorizedWriter, SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { parsePayload } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Turn } from './chunk.ts'
 import type { HotEntry } from './history-db.ts'
 
@@ -11,9 +11,9 @@ export interface TableTurn extends Turn {
 
 /** In the order of the log. */
 export function turnsOf({ id, seq, changed, text }: HotEntry): TableTurn[] {
-  const at = timeOfEntry(id)
-  return changesIn(text).flatMap((change): TableTurn[] => {
-    if ('table' in change && !mayWrite(change.table, seq)) return []
+  const at = parseEntryTime(id)
+  return parsePayload(text).flatMap((change): TableTurn[] => {
+    if ('table' in change && !isAuthorizedWriter(change.table, seq)) return []
     switch (change.op) {
       case 'P':
         return [{ table: change.table, at, changed, key: change.key, row: change.row }]
@@ -29,7 +29,7 @@ export function turnsOf({ id, seq, changed, text }: HotEntry): TableTurn[] {
 
 /** A host that is decommissioned takes along what it sent, and not what the servers saw of it. */
 export const isOf = ({ table }: TableTurn, name: string) =>
-  table === name || (table === undefined && !OBSERVED.includes(name))
+  table === name || (table === undefined && !SERVER_WRITTEN_TABLES.includes(name))
 
 /** Those of one table. */
 export function turnsOfTable(entries: readonly HotEntry[], table: string): Turn[] {

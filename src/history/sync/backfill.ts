@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Gap } from '../../model/queries/store-reader.ts'
+import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { KNOWN } from '../ingest/compactor.ts'
@@ -25,10 +25,10 @@ export interface Others {
   excerpt(server: string, asked: PartsAsked): Promise<Excerpt>
 }
 
-type Range = Pick<Gap, 'from' | 'until'>
+type Range = Pick<HistoryGap, 'from' | 'until'>
 
 /** A gap; with `only`, one of a single table of one host. */
-interface Lack extends Gap {
+interface Lack extends HistoryGap {
   readonly only?: Pick<Damage, 'host' | 'table'>
 }
 
@@ -192,7 +192,7 @@ function missing(file: HistoryFile, oldest: number): Lack[] {
  * them, as they were at its beginning.
  */
 export function offered(
-  gap: Gap,
+  gap: HistoryGap,
   { begin, settled, gaps, restoredUntil }: Span,
   oldest: number,
 ): Range | undefined {

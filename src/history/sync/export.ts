@@ -1,4 +1,4 @@
-import type { PastQuestion } from '../../model/protocol/peer.ts'
+import type { HistoryPeerRequest } from '../../model/protocol/peer.ts'
 import { KNOWN, SETTLED_MS } from '../ingest/compactor.ts'
 import { AT_ONCE_MS, stateIn } from '../read/snapshot-reader.ts'
 import { type Piece, packed, type Turn, unpacked } from '../storage/chunk.ts'
@@ -16,7 +16,7 @@ const GAPS = 1000
 /** Records of an agent in one part. */
 const RECORDS = 500
 
-export type PartsAsked = Extract<PastQuestion, { readonly what: 'parts' }>
+export type PartsAsked = Extract<HistoryPeerRequest, { readonly what: 'parts' }>
 /** Where a portion ends: the next begins after this table of this host, or in it, with what is of `ms`. */
 type Place = NonNullable<PartsAsked['after']>
 

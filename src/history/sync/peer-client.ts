@@ -1,4 +1,8 @@
-import { answers, PAST_BYTES, type PastQuestion } from '../../model/protocol/peer.ts'
+import {
+  type HistoryPeerRequest,
+  MAX_HISTORY_BODY_BYTES,
+  peerResponseSchemas,
+} from '../../model/protocol/peer.ts'
 import { fetchPeerAddresses } from '../../platform/net/peer-addresses.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { Others } from './backfill.ts'
@@ -8,10 +12,10 @@ const ANSWER_MS = 15_000
 
 /** The other servers, asked by way of this server's cts-auth: it alone has the key by which they know it. */
 export function othersBy(ctsAuthSocket: string): Others {
-  const asked = (server: string, question: PastQuestion) =>
+  const asked = (server: string, question: HistoryPeerRequest) =>
     callDaemon(ctsAuthSocket, '/v1/past/ask', { server, ...question }, ANSWER_MS, {
-      maxBytes: PAST_BYTES,
-      schema: answers.past,
+      maxBytes: MAX_HISTORY_BODY_BYTES,
+      schema: peerResponseSchemas.past,
     })
   return {
     servers: () => fetchPeerAddresses(ctsAuthSocket),

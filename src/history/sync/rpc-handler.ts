@@ -1,8 +1,13 @@
 import { createServer, type Server } from 'node:http'
-import { PROBLEM_TYPE, problemOf } from '../../model/messages/problem.ts'
-import { DAMAGED, damagedPiece, FIGURES, type PastFigures } from '../../model/protocol/history-stats.ts'
-import { type PastAnswer, questions } from '../../model/protocol/peer.ts'
-import { parsed } from '../../model/protocol/primitives.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import {
+  CORRUPT_CHUNK_PATH,
+  corruptChunkSchema,
+  HISTORY_STATS_PATH,
+  type HistoryStats,
+} from '../../model/protocol/history-stats.ts'
+import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protocol/peer.ts'
+import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { roomFor, usedBytes } from '../maintenance/size-retention.ts'
@@ -21,9 +26,9 @@ const QUESTION_BYTES = 4096
  */
 export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: number) => void): Server {
   const answerAt = (url: string | undefined, text: string) => {
-    if (url === FIGURES) return figuresOf(file(), path)
-    if (url !== DAMAGED) return answerTo(file(), text)
-    onDamage(parsed(damagedPiece, text, 'that is no piece').id)
+    if (url === HISTORY_STATS_PATH) return figuresOf(file(), path)
+    if (url !== CORRUPT_CHUNK_PATH) return answerTo(file(), text)
+    onDamage(parseJsonWithSchema(corruptChunkSchema, text, 'that is no piece').id)
     return {}
   }
   return createServer(async (call, response) => {
@@ -34,13 +39,13 @@ export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: n
       response.end(JSON.stringify(answer))
     } catch (error) {
       response.statusCode = 503
-      response.setHeader('content-type', PROBLEM_TYPE)
-      response.end(JSON.stringify(problemOf(503, 'unavailable', errorMessage(error))))
+      response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
+      response.end(JSON.stringify(createProblem(503, 'unavailable', errorMessage(error))))
     }
   })
 }
 
-function figuresOf(file: HistoryFile, path: string): PastFigures {
+function figuresOf(file: HistoryFile, path: string): HistoryStats {
   const [begin, marks] = [file.begin(), file.marks()]
   if (begin === undefined || !marks) throw new Error('there is no past yet')
   let [unknownMs, counted] = [0, begin]
@@ -61,8 +66,8 @@ function figuresOf(file: HistoryFile, path: string): PastFigures {
   }
 }
 
-function answerTo(file: HistoryFile, text: string): PastAnswer {
-  const question = parsed(questions.past, text, 'that is no question about the past')
+function answerTo(file: HistoryFile, text: string): HistoryPeerResponse {
+  const question = parseJsonWithSchema(peerRequestSchemas.past, text, 'that is no question about the past')
   if (question.what === 'span') return { ...spanOf(file) }
   const { parts, ...besides } = excerptOf(file, question)
   return {

@@ -1,9 +1,9 @@
 /** The programs of a server that anybody on the network may connect to, as they are called. */
-export const PROGRAMS = { redis: 'Redis', sentinel: 'the Sentinel' } as const
-export type Program = keyof typeof PROGRAMS
+export const REDIS_PROCESS_NAMES = { redis: 'Redis', sentinel: 'the Sentinel' } as const
+export type RedisProcess = keyof typeof REDIS_PROCESS_NAMES
 
 /** What is known of the connections of one of them. Counts are since it was started. */
-export interface Connections {
+export interface ConnectionStats {
   readonly connections: number
   readonly connectionsMax: number
   /** What they take, and may take, of the memory, in bytes; of Redis only. */
@@ -17,15 +17,15 @@ export interface Connections {
 }
 
 /** Whose certificates they show over TLS. */
-export const STORE_SUBJECT = 'CN=netq-telemetry-store'
+export const REDIS_CERT_SUBJECT = 'CN=netq-telemetry-store'
 /** The same of netqd and the console. */
-export const DOOR_SUBJECT = 'CN=netq-telemetry-door'
+export const HTTPS_CERT_SUBJECT = 'CN=netq-telemetry-door'
 
 /** Addresses that are named at a time. */
-export const MOST_HELD = 20
+export const MAX_THROTTLED_ADDRESSES = 20
 
 /** Whom a server holds back, as they send too much to one of its ports. */
-export interface Policed {
+export interface PolicingStatus {
   readonly held: readonly string[]
   /** Why its kernel does not do that for Redis and the Sentinel. */
   readonly off?: string

@@ -1,6 +1,6 @@
-import type { Reason } from '../messages/controller-reasons.ts'
-import type { Unreachable } from '../messages/unreachable.ts'
-import type { Policed, Program } from './connections.ts'
+import type { ControllerReason } from '../messages/controller-reasons.ts'
+import type { UnreachableReason } from '../messages/unreachable.ts'
+import type { PolicingStatus, RedisProcess } from './connections.ts'
 
 /**
  * What a server knows of itself and tells the others. Every cts-auth makes one of these of its own server,
@@ -8,7 +8,7 @@ import type { Policed, Program } from './connections.ts'
  */
 
 /** What the operator configured with `add server`, and how far it got; kept on disk, fsynced. */
-export interface Desired {
+export interface DesiredConfig {
   /** The servers in the operator's order: the first is to be the master at formation. */
   readonly order: readonly string[]
   /** Made by the first server when all three were told the same list; empty until then. */
@@ -44,27 +44,27 @@ export interface Proposal {
 }
 
 /** How a proposal ended without coming true. */
-export interface Refusal {
+export interface ProposalRejection {
   readonly id: string
-  readonly reason: Reason
+  readonly reason: ControllerReason
 }
 
 /** A backup that was restored: in answer to which proposal, when (ms since the epoch), and its name. */
-interface Restored {
+interface RestoreRecord {
   readonly id: string
   readonly time: number
   readonly name: string
 }
 
 /** What a server did about a restore: it puts what it holds aside before another copy takes its place. */
-export interface Aside {
+export interface ArchiveStatus {
   readonly id: string
   readonly done: boolean
   readonly problem?: string
 }
 
 /** What fills the room that the data of a master have, in bytes; rows are what is left. */
-export interface Filled {
+export interface MemoryBreakdown {
   readonly taken: number
   readonly most: number
   readonly log: number
@@ -142,10 +142,10 @@ export interface RedisReport {
     readonly at: number
   }
   /** The last backup that was restored into this copy. */
-  readonly restored?: Restored
+  readonly restored?: RestoreRecord
   /** Whether the last write to its disk went well; a master whose disk is full takes no writes. */
   readonly diskOk: boolean
-  readonly filled?: Filled
+  readonly filled?: MemoryBreakdown
   /** It holds all that it may: a master takes no rows until some of it is gone. */
   readonly memoryFull?: boolean
 }
@@ -178,7 +178,7 @@ export interface SentinelReport {
 }
 
 /** What a server tells of its backups. Times in ms since the epoch, by its clock. */
-export interface BackupsTold {
+export interface BackupStatus {
   /** One is due every so many milliseconds. */
   readonly every: number
   /** Since when it was looked whether there are any. */
@@ -203,12 +203,12 @@ export interface ServerReport {
   readonly doorFingerprint?: string
   /** What its clock said when it made this, ms since the epoch. Absent: build f0105f5. */
   readonly clock?: number
-  readonly desired?: Desired
+  readonly desired?: DesiredConfig
   /** What its control loop decided last and why, or what keeps it from doing so. */
-  readonly doing: Reason
+  readonly doing: ControllerReason
   readonly proposal?: Proposal
-  readonly refusal?: Refusal
-  readonly aside?: Aside
+  readonly refusal?: ProposalRejection
+  readonly aside?: ArchiveStatus
   /**
    * It was asked to be the master no more (`to`: while it hands over to that server), and others are to
    * become it rather, for a while.
@@ -220,7 +220,7 @@ export interface ServerReport {
    */
   readonly greets: readonly string[]
   /** The cluster that ended on this server, by `del server`. */
-  readonly left?: ClusterList
+  readonly left?: ClusterMembership
   /** The highest epoch in which this server gave its vote. */
   readonly voted: number
   /** Absent: the process runs not, or answers not (`redisProblem` says which). */
@@ -236,42 +236,42 @@ export interface ServerReport {
   /** For how long its notifier has said nothing, in seconds; absent while it speaks, or is not wanted. */
   readonly notifierSilentSeconds?: number
   /** What has refused connections in the last seconds, because all were taken. */
-  readonly refuses?: Program | undefined
-  readonly policed?: Policed
+  readonly refuses?: RedisProcess | undefined
+  readonly policed?: PolicingStatus
   /** Absent: its cts-auth has not looked yet, or is of a version that does not. */
-  readonly backups?: BackupsTold
+  readonly backups?: BackupStatus
   /** Sessions of the console that nobody is to have any more, on whichever server the log-out was. */
-  readonly loggedOut?: readonly LoggedOut[]
+  readonly loggedOut?: readonly RevokedSession[]
 }
 
 /** A session that was ended before its time, and until when it would have been good; ms since the epoch. */
-export interface LoggedOut {
+export interface RevokedSession {
   readonly id: string
   readonly until: number
 }
 
 /** So many are told at most: the last ones. */
-export const MOST_LOGGED_OUT = 200
+export const MAX_REVOKED_SESSIONS = 200
 
 /**
  * The servers of a cluster as of a generation. One server alone: the cluster ended there, and it has the
  * data.
  */
-export interface ClusterList {
+export interface ClusterMembership {
   readonly clusterId: string
   readonly generation: number
   readonly order: readonly string[]
 }
 
 /** A server as another one sees it: its report, or why there is none. */
-export type Seen = (
+export type PeerObservation = (
   | { readonly report: ServerReport }
   /**
    * `stranger`: it answers, and does not speak with this server, because it was not told of it or knows
    * another certificate.
    */
-  | { readonly unreachable: Unreachable; readonly stranger?: true }
+  | { readonly unreachable: UnreachableReason; readonly stranger?: true }
 ) & {
   /** It told a list of the asking server's cluster that is newer than the asking server's own. */
-  readonly newer?: ClusterList
+  readonly newer?: ClusterMembership
 }

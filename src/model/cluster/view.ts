@@ -1,14 +1,14 @@
 import { z } from 'zod'
-import { statusIn } from '../messages/server-status.ts'
+import { decodeStatus } from '../messages/server-status.ts'
 import type { ClusterView } from '../protocol/local-api.ts'
-import { MOST_HELD } from './connections.ts'
+import { MAX_THROTTLED_ADDRESSES } from './connections.ts'
 
 const bytes = z.number()
-const word = z.string().max(2000)
+const shortText = z.string().max(2000)
 const time = z.number()
 
 /** What a server tells of its backups, also to the others. */
-export const backupsSchema = z.object({
+export const backupStatusSchema = z.object({
   every: z.number(),
   since: time,
   last: z.exactOptional(time),
@@ -17,10 +17,10 @@ export const backupsSchema = z.object({
 })
 
 /** Below this share of free room, of the memory or of the disk, a server is short of it. */
-export const LOW_ROOM = 0.1
+export const LOW_FREE_FRACTION = 0.1
 
 /** Which share of them is free. */
-export function freeIn(room: NonNullable<ClusterView['servers'][number]['room']>) {
+export function computeFreeFractions(room: NonNullable<ClusterView['servers'][number]['room']>) {
   return { memory: 1 - room.memoryUsed / room.memoryMax, disk: room.diskFree / room.diskTotal }
 }
 
@@ -29,33 +29,33 @@ export function freeIn(room: NonNullable<ClusterView['servers'][number]['room']>
  * is unknown is left out.
  */
 export const clusterViewSchema = z.object({
-  self: word,
+  self: shortText,
   formed: z.boolean(),
   servers: z
     .array(
       z
         .object({
-          server: word,
-          role: word,
-          status: word,
+          server: shortText,
+          role: shortText,
+          status: shortText,
           state: z.unknown().optional(),
           room: z.exactOptional(
             z.object({ memoryUsed: bytes, memoryMax: bytes, diskFree: bytes, diskTotal: bytes }),
           ),
           clock: z.exactOptional(time),
           certificateEnd: z.exactOptional(time),
-          backups: z.exactOptional(backupsSchema),
-          held: z.exactOptional(z.array(word).max(MOST_HELD)),
+          backups: z.exactOptional(backupStatusSchema),
+          held: z.exactOptional(z.array(shortText).max(MAX_THROTTLED_ADDRESSES)),
           notifierSilentSeconds: z.exactOptional(z.number()),
         })
-        .transform(({ status, state, ...rest }) => ({ ...rest, status: statusIn({ status, state }) })),
+        .transform(({ status, state, ...rest }) => ({ ...rest, status: decodeStatus({ status, state }) })),
     )
     .max(10),
   lastChange: z.exactOptional(
     z.object({
       time: z.number(),
-      to: word,
-      why: word,
+      to: shortText,
+      why: shortText,
       gap: z.exactOptional(z.number()),
       exact: z.exactOptional(z.boolean()),
       stopped: z.exactOptional(z.boolean()),

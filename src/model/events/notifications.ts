@@ -31,7 +31,7 @@ export interface Event {
 }
 
 /** What became of one event at one receiver. */
-export interface SentRecord {
+export interface DeliveryRecord {
   /** When, ms since the epoch, by the clock of the server that sent it. */
   readonly time: number
   readonly integration: string

@@ -7,9 +7,9 @@ import {
 import type { EventDraft, Row, TableChange } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatWriteGap } from '../../text/format/write-gap.ts'
-import { causeOf } from '../messages/failover-causes.ts'
-import { codeIn, gradeOf } from '../messages/server-status.ts'
-import { happeningOfValidation, VALIDATION } from './validation-events.ts'
+import { parseMasterChangeCause } from '../messages/failover-causes.ts'
+import { decodeStatusCode, toStatusLevel } from '../messages/server-status.ts'
+import { toValidationEvent, VALIDATION_KEY_PREFIX } from './validation-events.ts'
 
 /*
  * What it means when the servers write of the agents and of themselves, in two tables that no agent collects.
@@ -23,23 +23,24 @@ export interface KeyedChange extends TableChange {
 }
 
 /** The two tables. */
-export const OBSERVED: readonly string[] = ['agent', 'cluster']
+export const SERVER_WRITTEN_TABLES: readonly string[] = ['agent', 'cluster']
 
 /**
  * Whether an entry of the log may say something of a table: only the servers write of agents and of
  * themselves. What somebody on the network sends under these names is nothing.
  * @param seq the number of its batch; 0: the servers wrote it
  */
-export const mayWrite = (table: string, seq: number) => OBSERVED.includes(table) === (seq === 0)
+export const isAuthorizedWriter = (table: string, seq: number) =>
+  SERVER_WRITTEN_TABLES.includes(table) === (seq === 0)
 
 /**
  * What the key of a row begins with that is about a table which an agent cannot read; the name of the table
  * follows.
  */
-export const UNREADABLE = 'unreadable '
+export const UNREADABLE_KEY_PREFIX = 'unreadable '
 
 /** The key of the row that says whether a host has reached one of its limits. No host has such a name. */
-export const LIMIT = 'limit reached'
+export const LIMIT_REACHED_KEY = 'limit reached'
 
 /**
  * A change of an agent's row.
@@ -50,9 +51,9 @@ export const LIMIT = 'limit reached'
  * | `unreadable <table>` | {state: 'unreadable' or 'readable', why} |
  * | `limit reached` | {state: 'limited' or 'free', why} |
  */
-export function happeningOfAgent(change: KeyedChange): EventDraft | undefined {
-  if (change.key.startsWith(UNREADABLE)) return happeningOfReading(change)
-  if (change.key === LIMIT) return happeningOfLimit(change)
+export function toAgentEvent(change: KeyedChange): EventDraft | undefined {
+  if (change.key.startsWith(UNREADABLE_KEY_PREFIX)) return toCollectionEvent(change)
+  if (change.key === LIMIT_REACHED_KEY) return toLimitEvent(change)
   const name = truncatePrintable(change.key)
   const tell = createEventBuilder('Agent', `AGENT: ${name}`, name)
   const was = fieldText(change.before, 'status')
@@ -67,7 +68,7 @@ export function happeningOfAgent(change: KeyedChange): EventDraft | undefined {
   return tell('INFO', `${what}; nothing is wrong with the agent as far as is known`)
 }
 
-function happeningOfLimit({ hostname, before, after }: KeyedChange): EventDraft | undefined {
+function toLimitEvent({ hostname, before, after }: KeyedChange): EventDraft | undefined {
   const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, 'limit')
   const was = fieldText(before, 'state') === 'limited'
   const is = fieldText(after, 'state') === 'limited'
@@ -77,8 +78,8 @@ function happeningOfLimit({ hostname, before, after }: KeyedChange): EventDraft 
   return tell('ERROR', `nothing more is taken of it${why ? `: ${why}` : ''}; its agent keeps what changes`)
 }
 
-function happeningOfReading({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
-  const table = truncatePrintable(key.slice(UNREADABLE.length))
+function toCollectionEvent({ hostname, key, before, after }: KeyedChange): EventDraft | undefined {
+  const table = truncatePrintable(key.slice(UNREADABLE_KEY_PREFIX.length))
   const tell = createEventBuilder('Agent', `AGENT: ${truncatePrintable(hostname)}`, table)
   const was = fieldText(before, 'state') === 'unreadable'
   const is = fieldText(after, 'state') === 'unreadable'
@@ -109,26 +110,26 @@ function happeningOfReading({ hostname, key, before, after }: KeyedChange): Even
  * | `held <ip>` | {state: 'held' or 'quiet', detail: the addresses that this server slows down} |
  * | `validation <name>` | ValidationResult (validation.ts) |
  */
-export function happeningOfCluster(change: KeyedChange): EventDraft | undefined {
-  if (change.key.startsWith(VALIDATION)) return happeningOfValidation(change.key, change)
+export function toClusterEvent(change: KeyedChange): EventDraft | undefined {
+  if (change.key.startsWith(VALIDATION_KEY_PREFIX)) return toValidationEvent(change.key, change)
   const key = truncatePrintable(change.key)
   const [kind = '', ip = ''] = key.split(' ')
   const tell = () => {
     switch (kind) {
       case 'master':
-        return masterTold(change)
+        return describeMasterChange(change)
       case 'server':
-        return serverTold(ip, change)
+        return describeServerChange(ip, change)
       case 'writes':
-        return writesTold(change)
+        return describeWriteChange(change)
       case 'memory':
       case 'disk':
-        return roomTold(kind, ip, change)
+        return describeFreeSpace(kind, ip, change)
       case 'held':
-        return heldTold(ip, change)
+        return describeThrottling(ip, change)
       case 'names':
       case 'enrolment':
-        return askedTold(kind, change)
+        return describePendingAgents(kind, change)
       default:
         return undefined
     }
@@ -138,13 +139,13 @@ export function happeningOfCluster(change: KeyedChange): EventDraft | undefined 
   return createEventBuilder('Cluster', 'CLUSTER', key)(what.severity, what.text, what.recovers)
 }
 
-interface Told {
+interface Description {
   readonly severity: EventDraft['severity']
   readonly text: string
   readonly recovers?: boolean
 }
 
-function masterTold(change: TableChange): Told | undefined {
+function describeMasterChange(change: TableChange): Description | undefined {
   const { before, after } = change
   const to = fieldText(after, 'master')
   if (to === undefined) return undefined
@@ -152,13 +153,13 @@ function masterTold(change: TableChange): Told | undefined {
   const why = fieldText(after, 'why')
   // The gap is known a little after the change: that alone is no news.
   if (from === to && (why === undefined || why === fieldText(before, 'why'))) return undefined
-  const lost = gapTold(after)
+  const lost = formatGapSuffix(after)
   const because = why ? ` (${why})` : ''
   if (from === undefined) return { severity: 'INFO', text: `${to} is the master${because}` }
-  if (causeOf(why) === 'switchover')
+  if (parseMasterChangeCause(why) === 'switchover')
     return { severity: 'INFO', text: `switchover: the master changed from ${from} to ${to}${lost}` }
   const kept = 'agents send again what was not acknowledged'
-  const ask = causeOf(why) === 'failover' ? `; see why ${from} was lost` : ''
+  const ask = parseMasterChangeCause(why) === 'failover' ? `; see why ${from} was lost` : ''
   if (from === to) return { severity: 'WARNING', text: `${to} is the master again${because}${lost}; ${kept}` }
   return {
     severity: 'WARNING',
@@ -166,7 +167,7 @@ function masterTold(change: TableChange): Told | undefined {
   }
 }
 
-function gapTold(after: Row | undefined): string {
+function formatGapSuffix(after: Row | undefined): string {
   const gap = after?.gapMs
   if (typeof gap !== 'number' || gap < 0) return ''
   // A row of before it was told apart is an upper bound.
@@ -177,15 +178,15 @@ function gapTold(after: Row | undefined): string {
 }
 
 /** How bad a row says that it is (model/messages/server-status.ts); undefined: nothing is known. */
-function gradeIn(row: Row | undefined): ReturnType<typeof gradeOf> {
+function rowStatusLevel(row: Row | undefined): ReturnType<typeof toStatusLevel> {
   const status = fieldText(row, 'status')
-  return status === undefined ? undefined : gradeOf(codeIn({ status, code: row?.code }))
+  return status === undefined ? undefined : toStatusLevel(decodeStatusCode({ status, code: row?.code }))
 }
 
-function serverTold(ip: string, { before, after }: TableChange): Told | undefined {
+function describeServerChange(ip: string, { before, after }: TableChange): Description | undefined {
   const from = fieldText(before, 'status')
   const to = fieldText(after, 'status')
-  const [was, is] = [gradeIn(before), gradeIn(after)]
+  const [was, is] = [rowStatusLevel(before), rowStatusLevel(after)]
   if (was === undefined) return undefined
   // What happens to a server happens to it in the role that it had; what it is after that is of interest once
   // it is well.
@@ -202,31 +203,31 @@ function serverTold(ip: string, { before, after }: TableChange): Told | undefine
   if (is === undefined || is <= was) return undefined
   const text = `${server}: status changed from ${from} to ${to}`
   if (is === 1) return { severity: 'WARNING', text }
-  if (to !== undefined && codeIn({ status: to, code: after.code }) === 'no-quorum')
+  if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-quorum')
     return {
       severity: 'CRITICAL',
       text: `${text}: its Sentinel reaches no majority, so a lost master may not be replaced until it does`,
     }
-  if (to !== undefined && codeIn({ status: to, code: after.code }) === 'no-writes-memory')
+  if (to !== undefined && decodeStatusCode({ status: to, code: after.code }) === 'no-writes-memory')
     return {
       severity: 'CRITICAL',
       text: `${text}: agents keep what changes and send it later; what fills it: netq config ts show server`,
     }
-  return { severity: 'ERROR', text: `${text}; ${meaningOf(role, fieldText(after, 'role'))}` }
+  return { severity: 'ERROR', text: `${text}; ${describeImpact(role, fieldText(after, 'role'))}` }
 }
 
 /**
  * What the loss of a server means, by the role that it had and the one that it has now: no more than follows
  * from it.
  */
-function meaningOf(role: string, now: string | undefined): string {
+function describeImpact(role: string, now: string | undefined): string {
   if (role === 'master' && now === 'replica') return 'another server is the master now'
   if (role === 'master')
     return 'a replica takes over if two servers are left, and agents keep their data until then'
   return 'one copy less is kept current, and writes go on only while a replica is left'
 }
 
-function writesTold({ before, after }: TableChange): Told | undefined {
+function describeWriteChange({ before, after }: TableChange): Description | undefined {
   if (typeof before?.taken !== 'boolean' || typeof after?.taken !== 'boolean' || before.taken === after.taken)
     return undefined
   const reason = fieldText(after, 'reason')
@@ -237,7 +238,7 @@ function writesTold({ before, after }: TableChange): Told | undefined {
       text: `writes have stopped${because}; agents keep their data and send it when writes are taken again`,
     }
   }
-  const stopped = lengthOf(before, after)
+  const stopped = formatOutageLength(before, after)
   return {
     severity: 'INFO',
     text: `writes are taken again${stopped ? ` after ${stopped} without` : ''}; agents send what they kept`,
@@ -246,13 +247,13 @@ function writesTold({ before, after }: TableChange): Told | undefined {
 }
 
 /** From the beginning of one state to that of the next, as `1m:5s`. */
-function lengthOf(before: Row, after: Row): string | undefined {
+function formatOutageLength(before: Row, after: Row): string | undefined {
   const [begin, end] = [before.since, after.since]
   if (typeof begin !== 'number' || typeof end !== 'number' || begin <= 0 || end < begin) return undefined
   return end - begin < 1000 ? `${Math.round(end - begin)} ms` : formatAge(end - begin)
 }
 
-function askedTold(kind: 'names' | 'enrolment', change: TableChange): Told | undefined {
+function describePendingAgents(kind: 'names' | 'enrolment', change: TableChange): Description | undefined {
   const state = fieldChange(change, 'state')
   if (!state) return undefined
   const known = kind === 'names'
@@ -272,7 +273,7 @@ function askedTold(kind: 'names' | 'enrolment', change: TableChange): Told | und
   return { severity: 'INFO', text: `new hosts wait to be let in: ${detail}; ${see}` }
 }
 
-function heldTold(ip: string, { before, after }: TableChange): Told | undefined {
+function describeThrottling(ip: string, { before, after }: TableChange): Description | undefined {
   const [was, is] = [before, after].map((row) => fieldText(row, 'state') === 'held')
   if (was === is) return undefined
   if (!is) return { severity: 'INFO', text: `server ${ip} holds no address back any more`, recovers: true }
@@ -283,16 +284,20 @@ function heldTold(ip: string, { before, after }: TableChange): Told | undefined 
   }
 }
 
-const shortOf = {
+const LOW_SPACE_ADVICE = {
   memory: 'when it is full, no write is taken; until then only the history is shortened',
   disk: 'when it is full, no write is taken: free some, or add to it',
 }
 
-function roomTold(kind: 'memory' | 'disk', ip: string, change: TableChange): Told | undefined {
+function describeFreeSpace(
+  kind: 'memory' | 'disk',
+  ip: string,
+  change: TableChange,
+): Description | undefined {
   const state = fieldChange(change, 'state')
   if (!state) return undefined
   const detail = fieldText(change.after, 'detail')
   const text = `server ${ip}: ${kind} changed from ${state.from} to ${state.to}${detail ? ` (${detail})` : ''}`
   if (state.to === 'ok') return { severity: 'INFO', text, recovers: true }
-  return { severity: kind === 'disk' ? 'ERROR' : 'WARNING', text: `${text}; ${shortOf[kind]}` }
+  return { severity: kind === 'disk' ? 'ERROR' : 'WARNING', text: `${text}; ${LOW_SPACE_ADVICE[kind]}` }
 }

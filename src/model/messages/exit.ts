@@ -4,11 +4,11 @@
  */
 export const EXIT = {
   /** It was done, or answered. */
-  done: 0,
+  success: 0,
   /** The answer is no: refused, not found, not in order. Nothing was changed. */
-  no: 1,
+  negative: 1,
   /** It cannot be judged or taken now: no writes, or not known whether anything was changed. */
-  unjudged: 2,
+  indeterminate: 2,
   /** It was not understood, or nobody answers. */
   failed: 3,
 } as const
@@ -18,4 +18,4 @@ export const EXIT = {
  * sentence for the operator: what is wrong, that nothing was changed, what to do. Other errors of a server
  * are faults, and say `EXIT.failed`.
  */
-export class Refusal extends Error {}
+export class UserError extends Error {}

@@ -2,7 +2,7 @@
  * Why a server became the master. The store keeps these words for ever, and the history shows them as they
  * are.
  */
-export const CAUSES = {
+export const MASTER_CHANGE_CAUSES = {
   failover: 'failover: the master was lost',
   switchover: 'switchover',
   /**
@@ -15,6 +15,10 @@ export const CAUSES = {
 } as const
 
 /** What a change of master that the store has came from; undefined: words of another version. */
-export function causeOf(why: string | undefined): keyof typeof CAUSES | undefined {
-  return (Object.keys(CAUSES) as (keyof typeof CAUSES)[]).find((cause) => CAUSES[cause] === why)
+export function parseMasterChangeCause(
+  text: string | undefined,
+): keyof typeof MASTER_CHANGE_CAUSES | undefined {
+  return (Object.keys(MASTER_CHANGE_CAUSES) as (keyof typeof MASTER_CHANGE_CAUSES)[]).find(
+    (cause) => MASTER_CHANGE_CAUSES[cause] === text,
+  )
 }

@@ -1,7 +1,7 @@
 /**
  * Why something was not answered, as RFC 9457 has it, and with a code for whoever does not read sentences.
  */
-export interface Problem {
+export interface ProblemDetails {
   readonly type: 'about:blank'
   /** The words of the status. */
   readonly title: string
@@ -13,9 +13,9 @@ export interface Problem {
   readonly detail: string
 }
 
-export const PROBLEM_TYPE = 'application/problem+json'
+export const PROBLEM_CONTENT_TYPE = 'application/problem+json'
 
-const TITLES: Readonly<Record<number, string>> = {
+const STATUS_TITLES: Readonly<Record<number, string>> = {
   400: 'Bad Request',
   401: 'Unauthorized',
   403: 'Forbidden',
@@ -31,7 +31,7 @@ const TITLES: Readonly<Record<number, string>> = {
   503: 'Service Unavailable',
 }
 
-export function problemOf(status: number, code: string, detail: string, facts?: object): Problem {
-  const title = TITLES[status] ?? 'Error'
+export function createProblem(status: number, code: string, detail: string, facts?: object): ProblemDetails {
+  const title = STATUS_TITLES[status] ?? 'Error'
   return { type: 'about:blank', title, status, code, detail, ...(facts === undefined ? {} : { facts }) }
 }

@@ -3,7 +3,7 @@
  * "The batch"). The store's side of it is store/lua/batch.lua.
  */
 
-import { timeOfEntry } from './entry-id.ts'
+import { parseEntryTime } from './entry-id.ts'
 
 /** A numbered batch. */
 export interface Batch {
@@ -17,16 +17,16 @@ export interface Batch {
 }
 
 /** What one line says. Rows are JSON texts; who needs one as a value has to bear that it is none. */
-export type Change =
-  | With<'P' | 'S' | 'A', { readonly table: string; readonly key: string; readonly row: string }>
-  | With<'D', { readonly table: string; readonly key: string }>
-  | With<'B' | 'E', { readonly table: string }>
+export type BatchLine =
+  | PerOp<'P' | 'S' | 'A', { readonly table: string; readonly key: string; readonly row: string }>
+  | PerOp<'D', { readonly table: string; readonly key: string }>
+  | PerOp<'B' | 'E', { readonly table: string }>
   /** By the servers: the host was decommissioned, and nothing of it is so any more. */
-  | With<'X', { readonly reason: string }>
-  | With<'G', { readonly from: number; readonly to: number; readonly reason: string }>
+  | PerOp<'X', { readonly reason: string }>
+  | PerOp<'G', { readonly from: number; readonly to: number; readonly reason: string }>
 
 /** One type an operation, so that asking for one of them tells what it has. */
-type With<Op, Rest> = Op extends string ? { readonly op: Op } & Rest : never
+type PerOp<Op, Rest> = Op extends string ? { readonly op: Op } & Rest : never
 
 /** Bytes of a key that the store takes. */
 export const MAX_KEY_BYTES = 1024
@@ -37,33 +37,33 @@ export const MAX_KEY_BYTES = 1024
 const MAX_LINES = 500
 const MAX_BYTES = 256 * 1024
 
-const SAMPLES = 'interface-stats'
+const SAMPLES_TABLE = 'interface-stats'
 
 /** The line of each kind of change. Tables, keys, rows and reasons have neither tabs nor line ends. */
-export const lineOf = {
+export const batchLines = {
   /** This row is now so. */
   put: (table: string, key: string, row: string) => `P\t${table}\t${key}\t${row}`,
   /** This row is gone. */
-  gone: (table: string, key: string) => `D\t${table}\t${key}`,
+  delete: (table: string, key: string) => `D\t${table}\t${key}`,
   /** A full reading of the table begins. */
-  begin: (table: string) => `B\t${table}`,
+  beginSync: (table: string) => `B\t${table}`,
   /** A row of the full reading. */
-  seen: (table: string, key: string, row: string) => `S\t${table}\t${key}\t${row}`,
+  syncRow: (table: string, key: string, row: string) => `S\t${table}\t${key}\t${row}`,
   /** The full reading ends. */
-  end: (table: string) => `E\t${table}`,
+  endSync: (table: string) => `E\t${table}`,
   /** The counters of an interface that are not 0, as JSON. */
-  sample: (name: string, counters: string) => `A\t${SAMPLES}\t${name}\t${counters}`,
+  sample: (name: string, counters: string) => `A\t${SAMPLES_TABLE}\t${name}\t${counters}`,
   /** Batches from..to are lost. */
   gap: (from: number, to: number, reason: string) => `G\t${from}\t${to}\t${reason}`,
 }
 
 /** The batch that stands for the lost batches from..to; `time` is when they were lost, ms since the epoch. */
-export function gapBatch(from: number, to: number, time: number, reason: string): Batch {
-  return { prev: from - 1, seq: to, time, payload: lineOf.gap(from, to, reason) }
+export function createGapBatch(from: number, to: number, time: number, reason: string): Batch {
+  return { prev: from - 1, seq: to, time, payload: batchLines.gap(from, to, reason) }
 }
 
 /** What a line says; undefined if it is none. */
-export function changeIn(text: string): Change | undefined {
+export function parseBatchLine(text: string): BatchLine | undefined {
   const [op, first, second, third] = text.split('\t')
   switch (op) {
     case 'P':
@@ -86,45 +86,45 @@ export function changeIn(text: string): Change | undefined {
 }
 
 /** The lines of a payload or of a log entry, one a change. */
-export function linesOf(payload: string): string[] {
+export function splitPayload(payload: string): string[] {
   return payload.split('\n')
 }
 
 /** What a payload says, in its order; lines that are none are left out. */
-export function changesIn(payload: string): Change[] {
-  return linesOf(payload).flatMap((text) => changeIn(text) ?? [])
+export function parsePayload(payload: string): BatchLine[] {
+  return splitPayload(payload).flatMap((text) => parseBatchLine(text) ?? [])
 }
 
 /**
  * Whether the line is of a row: beginnings and ends of readings change nothing by themselves, nor do gaps and
  * samples.
  */
-export function isOfRow(change: Change): change is Extract<Change, { key: string }> {
+export function isRowChange(change: BatchLine): change is Extract<BatchLine, { key: string }> {
   return change.op === 'P' || change.op === 'D' || change.op === 'S'
 }
 
 /** Gathers lines into payloads within the bounds of a batch. */
-export class Payloads {
-  private readonly done: string[] = []
+export class PayloadBuilder {
+  private readonly payloads: string[] = []
   private lines: string[] = []
   private bytes = 0
 
   add(text: string): void {
     const bytes = Buffer.byteLength(text) + 1
     if (this.lines.length >= MAX_LINES || (this.lines.length > 0 && this.bytes + bytes > MAX_BYTES))
-      this.cut()
+      this.flush()
     this.lines.push(text)
     this.bytes += bytes
   }
 
   /** The payloads in their order; none if there were no lines. */
-  end(): string[] {
-    this.cut()
-    return this.done
+  finish(): string[] {
+    this.flush()
+    return this.payloads
   }
 
-  private cut(): void {
-    if (this.lines.length > 0) this.done.push(this.lines.join('\n'))
+  private flush(): void {
+    if (this.lines.length > 0) this.payloads.push(this.lines.join('\n'))
     this.lines = []
     this.bytes = 0
   }
@@ -152,26 +152,29 @@ export interface LogEntry {
 }
 
 /** An entry of the log as Redis answers it: names and values in turns. */
-export type RawEntry = readonly [id: string, fields: readonly string[]]
+export type RawStreamEntry = readonly [id: string, fields: readonly string[]]
 
-export function logEntryOf([id, fields]: RawEntry): LogEntry {
-  const of = new Map<string, string>()
-  for (let i = 0; i + 1 < fields.length; i += 2) of.set(fields[i]!, fields[i + 1]!)
+export function parseLogEntry([id, fields]: RawStreamEntry): LogEntry {
+  const values = new Map<string, string>()
+  for (let i = 0; i + 1 < fields.length; i += 2) values.set(fields[i]!, fields[i + 1]!)
   return {
     id,
-    host: of.get('h') ?? '',
-    prev: Number(of.get('p') ?? 0),
-    seq: Number(of.get('q') ?? 0),
+    host: values.get('h') ?? '',
+    prev: Number(values.get('p') ?? 0),
+    seq: Number(values.get('q') ?? 0),
     // Masters of before have not written down the corrected time.
-    changed: Math.min(Number(of.get('c') ?? of.get('t') ?? Number.POSITIVE_INFINITY), timeOfEntry(id)),
-    text: of.get('d') ?? '',
-    resent: of.get('r') === '1',
-    before: of.get('o')?.split('\n') ?? [],
+    changed: Math.min(
+      Number(values.get('c') ?? values.get('t') ?? Number.POSITIVE_INFINITY),
+      parseEntryTime(id),
+    ),
+    text: values.get('d') ?? '',
+    resent: values.get('r') === '1',
+    before: values.get('o')?.split('\n') ?? [],
   }
 }
 
 /** A row as it is stored. Times are ms since the epoch, by the master's clock. */
-export interface Stored {
+export interface StoredRowText {
   /** When the master took it. */
   readonly taken: number
   /** When the agent saw the change. */
@@ -181,7 +184,7 @@ export interface Stored {
 }
 
 /** A stored row from "<taken> <changed> <row>". */
-export function storedIn(text: string): Stored {
+export function parseStoredRowText(text: string): StoredRowText {
   const first = text.indexOf(' ')
   const second = text.indexOf(' ', first + 1)
   return {

@@ -8,7 +8,7 @@ export const CONSOLE_PORT = 9443
 export const CONSOLE_PLAIN_PORT = 9000
 
 /** How the REST API describes a field that is a point in time: the pages show its age. */
-export const EPOCH_SECONDS = 'seconds since the epoch'
+export const EPOCH_SECONDS_DESCRIPTION = 'seconds since the epoch'
 
 /** GET /console/session: who is logged in, and to what. */
 export interface ConsoleSession {
@@ -28,7 +28,7 @@ export interface ConsoleCommand {
 }
 
 /** What a command has written on its standard output or its standard error, or how it has ended. */
-export type ConsoleSaid = { readonly out: string } | { readonly err: string } | { readonly exit: number }
+export type ConsoleOutput = { readonly out: string } | { readonly err: string } | { readonly exit: number }
 
 /** GET /console/completion?word=...&word=...: what the last of the words may become. */
 export interface ConsoleCompletion {
@@ -80,7 +80,7 @@ export interface ConsoleServer {
 }
 
 /** GET /console/changes: the last changes of master, the newest first. */
-export interface ConsoleChanges {
+export interface ConsoleMasterChanges {
   readonly changes: readonly {
     readonly time: number
     /** Empty: there was none. */

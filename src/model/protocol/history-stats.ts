@@ -1,14 +1,14 @@
 import { z } from 'zod'
 
 /** Where netq-history is asked for its figures. */
-export const FIGURES = '/v1/past/figures'
+export const HISTORY_STATS_PATH = '/v1/past/figures'
 
 /** Where it is told of a piece that cannot be read, by its number; it answers once that is left out. */
-export const DAMAGED = '/v1/past/damaged'
-export const damagedPiece = z.object({ id: z.int() })
+export const CORRUPT_CHUNK_PATH = '/v1/past/damaged'
+export const corruptChunkSchema = z.object({ id: z.int() })
 
 /** What netq-history says of the past that it keeps. Times in ms since the epoch. */
-export const pastFigures = z.object({
+export const historyStatsSchema = z.object({
   /** The id of the history database, as in the names of its backups. */
   id: z.string().optional(),
   /** The end of the newest history that was imported from a backup. */
@@ -26,4 +26,4 @@ export const pastFigures = z.object({
   /** How many bytes it may take. */
   most: z.number(),
 })
-export type PastFigures = z.infer<typeof pastFigures>
+export type HistoryStats = z.infer<typeof historyStatsSchema>

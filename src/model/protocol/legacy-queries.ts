@@ -7,7 +7,7 @@ import type { ShowRequest } from './local-api.ts'
  */
 
 /** By the names of the tables of f0105f5: their shows, in the order of then. */
-const SHOWS: Readonly<Record<string, readonly string[]>> = {
+const LEGACY_TABLE_QUERIES: Readonly<Record<string, readonly string[]>> = {
   agents: ['agents'],
   link: ['interfaces', 'interfaces-type'],
   port: ['interfaces-physical'],
@@ -26,7 +26,7 @@ const SHOWS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** How f0105f5 asks a question. */
-export interface FormerRequest {
+export interface LegacyShowRequest {
   readonly table: string
   readonly show: number
 }
@@ -34,24 +34,25 @@ export interface FormerRequest {
 /**
  * Converts a request of build f0105f5. A query that it did not have keeps its table's name and is unknown.
  */
-export function questionOfFormer<T extends Pick<ShowRequest, 'args'>>(
-  { table, show }: FormerRequest,
-  asked: T,
+export function fromLegacyRequest<T extends Pick<ShowRequest, 'args'>>(
+  { table, show }: LegacyShowRequest,
+  request: T,
 ): T & Pick<ShowRequest, 'question'> {
-  const question = shown(table)?.[show] ?? table
-  const { of } = asked.args
+  const question = legacyQueries(table)?.[show] ?? table
+  const { of } = request.args
   // Of whose rows the names are was said by the table, too.
-  const args = typeof of === 'string' ? { ...asked.args, of: shown(of)?.[0] ?? of } : asked.args
-  return { ...asked, question, args }
+  const args = typeof of === 'string' ? { ...request.args, of: legacyQueries(of)?.[0] ?? of } : request.args
+  return { ...request, question, args }
 }
 
 /** The same question in both forms: whichever of them the server reads, it is asked for the same. */
-export function inBothForms(request: ShowRequest): ShowRequest & Partial<FormerRequest> {
-  for (const [table, shows] of Object.entries(SHOWS)) {
-    const show = shows.indexOf(request.question)
+export function addLegacyFields(request: ShowRequest): ShowRequest & Partial<LegacyShowRequest> {
+  for (const [table, queries] of Object.entries(LEGACY_TABLE_QUERIES)) {
+    const show = queries.indexOf(request.question)
     if (show >= 0) return { ...request, table, show }
   }
   return request
 }
 
-const shown = (table: string) => (Object.hasOwn(SHOWS, table) ? SHOWS[table] : undefined)
+const legacyQueries = (table: string) =>
+  Object.hasOwn(LEGACY_TABLE_QUERIES, table) ? LEGACY_TABLE_QUERIES[table] : undefined

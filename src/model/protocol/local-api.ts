@@ -9,8 +9,8 @@
  */
 
 import type { WriteGap } from '../../text/format/write-gap.ts'
-import type { BackupsTold } from '../cluster/report.ts'
-import type { Status } from '../messages/server-status.ts'
+import type { BackupStatus } from '../cluster/report.ts'
+import type { ServerStatus } from '../messages/server-status.ts'
 
 /** Where a telemetry server's netqd answers the nodes: HTTPS, the same questions as on its socket. */
 export const SHOW_PORT = 9002
@@ -18,7 +18,7 @@ export const SHOW_PORT = 9002
 export const HEALTH_PORT = 9003
 
 /** The longest word of a question, in letters: names, patterns, addresses and times are shorter. */
-export const LONGEST_WORD = 1000
+export const MAX_ARGUMENT_CHARS = 1000
 
 /** POST /v1/show on netqd: one question, as `netq [<hostname>] show ...` asks it. */
 export interface ShowRequest {
@@ -35,7 +35,7 @@ export interface ShowRequest {
  * POST /v1/names and /v1/notifier/names on cts-auth, with `{}`: the names that it knows, by what they are of:
  * servers and backups; integrations, those of each type, filter and silence.
  */
-export type Names = Readonly<Record<string, readonly string[]>>
+export type CompletionNames = Readonly<Record<string, readonly string[]>>
 
 /** POST /v1/servers on cts-auth: `netq config ts add server`. Streams. */
 export interface AddServersRequest extends JsonRequest {
@@ -65,7 +65,7 @@ export interface DecommissionRequest extends ConfirmRequest {
  * POST /v1/enrolment/accept on cts-auth: `netq config ts accept agent <hostname> [fingerprint <f>]
  * [yes]`. Streams; without `yes` it only says what it would do.
  */
-export interface AcceptRequest extends ConfirmRequest {
+export interface AcceptAgentRequest extends ConfirmRequest {
   /** A name, or a glob over names. */
   readonly hostname?: string
   /** Of the agent's secret (text/net/agent-fingerprint.ts). */
@@ -173,23 +173,23 @@ export interface AgentStatus {
 }
 
 /** Instead of an exit status (exit.ts), at the end of a plan that an operator has to confirm with `yes`. */
-export const NEEDS_YES = 10
+export const EXIT_NEEDS_CONFIRMATION = 10
 
 /**
  * Headers of an answer: what the operator should know besides (URI-encoded), and an exit status (exit.ts)
  * other than 0.
  */
-export const NOTE_HEADER = 'x-netq-note'
+export const WARNING_HEADER = 'x-netq-note'
 export const EXIT_HEADER = 'x-netq-exit'
 
 /**
  * The HTTP status of an answer that has to be asked for once more: cts-auth restarts with what it was
  * told.
  */
-export const ASK_AGAIN = 425
+export const HTTP_RETRY_STATUS = 425
 
 /** The line that ends a streamed answer; the CLI takes its exit status from it and does not show it. */
-export const EXIT_MARK = '\u0000exit '
+export const EXIT_LINE_PREFIX = '\u0000exit '
 
 /** What cts-auth knows of the cluster, for the other daemons of its server. */
 export interface ClusterView {
@@ -200,7 +200,7 @@ export interface ClusterView {
   readonly servers: readonly {
     readonly server: string
     readonly role: string
-    readonly status: Status
+    readonly status: ServerStatus
     /** See ServerReport. */
     readonly notifierSilentSeconds?: number
     /** Bytes; absent while the server does not answer. */
@@ -214,7 +214,7 @@ export interface ClusterView {
     readonly clock?: number
     /** Until when its certificate is valid, ms since the epoch. */
     readonly certificateEnd?: number
-    readonly backups?: BackupsTold
+    readonly backups?: BackupStatus
     /** The addresses that it holds back, as they send too much. */
     readonly held?: readonly string[]
   }[]
@@ -260,16 +260,16 @@ export type NotifierEdit =
   | { readonly do: 'del'; readonly what: string; readonly name: string }
 
 /** POST /v1/notifier/test on cts-auth: one notification to this integration. */
-export interface NotifierTest {
+export interface NotifierTestRequest {
   readonly integration: string
 }
 
 /** POST /v1/notifier/explain on cts-auth: what would become of such an event. */
-export interface NotifierExplain {
+export interface NotifierExplainRequest {
   readonly event: Readonly<Partial<Record<'hostname' | 'type' | 'severity' | 'message', string>>>
 }
 
 /** POST /v1/notifier/service on cts-auth: `netq config ts (start|stop|status|restart) notifier`. */
-export interface NotifierService {
+export interface NotifierServiceRequest {
   readonly do: 'start' | 'stop' | 'status' | 'restart'
 }

@@ -4,12 +4,12 @@
  * POST /v1/log-in on cts-auth: a log-in to the console with an account of this server. For the console, and
  * for administrators.
  */
-export interface LogInRequest {
+export interface LoginRequest {
   readonly user: string
   readonly password: string
 }
 
-export type LogInAnswer =
+export type LoginResponse =
   | {
       readonly ok: true
       readonly user: string
@@ -19,16 +19,16 @@ export type LogInAnswer =
   | { readonly ok: false; readonly why: string }
 
 /** The same with the session that the log-in began: what the browser keeps, and shows each time. */
-export type SessionAnswer =
-  | (Extract<LogInAnswer, { ok: true }> & { readonly session: string })
-  | Extract<LogInAnswer, { ok: false }>
+export type LoginSessionResponse =
+  | (Extract<LoginResponse, { ok: true }> & { readonly session: string })
+  | Extract<LoginResponse, { ok: false }>
 
 /** What cts-auth asks netq-pam of who is logged in already: what the account may do now. */
 export interface AccountRequest {
   readonly account: string
 }
 
-export interface AccountAnswer {
+export interface AccountResponse {
   /** As in LogInAnswer. */
   readonly administers: boolean
 }
@@ -42,7 +42,7 @@ export interface SessionRequest {
 }
 
 /** Empty: nobody's, or not any more. */
-export type WhoseAnswer =
+export type SessionLookupResponse =
   | { readonly user?: undefined }
   | {
       readonly user: string

@@ -1,17 +1,26 @@
 import { z } from 'zod'
-import { MOST_HELD, type Policed } from '../cluster/connections.ts'
+import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from '../cluster/connections.ts'
 import {
-  type ClusterList,
-  MOST_LOGGED_OUT,
+  type ClusterMembership,
+  MAX_REVOKED_SESSIONS,
   type Proposal,
   type RedisReport,
   type SentinelReport,
   type ServerReport,
 } from '../cluster/report.ts'
-import { backupsSchema } from '../cluster/view.ts'
-import { name, text as sentence } from '../messages/catalog.ts'
-import { type Reason, reasons } from '../messages/controller-reasons.ts'
-import { anything, counter, type Every, id, ip, known, order, servers } from './primitives.ts'
+import { backupStatusSchema } from '../cluster/view.ts'
+import { safeName, safeText as sentence } from '../messages/catalog.ts'
+import { type ControllerReason, controllerReasons } from '../messages/controller-reasons.ts'
+import {
+  counterSchema,
+  idSchema,
+  ipv4Schema,
+  lenientEnum,
+  type SchemaShape,
+  serverListSchema,
+  serverOrderSchema,
+  uncheckedField,
+} from './primitives.ts'
 import { PROTOCOL, resolveProtocol } from './version.ts'
 
 /** The report of a server (report.ts) as it goes over the wire, also to and from other versions. */
@@ -20,28 +29,28 @@ import { PROTOCOL, resolveProtocol } from './version.ts'
  * What a server of another version says in a sentence only, or with a code that is not known here, is known
  * by it, or stays it.
  */
-function heard({ sentence, reason }: { sentence: string; reason?: unknown }): Reason {
-  const known = reasons.schema.safeParse(reason)
-  return known.data ?? reasons.ofWords(sentence) ?? reasons.of('said', { sentence })
+function decodeReason({ sentence, reason }: { sentence: string; reason?: unknown }): ControllerReason {
+  const known = controllerReasons.schema.safeParse(reason)
+  return known.data ?? controllerReasons.ofWords(sentence) ?? controllerReasons.create('said', { sentence })
 }
 
 const proposal = z.object({
-  id,
-  order,
-  base: counter,
+  id: idSchema,
+  order: serverOrderSchema,
+  base: counterSchema,
   at: z.number(),
   restore: z.exactOptional(sentence),
-  cancelled: z.exactOptional(ip),
-} satisfies Every<Proposal>) satisfies z.ZodType<Proposal>
+  cancelled: z.exactOptional(ipv4Schema),
+} satisfies SchemaShape<Proposal>) satisfies z.ZodType<Proposal>
 
-const clusterList = z.object({
+const membership = z.object({
   clusterId: z.string().max(100),
-  generation: counter,
-  order,
-}) satisfies z.ZodType<ClusterList>
+  generation: counterSchema,
+  order: serverOrderSchema,
+}) satisfies z.ZodType<ClusterMembership>
 
 /** A server tells one list of the cluster that it is in, and one of the cluster that ended there. */
-export const lists = z.array(clusterList).max(8)
+export const membershipListSchema = z.array(membership).max(8)
 
 const load = z.object({
   memoryUsed: z.number(),
@@ -50,50 +59,52 @@ const load = z.object({
   diskFree: z.number(),
   diskTotal: z.number(),
   connections: z.number(),
-} satisfies Every<NonNullable<RedisReport['load']>>)
+} satisfies SchemaShape<NonNullable<RedisReport['load']>>)
 
 const redis = z.object({
   role: z.enum(['master', 'replica']),
-  follows: z.exactOptional(name),
+  follows: z.exactOptional(safeName),
   linkUp: z.boolean(),
   everLinked: z.boolean(),
   silentSeconds: z.exactOptional(z.number()),
-  lost: z.exactOptional(known('refuses', 'silent')),
+  lost: z.exactOptional(lenientEnum('refuses', 'silent')),
   loading: z.boolean(),
   closed: z.exactOptional(z.boolean()),
   letsFormerIn: z.exactOptional(z.boolean()),
   syncing: z.exactOptional(z.number()),
   offset: z.number(),
   load: z.exactOptional(load),
-  replicas: z.array(z.object({ ip: name, lag: z.number(), offset: z.number() })).max(50),
+  replicas: z.array(z.object({ ip: safeName, lag: z.number(), offset: z.number() })).max(50),
   minReplicas: z.number(),
-  epoch: counter,
-  marker: counter,
-  applied: counter,
+  epoch: counterSchema,
+  marker: counterSchema,
+  applied: counterSchema,
   markerTime: z.number(),
   clusterId: z.string().max(100),
-  generation: counter,
-  servers,
+  generation: counterSchema,
+  servers: serverListSchema,
   priority: z.number(),
   tls: z.exactOptional(z.boolean()),
   onlyTls: z.exactOptional(z.boolean()),
-  clearText: z.exactOptional(known('refused')),
+  clearText: z.exactOptional(lenientEnum('refused')),
   certificates: z.exactOptional(z.string().max(2000)),
-  staged: z.exactOptional(z.object({ id, ready: z.boolean(), fenced: z.boolean(), at: z.number() })),
-  restored: z.exactOptional(z.object({ id, time: z.number(), name: sentence })),
+  staged: z.exactOptional(
+    z.object({ id: idSchema, ready: z.boolean(), fenced: z.boolean(), at: z.number() }),
+  ),
+  restored: z.exactOptional(z.object({ id: idSchema, time: z.number(), name: sentence })),
   diskOk: z.boolean(),
   memoryFull: z.exactOptional(z.boolean()),
   filled: z.exactOptional(
     z.object({ taken: z.number(), most: z.number(), log: z.number(), stats: z.number() }),
   ),
-} satisfies Every<RedisReport>)
+} satisfies SchemaShape<RedisReport>)
 
 const sentinel = z.object({
-  master: name,
-  epoch: counter,
+  master: safeName,
+  epoch: counterSchema,
   replicas: z.number(),
   others: z.number(),
-  knows: z.array(name).max(100),
+  knows: z.array(safeName).max(100),
   quorum: z.boolean(),
   noQuorumMs: z.number(),
   ownPriority: z.exactOptional(z.number()),
@@ -102,74 +113,85 @@ const sentinel = z.object({
   failover: z.boolean(),
   masterDown: z.boolean(),
   onlyTls: z.exactOptional(z.boolean()),
-} satisfies Every<SentinelReport>)
+} satisfies SchemaShape<SentinelReport>)
 
 const refusal = z
-  .object({ id, sentence, reason: anything })
-  .transform(({ id, ...said }) => ({ id, reason: heard(said) }))
+  .object({ id: idSchema, sentence, reason: uncheckedField })
+  .transform(({ id, ...encoded }) => ({ id, reason: decodeReason(encoded) }))
 
 const policed = z.object({
-  held: z.array(ip).max(MOST_HELD),
+  held: z.array(ipv4Schema).max(MAX_THROTTLED_ADDRESSES),
   off: z.exactOptional(sentence),
-} satisfies Every<Policed>)
+} satisfies SchemaShape<PolicingStatus>)
 
 const fields = z.object({
-  ip,
-  version: name,
-  protocol: anything,
-  fingerprint: name,
+  ip: ipv4Schema,
+  version: safeName,
+  protocol: uncheckedField,
+  fingerprint: safeName,
   certificate: z.exactOptional(z.string().max(4000)),
-  doorFingerprint: z.exactOptional(name),
+  doorFingerprint: z.exactOptional(safeName),
   clock: z.exactOptional(z.number()),
   desired: z.exactOptional(
-    z.object({ order, clusterId: z.string().max(100), generation: counter, formed: z.boolean() }),
+    z.object({
+      order: serverOrderSchema,
+      clusterId: z.string().max(100),
+      generation: counterSchema,
+      formed: z.boolean(),
+    }),
   ),
   doing: sentence,
   proposal: z.exactOptional(proposal),
   refusal: z.exactOptional(refusal),
-  aside: z.exactOptional(z.object({ id, done: z.boolean(), problem: z.exactOptional(sentence) })),
-  stepsDown: z.exactOptional(z.object({ to: z.exactOptional(ip) })),
-  greets: z.array(ip).max(10),
-  left: z.exactOptional(clusterList),
-  voted: counter,
+  aside: z.exactOptional(z.object({ id: idSchema, done: z.boolean(), problem: z.exactOptional(sentence) })),
+  stepsDown: z.exactOptional(z.object({ to: z.exactOptional(ipv4Schema) })),
+  greets: z.array(ipv4Schema).max(10),
+  left: z.exactOptional(membership),
+  voted: counterSchema,
   redis: z.exactOptional(redis),
   redisProblem: z.exactOptional(sentence),
   sentinel: z.exactOptional(sentinel),
   sentinelProblem: z.exactOptional(sentence),
   outdated: z.exactOptional(
     z
-      .array(known('redis', 'sentinel'))
+      .array(lenientEnum('redis', 'sentinel'))
       .max(10)
       .transform((all) => all.filter((one) => one !== undefined)),
   ),
   notifierSilentSeconds: z.exactOptional(z.number()),
-  refuses: z.exactOptional(known('redis', 'sentinel')),
+  refuses: z.exactOptional(lenientEnum('redis', 'sentinel')),
   policed: z.exactOptional(policed),
-  backups: z.exactOptional(backupsSchema),
+  backups: z.exactOptional(backupStatusSchema),
   loggedOut: z.exactOptional(
-    z.array(z.object({ id: z.string().max(100), until: z.number() })).max(MOST_LOGGED_OUT),
+    z.array(z.object({ id: z.string().max(100), until: z.number() })).max(MAX_REVOKED_SESSIONS),
   ),
-} satisfies Every<ServerReport>)
+} satisfies SchemaShape<ServerReport>)
 
 /** `doing` is a sentence on the wire, for former versions; `reason` beside it is the same as a value. */
-export const report = fields
-  .extend({ reason: anything, ownAdmin: z.exactOptional(z.boolean()) })
+export const serverReportSchema = fields
+  .extend({ reason: uncheckedField, ownAdmin: z.exactOptional(z.boolean()) })
   .transform(({ doing, reason, protocol, ownAdmin, ...rest }) => ({
     ...rest,
     protocol: resolveProtocol(protocol, ownAdmin === true),
-    doing: heard({ sentence: doing, reason }),
+    doing: decodeReason({ sentence: doing, reason }),
   })) satisfies z.ZodType<ServerReport>
 
 /** A report as it goes over the wire, and as it is shown in JSON. */
-export function reportOnWire({ doing, refusal, ...rest }: ServerReport): object {
+export function encodeServerReport({ doing, refusal, ...rest }: ServerReport): object {
   return {
     ...rest,
     // Protocol 2 servers treat a peer without `ownAdmin` as protocol 1.
     ...(rest.protocol >= PROTOCOL.localAdministration ? { ownAdmin: true } : {}),
-    doing: reasons.words(doing),
+    doing: controllerReasons.format(doing),
     reason: doing,
     ...(refusal
-      ? { refusal: { id: refusal.id, sentence: reasons.words(refusal.reason), reason: refusal.reason } }
+      ? {
+          refusal: {
+            id: refusal.id,
+            sentence: controllerReasons.format(refusal.reason),
+            reason: refusal.reason,
+          },
+        }
       : {}),
   }
 }

@@ -2,7 +2,7 @@ import { EVENT_TYPES, type QueryClass, type QuerySpec, type Table } from '../../
 import { visibleTableTitles } from '../../tables/index.ts'
 import { SEVERITIES } from '../events/notifications.ts'
 import type { ShowRequest } from '../protocol/local-api.ts'
-import { checkLines } from './check-specs.ts'
+import { checkSpecs } from './check-specs.ts'
 
 /** As they are typed. */
 const levels = SEVERITIES.map((severity) => severity.toLowerCase())
@@ -13,7 +13,7 @@ const eventTypes = EVENT_TYPES.map((type) => type.toLowerCase())
  * answers each is in query/service/registry.ts. The command line, which may not know of a store, has its grammar
  * from here.
  */
-export const ownLines = {
+export const builtinQueries = {
   agents: {
     name: 'agents',
     usage: 'show agents [around <text-time>] [count] [json]',
@@ -114,37 +114,37 @@ export const ownLines = {
 } as const satisfies Readonly<Record<string, QuerySpec>>
 
 /** The lines of all questions that can be typed, in the order of the help. */
-export function questionLines(tables: readonly Table[]): readonly QuerySpec[] {
-  const { agents, diff, trace, resolve, ...others } = ownLines
+export function listQuerySpecs(tables: readonly Table[]): readonly QuerySpec[] {
+  const { agents, diff, trace, resolve, ...others } = builtinQueries
   return [
     agents,
     ...tables.flatMap(({ shows }) => shows),
     ...Object.values(others),
     diff,
-    ...Object.values(checkLines),
+    ...Object.values(checkSpecs),
     trace,
     resolve,
   ]
 }
 
-const lanes = new Map(
-  [...Object.values<QuerySpec>(ownLines), ...Object.values(checkLines)].map(({ name, queryClass }) => [
+const queryClasses = new Map(
+  [...Object.values<QuerySpec>(builtinQueries), ...Object.values(checkSpecs)].map(({ name, queryClass }) => [
     name,
     queryClass,
   ]),
 )
 
 /** In which lane a question waits. */
-export function laneOf({ question, args }: ShowRequest): QueryClass {
-  const lane = lanes.get(question) ?? 'now'
-  const isOfPast = [args.around, args.changes, args.explain, args.against].includes(true)
-  return isOfPast && lane !== 'queried' ? 'past' : lane
+export function classifyQuery({ question, args }: ShowRequest): QueryClass {
+  const lane = queryClasses.get(question) ?? 'now'
+  const readsHistory = [args.around, args.changes, args.explain, args.against].includes(true)
+  return readsHistory && lane !== 'queried' ? 'past' : lane
 }
 
 /**
  * The question, which no line asks, of the completion at a prompt: for the names that begin with `prefix`, of
  * hosts, or of what `argument` of the question `of` names. The answer is a JSON list of at most 200.
  */
-export const NAMES = 'names'
+export const COMPLETION_QUERY = 'names'
 /** The `argument` that asks for the moments that have a name. */
-export const MOMENT = 'moment'
+export const SNAPSHOT_ARGUMENT = 'moment'

@@ -1,8 +1,8 @@
 import type { StoredRow } from '../../tables/core/table.ts'
-import type { SentRecord } from '../events/notifications.ts'
-import type { Late, Limited } from '../messages/quota-reasons.ts'
-import type { Asking } from '../settings/enrollment.ts'
-import type { Scheduled } from '../settings/validation.ts'
+import type { DeliveryRecord } from '../events/notifications.ts'
+import type { DeferredHellos, QuotaViolation } from '../messages/quota-reasons.ts'
+import type { PendingAgent } from '../settings/enrollment.ts'
+import type { ValidationStatus } from '../settings/validation.ts'
 
 /** What the store knows of one agent. Times are milliseconds since the epoch. */
 export interface AgentRecord {
@@ -22,7 +22,7 @@ export interface AgentRecord {
   /** What its rows took in the memory of Redis when they were measured last, in bytes. */
   readonly bytes?: number
   /** The limit that it reached last. */
-  readonly limited?: Limited
+  readonly limited?: QuotaViolation
 }
 
 export interface AgentInfo {
@@ -45,7 +45,7 @@ export interface AgentInfo {
    */
   readonly heartbeatMs: number
   /** The tables that it cannot read, by name; undefined if it is of a version that does not say. */
-  readonly unreadable?: Readonly<Record<string, Unreadable>>
+  readonly unreadable?: Readonly<Record<string, CollectionFailure>>
   /** How many rows of a table it does not collect, by name, where there are more than it takes. */
   readonly leftOut?: Readonly<Record<string, number>>
 }
@@ -54,7 +54,7 @@ export interface AgentInfo {
  * A table that an agent cannot read: its rows in the store are from before. Times are by the agent's clock,
  * ms since the epoch.
  */
-export interface Unreadable {
+export interface CollectionFailure {
   /**
    * When the first of the readings in a row that failed began; of a table that was never read, when the agent
    * started.
@@ -84,16 +84,16 @@ export interface StoreHealth {
   /** Whether this server's Redis says that it is the master: then no sign of life comes from another one. */
   readonly isMaster?: boolean
   /** Hosts that were told to come later. */
-  readonly late?: Late
+  readonly late?: DeferredHellos
   /**
    * Of a moment of the past: of which, ms since the epoch, and the while in which it lies, if that is unknown
    * here.
    */
-  readonly past?: { readonly at: number; readonly server: string; readonly gap?: Gap }
+  readonly past?: { readonly at: number; readonly server: string; readonly gap?: HistoryGap }
 }
 
 /** A while of which a server knows nothing. Milliseconds since the epoch. */
-export interface Gap {
+export interface HistoryGap {
   readonly from: number
   readonly until: number
   /** Completes `..., as ...`. */
@@ -104,14 +104,14 @@ export interface Gap {
  * Told of what an answer lacks: of each text that a host sent as a row and that is none, and of hosts that
  * have more rows than there is room for.
  */
-export type OnMissing = (hostname: string, why: 'no-row' | 'no-room') => void
+export type MissingRowsCallback = (hostname: string, reason: 'no-row' | 'no-room') => void
 
 /** Reading from the local Redis, as netqd does it. Rejects with one clear sentence if it does not answer. */
 export interface StoreReader {
   /** Those whose names fit; all without `fits`. */
-  agents(fits?: (hostname: string) => boolean): Promise<AgentRecord[]>
+  agents(matches?: (hostname: string) => boolean): Promise<AgentRecord[]>
   /** The agents that ask for names which they may not have, by name. */
-  asking(fits?: (hostname: string) => boolean): Promise<readonly Asking[]>
+  asking(matches?: (hostname: string) => boolean): Promise<readonly PendingAgent[]>
   /**
    * The rows of each of these tables: what there is room for is shared by all.
    * @param isWanted only rows with such keys (`keyOf`): the others are not looked at, and take no room
@@ -119,17 +119,17 @@ export interface StoreReader {
   rows(
     tables: readonly string[],
     hostnames: readonly string[],
-    onMissing?: OnMissing,
+    onMissing?: MissingRowsCallback,
     isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]>
   health(): Promise<StoreHealth>
   /** What the notifier sent, the newest first; 1000 records at most. */
-  notifications(): Promise<SentRecord[]>
+  notifications(): Promise<DeliveryRecord[]>
   /**
    * When the newest entry of the stream of statistics was written, ms since the epoch; undefined if there is
    * none.
    */
   statsEnd(): Promise<number | undefined>
   /** The scheduled checks, with what came of them last. */
-  validations(): Promise<readonly Scheduled[]>
+  validations(): Promise<readonly ValidationStatus[]>
 }

@@ -1,4 +1,4 @@
-import type { Moment } from './named-snapshot.ts'
+import type { NamedSnapshot } from './named-snapshot.ts'
 import type { Suppression } from './suppression.ts'
 import type { Validation } from './validation.ts'
 
@@ -15,7 +15,7 @@ export interface ApiToken {
 export type TokenEdit =
   | { readonly do: 'add'; readonly digest: string; readonly token: ApiToken }
   | { readonly do: 'del'; readonly name: string }
-  | { readonly do: 'add-moment'; readonly moment: Moment }
+  | { readonly do: 'add-moment'; readonly moment: NamedSnapshot }
   | { readonly do: 'del-moment'; readonly name: string }
   | { readonly do: 'add-suppression'; readonly suppression: Suppression }
   | { readonly do: 'del-suppression'; readonly name: string }
@@ -28,4 +28,4 @@ export type TokenEdit =
 export const TOKEN_OUTCOMES = ['OK', 'TAKEN', 'UNKNOWN', 'FULL'] as const
 export type TokenOutcome = (typeof TOKEN_OUTCOMES)[number]
 
-export const TOKEN_NAME = /^[A-Za-z0-9][\w.-]{0,63}$/
+export const TOKEN_NAME_PATTERN = /^[A-Za-z0-9][\w.-]{0,63}$/

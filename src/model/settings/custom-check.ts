@@ -1,19 +1,19 @@
 /** A check that operators have written: a file in checks.d, as the store keeps it. */
-export type OwnCheck = TableCheck | QueryCheck
+export type CustomCheck = CustomTableCheck | CustomSqlCheck
 
-interface Written {
+interface CustomCheckBase {
   /** That of its file. */
   readonly name: string
   /** What an operator is told of a failure. */
   readonly message: string
 }
 
-export interface QueryCheck extends Written {
+export interface CustomSqlCheck extends CustomCheckBase {
   /** SQL that selects what is wrong, with a column `hostname`. */
   readonly query: string
 }
 
-export interface TableCheck extends Written {
+export interface CustomTableCheck extends CustomCheckBase {
   /** The table in the store. */
   readonly table: string
   /** A host, or a pattern. */

@@ -3,17 +3,17 @@ import type { ApiToken, TokenOutcome } from './api-token.ts'
 /**
  * How hosts that the servers do not know yet are let in: all, those with a token, or by an operator's word.
  */
-export const CHOICES = ['open', 'token', 'approve'] as const
-export type Choice = (typeof CHOICES)[number]
+export const ENROLLMENT_MODES = ['open', 'token', 'approve'] as const
+export type EnrollmentMode = (typeof ENROLLMENT_MODES)[number]
 
-export const howLetIn: Readonly<Record<Choice, string>> = {
+export const ENROLLMENT_MODE_DESCRIPTIONS: Readonly<Record<EnrollmentMode, string>> = {
   open: 'New hosts are let in by themselves.',
   token: 'New hosts are let in with a token, or by an operator.',
   approve: 'New hosts wait until an operator lets them in.',
 }
 
 /** An agent that asks for a host name which it may not have; times are by the master's clock, ms. */
-export interface Asking {
+export interface PendingAgent {
   readonly hostname: string
   readonly since: number
   /** When it asked last; it does so every 10 s. */
@@ -27,15 +27,15 @@ export interface Asking {
 /**
  * What has not asked for so long is no more shown, and forgotten when there is need (lua/admission.lua); ms.
  */
-export const FORGOTTEN_MS = 600_000
+export const PENDING_AGENT_TTL_MS = 600_000
 /** So many are listed. */
-export const MAX_ASKING = 1000
+export const MAX_PENDING_AGENTS = 1000
 /** What has not asked for so long is not there now; ms. */
-export const ASKS_NOW_MS = 60_000
+export const PENDING_AGENT_ACTIVE_MS = 60_000
 
 /** What the master is asked for. */
-export type EnrolmentEdit =
-  | { readonly do: 'choose'; readonly choice: Choice }
+export type EnrollmentEdit =
+  | { readonly do: 'choose'; readonly choice: EnrollmentMode }
   /** Of each the digest of its secret, whole or the beginning; `-`: it has none. */
   | { readonly do: 'accept'; readonly agents: readonly { readonly host: string; readonly digest: string }[] }
   /** `digest` is the SHA-1 of the token, in hex. */
@@ -43,7 +43,7 @@ export type EnrolmentEdit =
   | { readonly do: 'del'; readonly name: string }
 
 /** What became of it; `changed` are the hosts for which another agent asked, or none any more. */
-export interface EnrolmentOutcome {
+export interface EnrollmentOutcome {
   readonly outcome: TokenOutcome
   readonly changed: readonly string[]
 }

@@ -27,24 +27,24 @@ export const LIMITS = {
 
 export type LimitName = keyof typeof LIMITS
 export const limitNames = Object.keys(LIMITS) as readonly LimitName[]
-export const MOST_OF_A_LIMIT = 1_000_000_000
+export const MAX_LIMIT_VALUE = 1_000_000_000
 
 /** What stands behind its amount. */
-export const unitOf = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
+export const formatLimitUnit = (name: LimitName) => (LIMITS[name].unit === '' ? '' : ` ${LIMITS[name].unit}`)
 
 /** Of whom each is, for the help. */
-export const LIMITED = (['a host', 'all'] as const)
+export const LIMITS_HELP_TEXT = (['a host', 'all'] as const)
   .map((of) => {
     const names = limitNames.filter((name) => LIMITS[name].of === of)
-    return `of ${of}: ${names.map((name) => name + unitOf(name)).join(', ')}`
+    return `of ${of}: ${names.map((name) => name + formatLimitUnit(name)).join(', ')}`
   })
   .join('; ')
 
 /** The tables, as operators call them. */
-export const pastTables = visibleTableTitles
+export const historyTableNames = visibleTableTitles
 
 /** Those that a table can have for itself. */
-export const limitsOfTables = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
+export const PER_TABLE_LIMITS = ['past-days', 'past-gigabytes'] as const satisfies readonly LimitName[]
 
 /**
  * What the master is asked for; without an amount the limit is that of the software again, or of a table that
@@ -58,35 +58,37 @@ export interface LimitEdit {
 }
 
 /** Under which name the store has a limit. */
-export const fieldOf = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
+export const toLimitField = ({ name, table }: Pick<LimitEdit, 'name' | 'table'>) =>
   table === undefined ? name : `${name}:${table}`
 
 /** The limits of single tables that are set. */
-export function tableLimitsIn(set: Limits): { name: LimitName; table: string; amount: number }[] {
-  return Object.entries(set).flatMap(([field, amount]) => {
+export function parseTableLimits(
+  overrides: LimitOverrides,
+): { name: LimitName; table: string; amount: number }[] {
+  return Object.entries(overrides).flatMap(([field, amount]) => {
     const [, name, table] = /^([\w-]+):(.+)$/.exec(field) ?? []
-    const known = limitNames.find((one) => one === name)
+    const known = limitNames.find((candidate) => candidate === name)
     return known && table !== undefined ? [{ name: known, table, amount: Number(amount) }] : []
   })
 }
 
 /** The limits that are set, by their names in the store. */
-export type Limits = Readonly<Record<string, string>>
+export type LimitOverrides = Readonly<Record<string, string>>
 
 /** For so long the past of a table is kept, in days. */
-export const pastDays = (set: Limits, table: string) =>
-  Number(set[fieldOf({ name: 'past-days', table })] ?? limitsOf(set)['past-days'])
+export const resolveHistoryDays = (overrides: LimitOverrides, table: string) =>
+  Number(overrides[toLimitField({ name: 'past-days', table })] ?? resolveLimits(overrides)['past-days'])
 
 /** So much of it is kept, in bytes; undefined: as much as there is room. */
-export function pastBytes(set: Limits, table: string): number | undefined {
-  const gigabytes = set[fieldOf({ name: 'past-gigabytes', table })]
-  return gigabytes === undefined ? undefined : Number(gigabytes) * GB
+export function resolveHistoryBytes(overrides: LimitOverrides, table: string): number | undefined {
+  const gigabytes = overrides[toLimitField({ name: 'past-gigabytes', table })]
+  return gigabytes === undefined ? undefined : Number(gigabytes) * BYTES_PER_GB
 }
 
-export const GB = 1e9
+export const BYTES_PER_GB = 1e9
 
-/** The limits as they are, each by its name. @param set as the store has it: what an operator has set */
-export function limitsOf(set: Limits): Readonly<Record<LimitName, number>> {
-  const of = (name: LimitName) => Number(set[name] ?? LIMITS[name].amount)
+/** The limits as they are, each by its name. @param overrides as the store has it: what an operator has set */
+export function resolveLimits(overrides: LimitOverrides): Readonly<Record<LimitName, number>> {
+  const of = (name: LimitName) => Number(overrides[name] ?? LIMITS[name].amount)
   return Object.fromEntries(limitNames.map((name) => [name, of(name)])) as Record<LimitName, number>
 }

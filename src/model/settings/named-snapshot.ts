@@ -1,5 +1,5 @@
 /** A time that an operator has named, as the store keeps it. Times are in milliseconds since the epoch. */
-export interface Moment {
+export interface NamedSnapshot {
   readonly name: string
   readonly time: number
   /** When it got its name, by the clock of the server where that was. */

@@ -24,11 +24,12 @@ export interface Suppression {
  * Whether a failure has it in one of its columns: a glob, `swp5*`, or a regular expression, `/swp5[12]/`;
  * with `peerName=` before either, in that column. Throws a sentence where the expression is none.
  */
-export function aboutMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
+export function compileFailureMatcher(about: string): (columns: Readonly<Record<string, string>>) => boolean {
   const [, column, pattern = about] = /^(\w+)=(.*)$/s.exec(about) ?? []
   const [, expression] = /^\/(.+)\/$/s.exec(pattern) ?? []
   const problem = expression && validateRegex(expression)
   if (problem) throw new Error(`${pattern} ${problem}`)
-  const fits = expression ? (text: string) => isFullMatch(expression, text) : compileGlob(pattern)
-  return (all) => (column === undefined ? Object.values(all).some(fits) : fits(all[column] ?? ''))
+  const matches = expression ? (text: string) => isFullMatch(expression, text) : compileGlob(pattern)
+  return (columns) =>
+    column === undefined ? Object.values(columns).some(matches) : matches(columns[column] ?? '')
 }

@@ -33,34 +33,37 @@ export interface ValidationResult extends Pick<Validation, 'check' | 'every'> {
 }
 
 /** What is to be made, and what came of it the last time; absent: it was not made yet. */
-export interface Scheduled extends Pick<Validation, 'name' | 'check' | 'every'> {
+export interface ValidationStatus extends Pick<Validation, 'name' | 'check' | 'every'> {
   readonly result?: ValidationResult
 }
 
 /** No check is made more often, in milliseconds: one of 1,000 nodes takes seconds of a core. */
-export const LEAST_EVERY_MS = 60_000
+export const MIN_VALIDATION_INTERVAL_MS = 60_000
 
-const ofNetq = { created: 0, by: 'netq', every: 3_600_000 } as const
+const BUILTIN_DEFAULTS = { created: 0, by: 'netq', every: 3_600_000 } as const
 
 /** What is told by no event as it happens, by the numbers of the tests: certificates, backups, clocks. */
 const upkeep: Validation = {
-  ...ofNetq,
+  ...BUILTIN_DEFAULTS,
   name: 'upkeep',
   check: 'cluster',
   args: { include: true, tests: '2-4' },
 }
 
 /** Whether it is one of those that nobody asked for, and of which nobody is told. */
-export const isQuiet = ({ by, name }: Pick<Validation, 'by' | 'name'>) =>
-  by === ofNetq.by && name !== upkeep.name
+export const isQuietValidation = ({ by, name }: Pick<Validation, 'by' | 'name'>) =>
+  by === BUILTIN_DEFAULTS.by && name !== upkeep.name
 
 /**
  * All that are to be made: those of the operators, and those that nobody asked for. Of the same name that of
  * an operator counts.
  */
-export function withBuiltIn(own: readonly Validation[]): Validation[] {
-  const builtIn = [...checkNames.map((name) => ({ ...ofNetq, name, check: name, args: {} })), upkeep]
-  return [...own, ...builtIn.filter(({ name }) => own.every((one) => one.name !== name))]
+export function withBuiltinValidations(custom: readonly Validation[]): Validation[] {
+  const builtIn = [
+    ...checkNames.map((name) => ({ ...BUILTIN_DEFAULTS, name, check: name, args: {} })),
+    upkeep,
+  ]
+  return [...custom, ...builtIn.filter(({ name }) => custom.every((validation) => validation.name !== name))]
 }
 
 /**
@@ -68,8 +71,12 @@ export function withBuiltIn(own: readonly Validation[]): Validation[] {
  * whenever it became that, none comes twice.
  * @param last when it was made last, ms since the epoch; undefined: never
  */
-export function isDue({ created, every }: Validation, last: number | undefined, now: number): boolean {
-  const turn = (time: number) => Math.floor((time - created) / every)
+export function isValidationDue(
+  { created, every }: Validation,
+  last: number | undefined,
+  now: number,
+): boolean {
+  const slot = (time: number) => Math.floor((time - created) / every)
   // One that is to come was made while the clock was ahead: it would be the last one for as long.
-  return last === undefined || turn(now) > turn(last) || last - now > every
+  return last === undefined || slot(now) > slot(last) || last - now > every
 }

@@ -1,5 +1,5 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { type Done, done } from '../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { type CommandResult, commandResults } from '../../model/messages/results.ts'
 import type { NotifierEdit } from '../../model/protocol/local-api.ts'
 
 /** The notifier's sections of netq.yml as plain values, not validated. */
@@ -23,7 +23,11 @@ const DEFAULT: Item = { name: 'default', rule: null, output: ['ALL'] }
  * @returns what was done; the sections are changed in place
  * @throws Declined if it cannot be done
  */
-export function applyNotifierEdit(sections: EditableSections, edit: NotifierEdit, now: number): Done {
+export function applyNotifierEdit(
+  sections: EditableSections,
+  edit: NotifierEdit,
+  now: number,
+): CommandResult {
   switch (edit.do) {
     case 'add-integration':
       return addIntegration(sections, edit)
@@ -33,15 +37,17 @@ export function applyNotifierEdit(sections: EditableSections, edit: NotifierEdit
       return addSilence(sections, edit, now)
     case 'set-loglevel':
       setKey(sections, 'log_level', edit.level)
-      return done.of('log-level-set', { level: edit.level })
+      return commandResults.create('log-level-set', { level: edit.level })
     case 'del-loglevel':
-      return setKey(sections, 'log_level', undefined) ? done.of('log-level-deleted') : nothing('no-log-level')
+      return setKey(sections, 'log_level', undefined)
+        ? commandResults.create('log-level-deleted')
+        : nothing('no-log-level')
     case 'set-syslog':
       setKey(sections, 'syslog_server', edit.server)
-      return done.of('syslog-set', { server: edit.server })
+      return commandResults.create('syslog-set', { server: edit.server })
     case 'del-syslog':
       return setKey(sections, 'syslog_server', undefined)
-        ? done.of('syslog-deleted')
+        ? commandResults.create('syslog-deleted')
         : nothing('no-syslog-server')
     case 'del':
       return remove(sections, edit)
@@ -50,7 +56,7 @@ export function applyNotifierEdit(sections: EditableSections, edit: NotifierEdit
 
 /** Of what is to be taken away and is not there. */
 function nothing(code: 'no-log-level' | 'no-syslog-server'): never {
-  throw new Declined(refusals.of(code))
+  throw new ApiError(apiErrors.create(code))
 }
 
 /** Sets a key of the notifier's own section, or takes it out. Returns whether there was one. */
@@ -65,23 +71,26 @@ function setKey(sections: EditableSections, key: string, value: string | undefin
 type Of<What extends NotifierEdit['do']> = Extract<NotifierEdit, { do: What }>
 
 /** Added again under the same name, an integration takes the new keys whole. */
-function addIntegration(sections: EditableSections, { type, name, keys }: Of<'add-integration'>): Done {
+function addIntegration(
+  sections: EditableSections,
+  { type, name, keys }: Of<'add-integration'>,
+): CommandResult {
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
   const at = items.findIndex((item) => item.name === name)
   const item = { name, type, ...keys }
   if (at < 0) {
     items.push(item)
-    return done.of('item-added', { what: 'integration', name })
+    return commandResults.create('item-added', { what: 'integration', name })
   }
   if (items[at]!.type !== type)
-    throw new Declined(refusals.of('of-another-type', { name, type: String(items[at]!.type) }))
+    throw new ApiError(apiErrors.create('of-another-type', { name, type: String(items[at]!.type) }))
   items[at] = item
-  return done.of('item-changed', { what: 'integration', name })
+  return commandResults.create('item-changed', { what: 'integration', name })
 }
 
 /** Added again under the same name, a filter takes a further rule, a further output, or another place. */
-function addFilter(sections: EditableSections, edit: Of<'add-filter'>): Done {
+function addFilter(sections: EditableSections, edit: Of<'add-filter'>): CommandResult {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
   if (items.length === 0 && edit.name !== DEFAULT.name) items.push({ ...DEFAULT })
@@ -91,7 +100,10 @@ function addFilter(sections: EditableSections, edit: Of<'add-filter'>): Done {
   else if (at < 0) item.rule = null
   if (edit.output !== undefined) item.output = outputs(item.output, edit.output)
   const anchor = edit.before ?? edit.after
-  const said = done.of(at < 0 ? 'item-added' : 'item-changed', { what: 'filter', name: edit.name })
+  const said = commandResults.create(at < 0 ? 'item-added' : 'item-changed', {
+    what: 'filter',
+    name: edit.name,
+  })
   if (at >= 0 && anchor === undefined) return said
   const others = items.filter((other) => other !== item)
   others.splice(placeOf(others, edit), 0, item)
@@ -105,7 +117,7 @@ function placeOf(others: readonly Item[], { before, after }: Of<'add-filter'>): 
   const at = others.findIndex(({ name }) => name === anchor)
   if (at >= 0) return after === undefined ? at : at + 1
   if (before === undefined && after === undefined) return others.length
-  throw new Declined(refusals.of('no-filter', { name: anchor, known: namesOf(others) }))
+  throw new ApiError(apiErrors.create('no-filter', { name: anchor, known: namesOf(others) }))
 }
 
 function outputs(known: unknown, output: string): string[] {
@@ -125,10 +137,10 @@ function addSilence(
   sections: EditableSections,
   { rule: [key, value], until: end, forMs = 0 }: Of<'add-silence'>,
   now: number,
-): Done {
+): CommandResult {
   const at = end ?? now + forMs
-  if (at <= now) throw new Declined(refusals.of('silence-past'))
-  if (at - now > SILENCE_MS) throw new Declined(refusals.of('silence-long'))
+  if (at <= now) throw new ApiError(apiErrors.create('silence-past'))
+  if (at - now > SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
   const until = new Date(at).toISOString().replace(/\.\d+Z$/, 'Z')
   const items = (sections['notifier-silences'] ?? []).filter((item) => Date.parse(String(item.until)) > now)
   const used = new Set(items.map(({ name }) => name))
@@ -137,7 +149,7 @@ function addSilence(
   const name = `silence-${n}`
   items.push({ name, rule: { [key]: value }, until })
   sections['notifier-silences'] = items
-  return done.of('silence-added', { name, key, value, until })
+  return commandResults.create('silence-added', { name, key, value, until })
 }
 
 const places = {
@@ -145,7 +157,7 @@ const places = {
   silence: 'notifier-silences',
 } as const satisfies Record<string, keyof EditableSections>
 
-function remove(sections: EditableSections, { what, name }: Of<'del'>): Done {
+function remove(sections: EditableSections, { what, name }: Of<'del'>): CommandResult {
   const place = what === 'filter' || what === 'silence' ? places[what] : 'notifier-integrations'
   const items = sections[place] ?? []
   const fits = (item: Item) => item.name === name && (place !== 'notifier-integrations' || item.type === what)
@@ -153,12 +165,12 @@ function remove(sections: EditableSections, { what, name }: Of<'del'>): Done {
     const known = namesOf(
       place === 'notifier-integrations' ? items.filter(({ type }) => type === what) : items,
     )
-    throw new Declined(refusals.of('nothing-called', { what, name, known }))
+    throw new ApiError(apiErrors.create('nothing-called', { what, name, known }))
   }
   const users = place === 'notifier-integrations' ? usersOf(sections, name) : []
-  if (users.length > 0) throw new Declined(refusals.of('in-use', { name, filters: users }))
+  if (users.length > 0) throw new ApiError(apiErrors.create('in-use', { name, filters: users }))
   sections[place] = items.filter((item) => !fits(item))
-  return done.of('item-deleted', { what, name })
+  return commandResults.create('item-deleted', { what, name })
 }
 
 /** The filters that have an integration among their outputs. */

@@ -1,4 +1,4 @@
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 
 /** How far in the log a receiver was told: up to and with this line of this entry. */
 export interface ReceiverCursor {
@@ -33,5 +33,5 @@ const QUIET_STEP_MS = 10_000
 
 /** Whether `end` is so far past the cursor that it is worth writing down. */
 export function isCursorSaveDue(end: ReceiverCursor, cursor: ReceiverCursor): boolean {
-  return timeOfEntry(end.entry) - timeOfEntry(cursor.entry) > QUIET_STEP_MS
+  return parseEntryTime(end.entry) - parseEntryTime(cursor.entry) > QUIET_STEP_MS
 }

@@ -1,7 +1,7 @@
-import { eventIn } from '../../model/events/events.ts'
-import { mayWrite } from '../../model/events/system-events.ts'
-import { changeIn, type LogEntry, linesOf } from '../../model/protocol/batch.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import { changeToEvent } from '../../model/events/events.ts'
+import { isAuthorizedWriter } from '../../model/events/system-events.ts'
+import { type LogEntry, parseBatchLine, splitPayload } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Event } from '../channels/types.ts'
 
 /** An event, and the line of its entry: what a cursor points at. */
@@ -15,12 +15,12 @@ export interface PositionedEvent {
  * nothing.
  */
 export function extractEvents(entry: LogEntry): PositionedEvent[] {
-  return linesOf(entry.text).flatMap((text, line) => {
-    const change = changeIn(text)
-    if ((change?.op !== 'P' && change?.op !== 'D') || !mayWrite(change.table, entry.seq)) return []
+  return splitPayload(entry.text).flatMap((text, line) => {
+    const change = parseBatchLine(text)
+    if ((change?.op !== 'P' && change?.op !== 'D') || !isAuthorizedWriter(change.table, entry.seq)) return []
     const { table, key } = change
     const rows = { before: entry.before[line], after: change.op === 'P' ? change.row : undefined }
-    const event = eventIn({ hostname: entry.host, table, key, ...rows }, timeOfEntry(entry.id))
+    const event = changeToEvent({ hostname: entry.host, table, key, ...rows }, parseEntryTime(entry.id))
     return event ? [{ event: { id: `${entry.id}.${line}`, ...event }, line }] : []
   })
 }

@@ -1,5 +1,5 @@
-import type { SentRecord } from '../../model/events/notifications.ts'
-import { RECORDS_AT_ONCE } from '../../model/protocol/peer.ts'
+import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { MAX_RECORDS_PER_REQUEST } from '../../model/protocol/peer.ts'
 import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 
@@ -13,7 +13,7 @@ const KEPT = 1000
 export class PendingRecords {
   private readonly path: string
   private readonly log: Log
-  private records: readonly SentRecord[] = []
+  private records: readonly DeliveryRecord[] = []
 
   constructor(path: string, log: Log) {
     this.path = path
@@ -25,7 +25,7 @@ export class PendingRecords {
     this.records = kept(this.path)
   }
 
-  add(records: readonly SentRecord[]): void {
+  add(records: readonly DeliveryRecord[]): void {
     this.keep([...this.records, ...records].slice(-KEPT))
   }
 
@@ -35,10 +35,10 @@ export class PendingRecords {
    * the next attempt.
    * @param record has the master write down these, which are RECORDS_AT_ONCE at most
    */
-  async flush(record: (records: readonly SentRecord[]) => Promise<unknown>): Promise<void> {
+  async flush(record: (records: readonly DeliveryRecord[]) => Promise<unknown>): Promise<void> {
     try {
       while (this.records.length > 0) {
-        const some = this.records.slice(0, RECORDS_AT_ONCE)
+        const some = this.records.slice(0, MAX_RECORDS_PER_REQUEST)
         await record(some)
         this.keep(this.records.filter((one) => !some.includes(one)))
       }
@@ -50,7 +50,7 @@ export class PendingRecords {
   }
 
   /** A full disk must not keep the notifier from sending. */
-  private keep(records: readonly SentRecord[]): void {
+  private keep(records: readonly DeliveryRecord[]): void {
     this.records = records
     try {
       replaceFile(this.path, JSON.stringify(records))
@@ -60,9 +60,9 @@ export class PendingRecords {
   }
 }
 
-function kept(path: string): SentRecord[] {
+function kept(path: string): DeliveryRecord[] {
   try {
-    return JSON.parse(readFileIfExists(path) ?? '[]') as SentRecord[]
+    return JSON.parse(readFileIfExists(path) ?? '[]') as DeliveryRecord[]
   } catch {
     return []
   }

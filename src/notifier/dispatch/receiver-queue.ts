@@ -1,5 +1,5 @@
-import type { SentRecord } from '../../model/events/notifications.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/page-size.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
@@ -50,7 +50,7 @@ export interface ReceiverQueueDeps {
   readonly flapDetector: FlapDetector
   readonly log: Log
   /** Told what became of an event that is not in the log: somebody else has to have it written down. */
-  record(records: readonly SentRecord[]): void
+  record(records: readonly DeliveryRecord[]): void
 }
 
 /**
@@ -154,7 +154,7 @@ export class ReceiverQueue {
 
   /** A receiver that was gone for longer than the log is kept is told that it was not told of everything. */
   private async tellGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
-    const from = timeOfEntry(cursor.entry)
+    const from = parseEntryTime(cursor.entry)
     if (Date.now() - from < RECENT_MS || this.gapTold === cursor.entry) return
     if (!(await store.isTrimmedAfter(cursor.entry))) return
     this.gapTold = cursor.entry
@@ -240,10 +240,10 @@ export class ReceiverQueue {
 
   private recordOf(
     { event, filter }: Notification,
-    outcome: SentRecord['outcome'],
+    outcome: DeliveryRecord['outcome'],
     tries: number,
     problem?: string,
-  ): SentRecord {
+  ): DeliveryRecord {
     const why = problem === undefined ? {} : { problem }
     return { time: Date.now(), integration: this.integration, filter, outcome, tries, ...why, event }
   }
@@ -251,7 +251,7 @@ export class ReceiverQueue {
   private async move(
     store: NotifierStore,
     cursor: ReceiverCursor,
-    records: readonly SentRecord[],
+    records: readonly DeliveryRecord[],
   ): Promise<void> {
     await store.saveCursor(this.integration, formatCursor(cursor), records)
     this.cursor = this.saved = cursor

@@ -1,4 +1,4 @@
-import type { NotifierAnswer, NotifierQuestion } from '../../model/protocol/peer.ts'
+import type { NotifierPeerRequest, NotifierPeerResponse } from '../../model/protocol/peer.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 import {
   type MasterStore,
@@ -18,9 +18,9 @@ export function createLocalMasterStore(store: NotifierStore): MasterStore {
 
 /** The store of another server, whose cts-auth is asked. Rejects with its sentence. */
 export function createRemoteMasterStore(
-  ask: (question: NotifierQuestion) => Promise<NotifierAnswer>,
+  ask: (question: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
 ): MasterStore {
-  const settingsBy = async (question: NotifierQuestion): Promise<VersionedSettings> => {
+  const settingsBy = async (question: NotifierPeerRequest): Promise<VersionedSettings> => {
     const answer = await ask(question)
     if ('stale' in answer) throw new VersionConflictError(answer.stale)
     if (!('version' in answer)) throw new Error('the master has answered without the settings')
@@ -37,9 +37,9 @@ export function createRemoteMasterStore(
 
 /** The part of the master: does what another member asks with the store of otherMasterStore. */
 export async function handleNotifierRequest(
-  question: NotifierQuestion,
+  question: NotifierPeerRequest,
   store: MasterStore,
-): Promise<NotifierAnswer> {
+): Promise<NotifierPeerResponse> {
   switch (question.do) {
     case 'settings':
       return store.settings()

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import type { SentRecord } from '../../model/events/notifications.ts'
-import { type LogEntry, logEntryOf, type RawEntry } from '../../model/protocol/batch.ts'
-import { isBefore, timeOfEntry } from '../../model/protocol/entry-id.ts'
+import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../model/protocol/batch.ts'
+import { isEntryBefore, parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Validation } from '../../model/settings/validation.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
 import { readValidations } from '../../store/settings/validations.ts'
@@ -35,7 +35,7 @@ export interface MasterStore {
    */
   publish(version: number, text: string): Promise<number>
   /** Writes down what was sent without the store, each event of an integration once. */
-  record(records: readonly SentRecord[]): Promise<void>
+  record(records: readonly DeliveryRecord[]): Promise<void>
 }
 
 /** Somebody else changed the settings first. */
@@ -65,28 +65,34 @@ export class NotifierStore {
 
   /** Entries after the given one, oldest first. */
   async entriesAfter(id: string, count: number): Promise<LogEntry[]> {
-    const entries = (await this.redis.xrange(this.keys.log, `(${id}`, '+', 'COUNT', count)) as RawEntry[]
-    return entries.map(logEntryOf)
+    const entries = (await this.redis.xrange(
+      this.keys.log,
+      `(${id}`,
+      '+',
+      'COUNT',
+      count,
+    )) as RawStreamEntry[]
+    return entries.map(parseLogEntry)
   }
 
   /** The entry of this id; undefined if it was never there or is no longer kept. */
   async entry(id: string): Promise<LogEntry | undefined> {
-    const [found] = (await this.redis.xrange(this.keys.log, id, id)) as RawEntry[]
-    return found && logEntryOf(found)
+    const [found] = (await this.redis.xrange(this.keys.log, id, id)) as RawStreamEntry[]
+    return found && parseLogEntry(found)
   }
 
   /** The id of the newest entry; '0-0' while there is none. */
   async lastEntryId(): Promise<string> {
-    const [last] = (await this.redis.xrevrange(this.keys.log, '+', '-', 'COUNT', 1)) as RawEntry[]
+    const [last] = (await this.redis.xrevrange(this.keys.log, '+', '-', 'COUNT', 1)) as RawStreamEntry[]
     return last?.[0] ?? '0-0'
   }
 
   /** Whether entries after this one are no longer in the log. */
   async isTrimmedAfter(id: string): Promise<boolean> {
     const lost = await this.redis.hget(this.keys.cluster, 'log-lost')
-    if (!lost || !isBefore(id, lost)) return false
-    const [first] = (await this.redis.xrange(this.keys.log, '-', '+', 'COUNT', 1)) as RawEntry[]
-    return first === undefined || isBefore(id, first[0])
+    if (!lost || !isEntryBefore(id, lost)) return false
+    const [first] = (await this.redis.xrange(this.keys.log, '-', '+', 'COUNT', 1)) as RawStreamEntry[]
+    return first === undefined || isEntryBefore(id, first[0])
   }
 
   /** How far an integration was told; undefined if it never was. */
@@ -100,7 +106,7 @@ export class NotifierStore {
    */
   async behindMs(integration: string): Promise<number | undefined> {
     const cursor = parseCursor(await this.cursor(integration))
-    return cursor && Math.max(0, timeOfEntry(await this.lastEntryId()) - timeOfEntry(cursor.entry))
+    return cursor && Math.max(0, parseEntryTime(await this.lastEntryId()) - parseEntryTime(cursor.entry))
   }
 
   /**
@@ -117,7 +123,7 @@ export class NotifierStore {
   /**
    * Writes down what was sent without the store, each event of an integration once. Rejects like `notified`.
    */
-  async record(records: readonly SentRecord[]): Promise<void> {
+  async record(records: readonly DeliveryRecord[]): Promise<void> {
     const args = records.flatMap((record) => [record.integration, record.event.id, JSON.stringify(record)])
     await this.redis.call('FCALL', 'netq_record', 0, ...args)
     await this.prove()

@@ -1,7 +1,7 @@
 import { eachHost, type Transition } from '../../history/read/change-scan.ts'
 import { stateAt } from '../../history/read/snapshot-reader.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { fieldText } from '../../tables/core/event-builder.ts'
 import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import type { QuerySpec, Row, Table } from '../../tables/core/table.ts'
@@ -128,7 +128,7 @@ async function rowsAt(
         }
     },
   )
-  if (!isWhole) throw new Declined(refusals.of('many-changes'))
+  if (!isWhole) throw new ApiError(apiErrors.create('many-changes'))
   return found
 }
 
@@ -149,13 +149,13 @@ function vlanOf({ before, after }: ParsedChange): number | null {
 }
 
 /** Where a MAC address was learned, and where it went. */
-export const macHistoryHandler = historyOf(ownLines['mac-history'], [macTable], (args) => [
+export const macHistoryHandler = historyOf(builtinQueries['mac-history'], [macTable], (args) => [
   `${parseMacArgument(args)} `,
 ])
 
 /** On which interfaces an IP address was, and by which MAC address others knew it. */
 export const addressHistoryHandler = historyOf(
-  ownLines['address-history'],
+  builtinQueries['address-history'],
   [addressTable, neighborTable],
   (args) => {
     const ip = normalizeIp(stringArgument(args, 'ip') ?? '')

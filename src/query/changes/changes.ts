@@ -1,4 +1,4 @@
-import { ownLines } from '../../model/queries/specs.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { selectTables } from '../../tables/index.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import { timestampSchema } from '../core/json-schema.ts'
@@ -12,9 +12,9 @@ import {
 
 /** What changed, whatever it was: what came before a trouble. */
 export const changesHandler: QueryHandler = {
-  name: ownLines.changes.name,
+  name: builtinQueries.changes.name,
   command: {
-    line: ownLines.changes,
+    line: builtinQueries.changes,
     records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
   },
   async execute(asked, from, now) {

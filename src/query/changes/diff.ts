@@ -1,9 +1,9 @@
 import { eachDifference, eachHost } from '../../history/read/change-scan.ts'
 import { Shelf } from '../../history/read/newest-buffer.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { getTableTitle, selectTables, visibleTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -53,9 +53,9 @@ interface Counts {
 
 /** How the network differs between two moments. */
 export const diffHandler: QueryHandler = {
-  name: ownLines.diff.name,
+  name: builtinQueries.diff.name,
   command: {
-    line: ownLines.diff,
+    line: builtinQueries.diff,
     records: {
       name: 'differences',
       fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
@@ -102,7 +102,7 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
       shelf.put({ ...one, at: -shelf.count }, change)
     }),
   )
-  if (!isWhole) throw new Declined(refusals.of('many-changes'))
+  if (!isWhole) throw new ApiError(apiErrors.create('many-changes'))
   const { found } = shelf.after(Number.NEGATIVE_INFINITY)
   const place = (table: string) => visibleTableTitles.indexOf(table)
   found.sort((a, b) => place(getTableTitle(a.table.name)) - place(getTableTitle(b.table.name)))
@@ -115,20 +115,25 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
   )
   const ofThen = await readAgentWarnings({ store: before, to: range.from }, tables, fits)
   const about = [
-    notes.of('differences', toRangeDetails({ ...range, server: known.server })),
+    queryWarnings.create('differences', toRangeDetails({ ...range, server: known.server })),
     ...gaps.flat().filter(({ code }) => code === 'past-unknown'),
     ...buildRetentionWarnings(known, tables, fits),
     ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
     ...ofThen
       .filter(({ code }) => !HARMLESS.includes(code))
-      .map((note) => notes.of('of-earlier', { time: formatIsoSeconds(range.from), note: notes.words(note) })),
+      .map((note) =>
+        queryWarnings.create('of-earlier', {
+          time: formatIsoSeconds(range.from),
+          note: queryWarnings.format(note),
+        }),
+      ),
     ...(await readAgentWarnings(known, tables, fits)),
     ...missing.warnings,
   ]
   const isKnown = hosts.length > 0 || asked.hostname === undefined
   const isCertain = about.every(({ code }) => HARMLESS.includes(code))
   const json = {
-    ...notesJson(about),
+    ...warningsToJson(about),
     ...{ from: range.from / 1000, to: range.to / 1000 },
     complete: isCertain,
     tables: tally,
@@ -146,12 +151,18 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
           text: tally.length > 0 ? screenOf(tally, found, isCut) : `${equal}\n`,
         }),
     notes: about,
-    exit: !isKnown ? EXIT.failed : tally.length > 0 ? EXIT.no : isCertain ? EXIT.done : EXIT.unjudged,
+    exit: !isKnown
+      ? EXIT.failed
+      : tally.length > 0
+        ? EXIT.negative
+        : isCertain
+          ? EXIT.success
+          : EXIT.indeterminate,
   }
 }
 
 /** What may be noted where all was compared; the others name what is not known of one of the moments. */
-const HARMLESS: readonly Note['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
+const HARMLESS: readonly Warning['code'][] = ['differences', 'clocks-wrong', 'clock-behind']
 
 function count(counts: Map<string, Counts>, change: ParsedChange): void {
   const table = getTableTitle(change.table.name)

@@ -1,8 +1,8 @@
 import type { Transition } from '../../history/read/change-scan.ts'
-import { eventIn, type Told } from '../../model/events/events.ts'
+import { changeToEvent, type UnidentifiedEvent } from '../../model/events/events.ts'
 import { SEVERITIES } from '../../model/events/notifications.ts'
-import { OBSERVED } from '../../model/events/system-events.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { EVENT_TYPES } from '../../tables/core/table.ts'
 import { tables } from '../../tables/index.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -15,9 +15,9 @@ const telling = tables.filter(({ toEvent }) => toEvent)
 
 /** What happened, by the same rules as the notifier tells it. */
 export const eventsHandler: QueryHandler = {
-  name: ownLines.events.name,
+  name: builtinQueries.events.name,
   command: {
-    line: ownLines.events,
+    line: builtinQueries.events,
     records: {
       name: 'events',
       fields: {
@@ -33,7 +33,14 @@ export const eventsHandler: QueryHandler = {
   },
   async execute(asked, from, now) {
     const take = asksOf(asked)
-    const { found, count, isCut, notes } = await scanHistory(telling, asked, from, now, take, OBSERVED)
+    const { found, count, isCut, notes } = await scanHistory(
+      telling,
+      asked,
+      from,
+      now,
+      take,
+      SERVER_WRITTEN_TABLES,
+    )
     const listing = {
       name: 'events',
       count,
@@ -48,13 +55,13 @@ export const eventsHandler: QueryHandler = {
 }
 
 /** The event of a change, if it is one that is asked for. */
-function asksOf({ args }: QueryParams): (change: Transition) => Told | undefined {
+function asksOf({ args }: QueryParams): (change: Transition) => UnidentifiedEvent | undefined {
   const isAsked = (word: string) => args[word.toLowerCase()] === true
   const least = SEVERITIES.findIndex(isAsked)
   const type = EVENT_TYPES.find(isAsked)
   return (change) => {
     // Whoever decommissioned a host knows that its links are gone.
-    const event = change.withHost ? undefined : eventIn(change, change.at)
+    const event = change.withHost ? undefined : changeToEvent(change, change.at)
     if (!event || SEVERITIES.indexOf(event.severity) < least) return undefined
     return type === undefined || event.type === type ? event : undefined
   }

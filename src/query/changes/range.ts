@@ -1,7 +1,7 @@
 import { newestOf, type Span, type Transition } from '../../history/read/change-scan.ts'
 import { forgottenAt } from '../../history/read/snapshot-reader.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
 import type { StoredRow, Table } from '../../tables/core/table.ts'
@@ -49,7 +49,7 @@ export interface HistoryScan<T> {
   readonly isCut: boolean
   /** The past of which they are, as far as it is known. */
   readonly known: AvailableRange
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
 }
 
 /**
@@ -98,11 +98,11 @@ export async function scanHistory<T>(
     { most: MAX_CHANGES_PER_RESULT, withinMs: CHANGE_SCAN_TIMEOUT_MS, counts: asked.args.count === true },
     take,
   )
-  if (since === known.to && known.from < known.to) throw new Declined(refusals.of('many-changes'))
+  if (since === known.to && known.from < known.to) throw new ApiError(apiErrors.create('many-changes'))
   const isCut = since > known.from
   const about = [
     ...ofWhile,
-    ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
+    ...(isCut ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
     ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
     ...(await readAgentWarnings(known, tables, fits)),
   ]
@@ -121,15 +121,15 @@ export function resolveChangeRange(
   tables: readonly Table[],
   past: HistoryAccess,
   now: number,
-): { readonly known: AvailableRange; readonly notes: readonly Note[] } {
+): { readonly known: AvailableRange; readonly notes: readonly Warning[] } {
   const range = parseTimeRange(asked, now)
   const { from, to } = range ?? { from: now - LATELY_MS, to: now }
   const known = past.openRange({ from, to: Math.min(to, now) }, now)
   // The last hour of a moment that is past is none of now.
   const isLately = !range && asked.args.around !== true
   const about = isLately
-    ? notes.of('changes-lately', { server: known.server })
-    : notes.of('changes', toRangeDetails(known))
+    ? queryWarnings.create('changes-lately', { server: known.server })
+    : queryWarnings.create('changes', toRangeDetails(known))
   return {
     known,
     notes: [
@@ -167,7 +167,7 @@ export function buildRetentionWarnings(
   { file, from }: Pick<AvailableRange, 'file' | 'from'>,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
-): Note[] {
+): Warning[] {
   const forgotten = forgottenAt(file, from)
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
@@ -183,7 +183,7 @@ export async function readAgentWarnings(
   { store, to }: Pick<AvailableRange, 'store' | 'to'>,
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
-): Promise<Note[]> {
+): Promise<Warning[]> {
   const [agents, health] = await Promise.all([store.agents(fits), store.health()])
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(

@@ -1,5 +1,5 @@
-import { notesJson } from '../../model/messages/warnings.ts'
-import { checkLines, checkNameOf } from '../../model/queries/check-specs.ts'
+import { warningsToJson } from '../../model/messages/warnings.ts'
+import { checkSpecs, toCheckName } from '../../model/queries/check-specs.ts'
 import { formatTable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
@@ -13,9 +13,9 @@ import { checks } from './index.ts'
 
 /** All checks at once, of one reading of the store: what to look at first. */
 export const allQuestion: QueryHandler = {
-  name: checkLines.all.name,
+  name: checkSpecs.all.name,
   command: {
-    line: checkLines.all,
+    line: checkSpecs.all,
     records: {
       name: 'checks',
       fields: {
@@ -42,7 +42,7 @@ export const allQuestion: QueryHandler = {
     const compared = asked.args.against === true ? await against(all, judged, asked, from, at) : undefined
     const notes = [...judged.notes, ...(compared?.notes ?? [])]
     const rows = results.map(({ verdict, counts, failed, unknown }, i) => ({
-      check: checkNameOf(all[i]!.line),
+      check: toCheckName(all[i]!.line),
       verdict,
       judged: counts.things,
       failed: failed.length,
@@ -60,7 +60,7 @@ export const allQuestion: QueryHandler = {
         ? `Not in this network, and not counted: ${absent.map(({ check }) => check).join(', ')}\n`
         : ''
     const json = {
-      ...notesJson(notes),
+      ...warningsToJson(notes),
       verdict,
       checks: rows,
       ...(compared ? { against: compared.records } : {}),

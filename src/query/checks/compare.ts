@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { EXIT } from '../../model/messages/exit.ts'
-import type { Note } from '../../model/messages/warnings.ts'
-import { checkNameOf } from '../../model/queries/check-specs.ts'
+import type { Warning } from '../../model/messages/warnings.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -34,7 +34,7 @@ export interface Comparison {
   readonly text: string
   readonly records: readonly object[]
   /** What is to be known of then. */
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
   /** 1 if something fails that did not, 2 if that cannot be said of something, or of anything. */
   readonly exit: number
 }
@@ -73,7 +73,7 @@ export async function against(
   const compared = checks
     .flatMap(({ line }, i) =>
       fates(before.results[i]!, results[i]!, evidence).map((one) => ({
-        ...{ check: checkNameOf(line), ...one },
+        ...{ check: toCheckName(line), ...one },
       })),
     )
     .sort((a, b) => FATES.indexOf(a.fate) - FATES.indexOf(b.fate))
@@ -84,7 +84,7 @@ export async function against(
     text: screenOf(compared, then, nothing),
     records: compared.map(comparedRecord),
     notes: before.notes.filter((note) => notes.every((one) => !isDeepStrictEqual(one, note))),
-    exit: count('new') > 0 ? EXIT.no : isOpen ? EXIT.unjudged : EXIT.done,
+    exit: count('new') > 0 ? EXIT.negative : isOpen ? EXIT.indeterminate : EXIT.success,
   }
 }
 

@@ -1,5 +1,5 @@
 import { newestOf } from '../../history/read/change-scan.ts'
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { visibleTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
 import { buildRetentionWarnings, type ParsedChange, parseTransition } from '../changes/range.ts'
@@ -36,7 +36,7 @@ export interface Explanation {
   readonly reach: number
   /** On both ends of what failed, in the minute before it did, the newest first. */
   readonly changes: readonly ParsedChange[]
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
 }
 
 /**
@@ -78,7 +78,9 @@ export async function explain(
       ...(begun.size > 0
         ? buildRetentionWarnings({ ...known, from: first }, visibleTables, (host) => ends.has(host))
         : []),
-      ...(isOpen ? [notes.of('failed-before', { time: new Date(reach).toISOString(), why })] : []),
+      ...(isOpen
+        ? [queryWarnings.create('failed-before', { time: new Date(reach).toISOString(), why })]
+        : []),
     ],
   }
 }

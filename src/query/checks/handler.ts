@@ -1,7 +1,7 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { type Note, notesJson } from '../../model/messages/warnings.ts'
-import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
+import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { formatTable } from '../../text/format/table.ts'
 import {
@@ -29,9 +29,9 @@ import { numbered } from './render-numbered.ts'
 
 /** The exit status of a check, for pipelines. */
 export const EXIT_OF: Readonly<Record<Verdict, number>> = {
-  passed: EXIT.done,
-  failed: EXIT.no,
-  unknown: EXIT.unjudged,
+  passed: EXIT.success,
+  failed: EXIT.negative,
+  unknown: EXIT.indeterminate,
 }
 export const VERDICTS: readonly Verdict[] = ['passed', 'failed', 'unknown']
 
@@ -44,7 +44,7 @@ export function questionOf(declared: Check): QueryHandler {
     async execute(asked, from, at) {
       const { args } = asked
       if (args.numbered === true && (args.explain === true || args.against === true))
-        throw new Declined(refusals.of('numbered-alone'))
+        throw new ApiError(apiErrors.create('numbered-alone'))
       const check = (await declared.prepared?.(from)) ?? declared
       const judged = await judgement([check], asked, from, at)
       const { results, evidence, notes } = judged
@@ -78,7 +78,7 @@ interface Checked {
   readonly at: number
 }
 
-function contentOf(checked: Checked, notes: readonly Note[], { args }: QueryParams): QueryContent {
+function contentOf(checked: Checked, notes: readonly Warning[], { args }: QueryParams): QueryContent {
   return args.json === true
     ? { json: checkJson(checked, notes) }
     : { text: checked.compared?.text ?? screenOf(checked) }
@@ -145,13 +145,13 @@ function tableOf<One extends Found>({ columns }: Check, found: readonly One[], l
   )
 }
 
-function checkJson({ check, result, explained, compared }: Checked, notes: readonly Note[]): object {
+function checkJson({ check, result, explained, compared }: Checked, notes: readonly Warning[]): object {
   const failingSince = (found: Found) => {
     const beginning = explained?.begun.get(found)
     return explained ? { failingSince: beginning ? beginning.changed / 1000 : null } : {}
   }
   return {
-    ...notesJson(notes),
+    ...warningsToJson(notes),
     ...{ verdict: result.verdict, judged: result.counts.things },
     failedNodes: result.failed.map((found) => ({ ...foundRecord(check, found), ...failingSince(found) })),
     ...(explained ? { changes: explained.changes.map(toChangeSummaryJson) } : {}),
@@ -196,7 +196,7 @@ function recordsOf(check: Check): ResultSchema {
   }
   const since = {
     ...nullableTimestampSchema,
-    description: `only with explain: ${EPOCH_SECONDS}; null: before all that is known`,
+    description: `only with explain: ${EPOCH_SECONDS_DESCRIPTION}; null: before all that is known`,
   }
   const changes = { ...changeSummaryFields, lastChanged: timestampSchema }
   return {

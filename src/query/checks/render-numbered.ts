@@ -1,5 +1,5 @@
-import { type Note, notesJson } from '../../model/messages/warnings.ts'
-import { checkNameOf } from '../../model/queries/check-specs.ts'
+import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { toCheckName } from '../../model/queries/check-specs.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import type { QueryContent, QueryParams } from '../core/handler.ts'
 import type { Found, Result } from './engine/evaluate.ts'
@@ -22,7 +22,7 @@ const OF_NODES: readonly Counted[] = ['nodes', 'judgedNodes', 'failedNodes', 'un
  */
 export function numbered(
   judged: Judged,
-  notes: readonly Note[],
+  notes: readonly Warning[],
   { args }: QueryParams,
   tableOf: (found: readonly Found[]) => string,
 ): QueryContent {
@@ -62,7 +62,7 @@ function screenOf(judged: Judged, tableOf: (found: readonly Found[]) => string):
     ]
   })
   return [
-    `${checkNameOf(check.line)} check result summary:\n`,
+    `${toCheckName(check.line)} check result summary:\n`,
     aligned(nodes),
     ...(things.length > 0 ? [`Additional summary:\n${aligned(things)}`] : []),
     aligned(tests),
@@ -76,7 +76,7 @@ function aligned(lines: readonly (readonly [string, string | number])[]): string
   return lines.map(([name, value]) => `${name.padEnd(width)} : ${value}\n`).join('')
 }
 
-function numberedJson(judged: Judged, notes: readonly Note[]): object {
+function numberedJson(judged: Judged, notes: readonly Warning[]): object {
   const { check, result } = judged
   const { checked, all, rotten, failed } = nodesOf(judged)
   const tests = result.tests.map(({ name, verdict }) => [
@@ -93,8 +93,8 @@ function numberedJson(judged: Judged, notes: readonly Note[]): object {
     },
   ])
   return {
-    ...notesJson(notes),
-    validation: checkNameOf(check.line),
+    ...warningsToJson(notes),
+    validation: toCheckName(check.line),
     verdict: result.verdict,
     tests: Object.fromEntries(tests),
     summary: {

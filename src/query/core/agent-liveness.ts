@@ -1,4 +1,4 @@
-import { silentAfter } from '../../model/protocol/heartbeat.ts'
+import { computeHeartbeatTimeoutMs } from '../../model/protocol/heartbeat.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -37,7 +37,7 @@ export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: n
 function statusAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiveness {
   const { seen, info } = agent
   const { writableSince } = health
-  const rottenAfter = silentAfter(info.heartbeatMs)
+  const rottenAfter = computeHeartbeatTimeoutMs(info.heartbeatMs)
   if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${formatAge(at - seen)} ago` }
   // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
   // every agent rotten until its next mark.

@@ -1,4 +1,4 @@
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import { evaluateLiveness, type LivenessStatus } from './agent-liveness.ts'
@@ -21,25 +21,25 @@ export function buildAgentWarnings(
   health: StoreHealth,
   now: number,
   silent: readonly LivenessStatus[],
-): Note[] {
+): Warning[] {
   const silence = ({ hostname, seen }: AgentRecord) => ({
     hostname,
     ...(seen > 0 ? { silentSeconds: (now - seen) / 1000 } : {}),
   })
-  const found: Note[] = []
+  const found: Warning[] = []
   const of = (status: LivenessStatus) =>
     silent.includes(status)
       ? agents.filter((agent) => evaluateLiveness(agent, health, now).status === status)
       : []
   const rotten = of('Rotten')
-  if (rotten.length > 0) found.push(notes.of('rotten', summarizeHosts(rotten, silence)))
+  if (rotten.length > 0) found.push(queryWarnings.create('rotten', summarizeHosts(rotten, silence)))
   // Of a stale copy the first note has said it, of every agent at once.
   const waiting = isReplicaStale(health, now) ? [] : of('Waiting')
   const writableSeconds = (now - health.writableSince) / 1000
   if (waiting.length > 0)
-    found.push(notes.of('waiting', { ...summarizeHosts(waiting, silence), writableSeconds }))
+    found.push(queryWarnings.create('waiting', { ...summarizeHosts(waiting, silence), writableSeconds }))
   const skewed = agents.filter(hasClockSkew)
   const skew = ({ hostname, skew }: AgentRecord) => ({ hostname, behindSeconds: skew / 1000 })
-  if (skewed.length > 0) found.push(notes.of('clocks-wrong', summarizeHosts(skewed, skew)))
+  if (skewed.length > 0) found.push(queryWarnings.create('clocks-wrong', summarizeHosts(skewed, skew)))
   return found
 }

@@ -1,5 +1,5 @@
-import { type Note, notes } from '../../model/messages/warnings.ts'
-import type { AgentRecord, OnMissing, StoreHealth } from '../../model/queries/store-reader.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import type { AgentRecord, MissingRowsCallback, StoreHealth } from '../../model/queries/store-reader.ts'
 import { truncatePrintable } from '../../text/format/table.ts'
 import { evaluateLiveness } from './agent-liveness.ts'
 import { summarizeHosts } from './agent-warnings.ts'
@@ -49,7 +49,7 @@ export function isTableCurrent(agent: AgentRecord, table: string, health: StoreH
 }
 
 /** What cannot be read, where, for how long and why: a note for each table and reason. */
-export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: number): Note[] {
+export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: number): Warning[] {
   const unreadable = all.filter(({ forgotten }) => !forgotten)
   const groups = [...Map.groupBy(unreadable, ({ table, why }) => `${table}\t${why}`).values()]
   const named = groups.slice(0, NAMED).map((group) => {
@@ -57,10 +57,10 @@ export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: nu
     const facts = ({ hostname, since, read }: UnreadableTable) => ({
       ...{ hostname, seconds: (now - since) / 1000, read: read !== undefined },
     })
-    return notes.of('unreadable', { table, why, ...summarizeHosts(group, facts) })
+    return queryWarnings.create('unreadable', { table, why, ...summarizeHosts(group, facts) })
   })
   const left = groups.slice(NAMED).flat().length
-  const more = left > 0 ? [notes.of('more-unreadable', { tables: left })] : []
+  const more = left > 0 ? [queryWarnings.create('more-unreadable', { tables: left })] : []
   return [
     ...buildPrunedWarnings(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))),
     ...named,
@@ -69,17 +69,17 @@ export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: nu
 }
 
 /** Of what less is kept than of the rest. @param why as `forgottenAt` says it */
-export function buildPrunedWarnings(why: readonly string[]): Note[] {
+export function buildPrunedWarnings(why: readonly string[]): Warning[] {
   const each = [...new Set(why)]
   const more = each.length - NAMED
   return [
-    ...each.slice(0, NAMED).map((one) => notes.of('forgotten', { why: one })),
-    ...(more > 0 ? [notes.of('more-forgotten', { more })] : []),
+    ...each.slice(0, NAMED).map((one) => queryWarnings.create('forgotten', { why: one })),
+    ...(more > 0 ? [queryWarnings.create('more-forgotten', { more })] : []),
   ]
 }
 
 /** Whose agents do not collect all rows of this table, or of any. */
-export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Note[] {
+export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?: string): Warning[] {
   const left = agents.flatMap(({ hostname, info }) =>
     Object.entries(info.leftOut ?? {})
       .filter(([name]) => table === undefined || name === table)
@@ -88,7 +88,7 @@ export function buildExcludedRowWarnings(agents: readonly AgentRecord[], table?:
   return left.length === 0
     ? []
     : [
-        notes.of(
+        queryWarnings.create(
           'left-out',
           summarizeHosts(left, (one) => one),
         ),
@@ -100,7 +100,7 @@ export class MissingRowTracker {
   private readonly none = new Map<string, number>()
   private readonly large = new Set<string>()
 
-  readonly record: OnMissing = (hostname, why) => {
+  readonly record: MissingRowsCallback = (hostname, why) => {
     if (why === 'no-room') this.large.add(hostname)
     else this.none.set(hostname, (this.none.get(hostname) ?? 0) + 1)
   }
@@ -110,12 +110,12 @@ export class MissingRowTracker {
     return this.large.size > 0
   }
 
-  get warnings(): Note[] {
+  get warnings(): Warning[] {
     const none = summarizeHosts([...this.none], ([hostname, rows]) => ({ hostname, rows }))
     const large = summarizeHosts([...this.large], (hostname) => ({ hostname }))
     return [
-      ...(this.none.size > 0 ? [notes.of('no-rows', none)] : []),
-      ...(this.large.size > 0 ? [notes.of('no-room', large)] : []),
+      ...(this.none.size > 0 ? [queryWarnings.create('no-rows', none)] : []),
+      ...(this.large.size > 0 ? [queryWarnings.create('no-room', large)] : []),
     ]
   }
 }

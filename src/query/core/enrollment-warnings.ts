@@ -1,6 +1,6 @@
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
-import { ASKS_NOW_MS, type Asking } from '../../model/settings/enrollment.ts'
+import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
 import { formatAgentFingerprint } from '../../text/net/agent-fingerprint.ts'
 import { type JsonSchema, nullableStringSchema, timestampSchema } from './json-schema.ts'
 
@@ -12,28 +12,29 @@ const NAMED = 5
  * reinstalled; and how many hosts are new.
  */
 export function buildEnrollmentWarnings(
-  asking: readonly Asking[],
+  asking: readonly PendingAgent[],
   agents: readonly AgentRecord[],
   now: number,
-): Note[] {
+): Warning[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
-  const here = asking.filter(({ asked }) => now - asked < ASKS_NOW_MS)
+  const here = asking.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS)
   const ofKnown = here.filter(({ hostname }) => known.has(hostname))
-  const found: Note[] = ofKnown.slice(0, NAMED).map(({ hostname, since, digest, address }) =>
-    notes.of('name-asked-for', {
+  const found: Warning[] = ofKnown.slice(0, NAMED).map(({ hostname, since, digest, address }) =>
+    queryWarnings.create('name-asked-for', {
       ...{ hostname, seconds: (now - since) / 1000 },
       ...(address === undefined ? {} : { address }),
       ...(digest === undefined ? {} : { fingerprint: formatAgentFingerprint(digest) }),
     }),
   )
-  if (ofKnown.length > NAMED) found.push(notes.of('more-names-asked-for', { agents: ofKnown.length - NAMED }))
+  if (ofKnown.length > NAMED)
+    found.push(queryWarnings.create('more-names-asked-for', { agents: ofKnown.length - NAMED }))
   const hosts = here.length - ofKnown.length
-  if (hosts > 0) found.push(notes.of('new-hosts-wait', { hosts }))
+  if (hosts > 0) found.push(queryWarnings.create('new-hosts-wait', { hosts }))
   return found
 }
 
 /** As JSON has it: times in seconds since the epoch. */
-export function toPendingAgentJson({ since, asked, digest, address }: Asking): Record<string, unknown> {
+export function toPendingAgentJson({ since, asked, digest, address }: PendingAgent): Record<string, unknown> {
   return {
     since: since / 1000,
     lastAsked: asked / 1000,

@@ -1,12 +1,12 @@
 import type { Span } from '../../history/read/change-scan.ts'
 import type { HistoryFile } from '../../history/storage/history-db.ts'
-import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
 import type { ClusterView, ShowRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
-import type { OwnCheck } from '../../model/settings/custom-check.ts'
-import type { Moment } from '../../model/settings/named-snapshot.ts'
+import type { CustomCheck } from '../../model/settings/custom-check.ts'
+import type { NamedSnapshot } from '../../model/settings/named-snapshot.ts'
 import type { Suppression } from '../../model/settings/suppression.ts'
-import type { Database } from '../../stats/influx/store.ts'
+import type { InfluxStore } from '../../stats/influx/store.ts'
 import { isReplicaStale } from '../../store/read/staleness.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import { formatTable } from '../../text/format/table.ts'
@@ -41,15 +41,15 @@ export type QueryParams = Omit<ShowRequest, 'question'>
 export interface QuerySources {
   readonly store: StoreReader
   readonly history: HistoryAccess
-  readonly statistics: Database
+  readonly statistics: InfluxStore
   /** What the checks are not to count. Rejects while the store does not answer. */
   suppressions(): Promise<readonly Suppression[]>
   /** The moments that have a name. Rejects while the store does not answer. */
-  snapshots(): Promise<readonly Moment[]>
+  snapshots(): Promise<readonly NamedSnapshot[]>
   /** How the cables should be; undefined: nobody has said it. Rejects while the store does not answer. */
   blueprint(): Promise<readonly ExpectedCable[] | undefined>
   /** The checks that operators have written. Rejects while the store does not answer. */
-  customChecks(): Promise<readonly OwnCheck[]>
+  customChecks(): Promise<readonly CustomCheck[]>
   /** What the telemetry servers know of each other now. Rejects with a sentence while nobody says it. */
   servers(): Promise<ClusterView>
 }
@@ -82,7 +82,7 @@ export interface AvailableRange extends Span {
   /** What there was in it at any time. */
   readonly hosts: readonly string[]
   /** What is not known of it. */
-  readonly warnings: readonly Note[]
+  readonly warnings: readonly Warning[]
 }
 
 /** A screen, which ends with a line end, or a value for programs. */
@@ -90,7 +90,7 @@ export type QueryContent = { readonly text: string } | { readonly json: object }
 
 interface ResultMetadata {
   /** What the operator has to know before believing the answer. A value for programs carries it too. */
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
   /** The exit status of the command (exit.ts), if it is not that of an answer. */
   readonly exit?: number
 }
@@ -111,8 +111,10 @@ export const createHostFilter = (pattern: string | undefined) =>
 export function buildUnknownHostWarnings(
   agents: readonly AgentRecord[],
   pattern: string | undefined,
-): Note[] {
-  return pattern === undefined || agents.length > 0 ? [] : [notes.of('unknown-host', { hostname: pattern })]
+): Warning[] {
+  return pattern === undefined || agents.length > 0
+    ? []
+    : [queryWarnings.create('unknown-host', { hostname: pattern })]
 }
 
 /** The same, and so is a server to which nobody reports. */
@@ -120,9 +122,10 @@ export function buildHostWarnings(
   agents: readonly AgentRecord[],
   pattern: string | undefined,
   { markerTime }: Pick<StoreHealth, 'markerTime'>,
-): Note[] {
+): Warning[] {
   // Of a server that has no copy yet another note says more.
-  if (pattern === undefined && agents.length === 0 && markerTime > 0) return [notes.of('no-agents')]
+  if (pattern === undefined && agents.length === 0 && markerTime > 0)
+    return [queryWarnings.create('no-agents')]
   return buildUnknownHostWarnings(agents, pattern)
 }
 
@@ -130,7 +133,7 @@ export function buildHostWarnings(
 export function renderResultTable(
   listing: ResultTable,
   { args }: QueryParams,
-  known: readonly Note[],
+  known: readonly Warning[],
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[] = [],
@@ -153,13 +156,13 @@ function listingText(listing: ResultTable, args: QueryParams['args']): string {
 function listingJson(
   listing: ResultTable,
   args: QueryParams['args'],
-  known: readonly Note[],
+  known: readonly Warning[],
   health: StoreHealth,
   at: number,
   unreadable: readonly UnreadableTable[],
 ): object {
   return {
-    ...notesJson(known),
+    ...warningsToJson(known),
     ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
     truncatedResult: listing.isCut === true,
     ...(isReplicaStale(health, at)

@@ -1,4 +1,4 @@
-import { EPOCH_SECONDS } from '../../model/protocol/console.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../model/protocol/console.ts'
 
 /** A part of a JSON Schema, as OpenAPI 3.1 has them. */
 export type JsonSchema = Readonly<Record<string, unknown>>
@@ -18,10 +18,10 @@ export const nullableStringSchema: JsonSchema = { type: ['string', 'null'] }
 export const numberSchema: JsonSchema = { type: 'number' }
 export const booleanSchema: JsonSchema = { type: 'boolean' }
 export const nullableNumberSchema: JsonSchema = { type: ['number', 'null'] }
-export const timestampSchema: JsonSchema = { type: 'number', description: EPOCH_SECONDS }
+export const timestampSchema: JsonSchema = { type: 'number', description: EPOCH_SECONDS_DESCRIPTION }
 export const nullableTimestampSchema: JsonSchema = {
   type: ['number', 'null'],
-  description: `${EPOCH_SECONDS}; null: not known`,
+  description: `${EPOCH_SECONDS_DESCRIPTION}; null: not known`,
 }
 export const createEnumSchema = (...values: readonly string[]): JsonSchema => ({
   type: 'string',

@@ -1,4 +1,4 @@
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { createNameFilter, findArgumentField, stringArgument } from '../../tables/core/filters.ts'
 import type { QueryArguments, StoredRow, Table, TableQuerySpec } from '../../tables/core/table.ts'
 import { LINK_STATES } from '../../tables/link/link.ts'
@@ -19,15 +19,15 @@ export async function buildNotFoundWarnings(
   args: QueryArguments,
   rows: readonly StoredRow[],
   links: () => Promise<readonly StoredRow[]>,
-): Promise<Note[]> {
-  const found: Note[] = []
+): Promise<Warning[]> {
+  const found: Warning[] = []
   for (const argument of Object.keys(args)) {
     const [value, named] = [stringArgument(args, argument), findArgumentField(table, argument)]
     if (value === undefined || !named) continue
     const { what, field } = named
     if (argument === 'state') {
       if (!LINK_STATES.includes(value.toLowerCase()))
-        found.push(notes.of('unknown-state', { state: value, states: LINK_STATES }))
+        found.push(queryWarnings.create('unknown-state', { state: value, states: LINK_STATES }))
       continue
     }
     const everywhere = field === 'interface' || field === 'vrf' ? [...rows, ...(await links())] : rows
@@ -43,8 +43,8 @@ export async function buildNotFoundWarnings(
 }
 
 /** That a value is nowhere, and what there is instead: nothing where that would be a long list. */
-export function buildUnknownValueWarning(what: string, value: string, known: ReadonlySet<string>): Note {
+export function buildUnknownValueWarning(what: string, value: string, known: ReadonlySet<string>): Warning {
   const sorted = known.size > 10 * NAMED ? [] : [...known].sort(naturalCompare)
   const more = Math.max(0, sorted.length - NAMED)
-  return notes.of('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })
+  return queryWarnings.create('unknown-value', { what, value, instead: sorted.slice(0, NAMED), more })
 }

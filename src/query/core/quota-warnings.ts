@@ -1,5 +1,5 @@
-import { limitations, REACHED_MS } from '../../model/messages/quota-reasons.ts'
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { LIMIT_ACTIVE_MS, quotaReasons } from '../../model/messages/quota-reasons.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { type JsonSchema, messageJsonSchema, timestampSchema } from './json-schema.ts'
 
@@ -8,7 +8,7 @@ const NAMED = 5
 
 /** The limit that the host of an agent has reached, if the servers refused something of it just now. */
 function limitedNow({ limited }: AgentRecord, now: number): AgentRecord['limited'] {
-  return limited && now - limited.last < REACHED_MS ? limited : undefined
+  return limited && now - limited.last < LIMIT_ACTIVE_MS ? limited : undefined
 }
 
 /** Of which hosts the servers take nothing more, and that new hosts had to come later. */
@@ -16,19 +16,21 @@ export function buildQuotaWarnings(
   agents: readonly AgentRecord[],
   { late }: StoreHealth,
   now: number,
-): Note[] {
+): Warning[] {
   const all = agents.flatMap((agent) => {
     const limited = limitedNow(agent, now)
     return limited ? [{ hostname: agent.hostname, ...limited }] : []
   })
-  const found: Note[] = all
+  const found: Warning[] = all
     .slice(0, NAMED)
     .map(({ hostname, limitation, since }) =>
-      notes.of('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
+      queryWarnings.create('limited', { hostname, seconds: (now - since) / 1000, why: limitation }),
     )
-  if (all.length > NAMED) found.push(notes.of('more-limited', { hosts: all.length - NAMED }))
-  if (late && now - late.last < REACHED_MS)
-    found.push(notes.of('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }))
+  if (all.length > NAMED) found.push(queryWarnings.create('more-limited', { hosts: all.length - NAMED }))
+  if (late && now - late.last < LIMIT_ACTIVE_MS)
+    found.push(
+      queryWarnings.create('hellos-late', { hellos: late.refused, seconds: (now - late.last) / 1000 }),
+    )
   return found
 }
 
@@ -38,7 +40,7 @@ export function toQuotaJson(agent: AgentRecord, now: number): Record<string, unk
   if (!limited) return null
   const { limitation, since, last } = limited
   return {
-    ...limitations.json(limitation),
+    ...quotaReasons.toMessage(limitation),
     ...{ since: since / 1000, last: last / 1000 },
   }
 }

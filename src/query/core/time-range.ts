@@ -4,10 +4,10 @@ import type { Span } from '../../history/read/change-scan.ts'
 import { PastReader } from '../../history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../history/storage/history-db.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { notes } from '../../model/messages/warnings.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { queryWarnings } from '../../model/messages/warnings.ts'
 import type { StoreReader } from '../../model/queries/store-reader.ts'
-import { limitsOf } from '../../model/settings/limits.ts'
+import { resolveLimits } from '../../model/settings/limits.ts'
 import { FORMAT_VERSIONS, NewerFormatError } from '../../platform/storage-format.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { formatIsoSeconds, parseTime } from '../../text/parse/time.ts'
@@ -23,13 +23,15 @@ export function parseAroundTime({ args }: QueryParams, now: number): number | un
 export function parseAgainstTime({ args }: QueryParams, at: number): number {
   const then = timeOf(args['text-endtime'], at)
   if (then < at) return then
-  throw new Declined(refusals.of('not-earlier', { time: formatIsoSeconds(then), at: formatIsoSeconds(at) }))
+  throw new ApiError(
+    apiErrors.create('not-earlier', { time: formatIsoSeconds(then), at: formatIsoSeconds(at) }),
+  )
 }
 
 function timeOf(word: unknown, now: number): number {
   const time = parseTime(String(word), now)
   if (time !== undefined) return time
-  throw new Declined(refusals.of('no-time', { word: toPrintable(String(word)) }))
+  throw new ApiError(apiErrors.create('no-time', { word: toPrintable(String(word)) }))
 }
 
 /**
@@ -45,8 +47,8 @@ export function parseTimeRange(
   if (args.around === true || words.every((word) => word === undefined)) return undefined
   const times = words.map((word) => timeOf(word, now))
   const [from, to] = [Math.min(...times), Math.max(...times)]
-  if (from > now) throw new Declined(refusals.of('times-to-come', { now: formatIsoSeconds(now) }))
-  if (from === to) throw new Declined(refusals.of('same-times'))
+  if (from > now) throw new ApiError(apiErrors.create('times-to-come', { now: formatIsoSeconds(now) }))
+  if (from === to) throw new ApiError(apiErrors.create('same-times'))
   return { from, to }
 }
 
@@ -72,7 +74,7 @@ export class LocalHistory implements HistoryAccess {
   readUsage(now: number): HistoryUsage {
     const begin = this.beginOf(now, now)
     const file = this.opened()
-    const days = limitsOf(file.limits())['past-days']
+    const days = resolveLimits(file.limits())['past-days']
     return { file, begin, retentionDays: days, bytes: usedBytes(file), maxBytes: roomFor(file, this.path) }
   }
 
@@ -89,9 +91,13 @@ export class LocalHistory implements HistoryAccess {
       store: new PastReader(file, to, this.server),
       hosts: file.hostsBetween(since, to),
       warnings: [
-        ...(from < begin ? [notes.of('past-begins', { time: isoOf(begin) })] : []),
+        ...(from < begin ? [queryWarnings.create('past-begins', { time: isoOf(begin) })] : []),
         ...gaps.map((gap) =>
-          notes.of('changes-unknown', { from: isoOf(gap.from), until: isoOf(gap.until), why: gap.why }),
+          queryWarnings.create('changes-unknown', {
+            from: isoOf(gap.from),
+            until: isoOf(gap.until),
+            why: gap.why,
+          }),
         ),
       ],
     }
@@ -99,11 +105,11 @@ export class LocalHistory implements HistoryAccess {
 
   /** Since when there is a past; throws Declined if it has not this moment. */
   private beginOf(at: number, now: number): number {
-    if (at > now) throw new Declined(refusals.of('time-to-come', { time: isoOf(at) }))
+    if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: isoOf(at) }))
     const begin = this.opened().begin()
     if (begin !== undefined && at >= begin) return begin
     const since = begin === undefined ? {} : { since: isoOf(begin) }
-    throw new Declined(refusals.of('before-the-past', { time: isoOf(at), ...since }))
+    throw new ApiError(apiErrors.create('before-the-past', { time: isoOf(at), ...since }))
   }
 
   /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
@@ -119,7 +125,7 @@ export class LocalHistory implements HistoryAccess {
   private opened(): HistoryFile {
     const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
     if (inode !== this.inode) this.close()
-    if (inode === undefined) throw new Declined(refusals.of('no-past'))
+    if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
     try {
       // A later release of netq-history migrates the file in place, while this connection stays open.
       this.file?.requireCurrentFormat()
@@ -133,11 +139,11 @@ export class LocalHistory implements HistoryAccess {
   }
 }
 
-function toFormatRefusal(error: unknown): Declined | undefined {
+function toFormatRefusal(error: unknown): ApiError | undefined {
   if (!(error instanceof NewerFormatError || error instanceof OlderFormatError)) return undefined
-  if (error.found === 0) return new Declined(refusals.of('no-past'))
+  if (error.found === 0) return new ApiError(apiErrors.create('no-past'))
   const code = error instanceof NewerFormatError ? 'history-format-newer' : 'history-not-migrated'
-  return new Declined(refusals.of(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
+  return new ApiError(apiErrors.create(code, { found: error.found, supported: FORMAT_VERSIONS.history }))
 }
 
 const isoOf = (ms: number) => new Date(ms).toISOString()

@@ -2,10 +2,10 @@ import type { IncomingMessage } from 'node:http'
 import type { KnownServers } from '../../http/known-servers.ts'
 import { PinnedHttpsClient } from '../../http/pinned-client.ts'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
-import { DOOR_SUBJECT } from '../../model/cluster/connections.ts'
-import { problemOf } from '../../model/messages/problem.ts'
-import { inBothForms } from '../../model/protocol/legacy-queries.ts'
-import { EXIT_HEADER, NOTE_HEADER, SHOW_PORT, type ShowRequest } from '../../model/protocol/local-api.ts'
+import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
+import { createProblem } from '../../model/messages/problem.ts'
+import { addLegacyFields } from '../../model/protocol/legacy-queries.ts'
+import { EXIT_HEADER, SHOW_PORT, type ShowRequest, WARNING_HEADER } from '../../model/protocol/local-api.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
@@ -58,7 +58,7 @@ export class QueryRelay {
   }
 
   async show(asked: ShowRequest): Promise<HttpReply> {
-    const [body, until] = [JSON.stringify(inBothForms(asked)), performance.now() + ANSWER_MS]
+    const [body, until] = [JSON.stringify(addLegacyFields(asked)), performance.now() + ANSWER_MS]
     const failures: string[] = []
     const servers = this.servers()
     const inTurn = [...servers].sort((a, b) => Number(b === this.first) - Number(a === this.first))
@@ -79,13 +79,13 @@ export class QueryRelay {
       }
     }
     const why = ['No telemetry server answers:', ...failures.map((line) => `  ${line}`)].join('\n')
-    return toProblemReply(problemOf(503, 'unanswered', why))
+    return toProblemReply(createProblem(503, 'unanswered', why))
   }
 
   private async ask(server: string, question: Question): Promise<HttpReply> {
     const response = await this.responseOf(server, question)
     const { statusCode: status = 500, headers } = response
-    const [note, exit] = [headers[NOTE_HEADER], headers[EXIT_HEADER]]
+    const [note, exit] = [headers[WARNING_HEADER], headers[EXIT_HEADER]]
     const more = {
       ...(typeof note === 'string' ? { note: decodeURIComponent(note) } : {}),
       ...(typeof exit === 'string' && /^[0-3]$/.test(exit) ? { exit: Number(exit) } : {}),
@@ -95,7 +95,7 @@ export class QueryRelay {
     const { code, facts, sentence } = parseProblem((await readBodyText(response, REASON_BYTES)) ?? '')
     const why = sentence || `status ${status}`
     if (status >= 500) throw new Error(stripPeriod(why))
-    return toProblemReply(problemOf(status, code, why, facts), more)
+    return toProblemReply(createProblem(status, code, why, facts), more)
   }
 
   private async responseOf(server: string, { body, until }: Question): Promise<IncomingMessage> {
@@ -110,7 +110,7 @@ export class QueryRelay {
       path: '/v1/show',
       body,
       verifyCertificate: (own, socket) =>
-        this.known.verify(server, getPeerIssuerFingerprint(socket, DOOR_SUBJECT) ?? own, own),
+        this.known.verify(server, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? own, own),
       onConnected: () => within(Math.max(0, until - performance.now()), 'it did not begin to answer in time'),
       onProcessing: () => within(AT_WORK_MS, 'it did not answer in time'),
     })

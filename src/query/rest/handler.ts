@@ -5,10 +5,10 @@ import { type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../h
 import { QueryQueues } from '../../http/request-queue.ts'
 import type { ResponseBudget } from '../../http/response-budget.ts'
 import { TokenBucket } from '../../http/token-bucket.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { problemOf } from '../../model/messages/problem.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { createProblem } from '../../model/messages/problem.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { laneOf } from '../../model/queries/specs.ts'
+import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
@@ -58,7 +58,7 @@ class Refused extends Error {
 
   constructor(status: number, code: string, detail: string, headers: Record<string, string> = {}) {
     super(detail)
-    this.reply = toProblemReply(problemOf(status, code, detail), { headers })
+    this.reply = toProblemReply(createProblem(status, code, detail), { headers })
   }
 }
 
@@ -86,7 +86,8 @@ class Door {
 
   private refusalOf(error: unknown): HttpReply {
     if (error instanceof Refused) return error.reply
-    if (error instanceof BadParameters) return toProblemReply(problemOf(400, 'bad-parameter', error.message))
+    if (error instanceof BadParameters)
+      return toProblemReply(createProblem(400, 'bad-parameter', error.message))
     return toErrorReply(error, this.parts.log)
   }
 
@@ -166,8 +167,8 @@ function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
     )
   if (isFollowed) query.delete('question')
   const request = { question: command.line.name, ...parseRestParams(command, query) }
-  if (isFollowed && !['now', 'compared'].includes(laneOf(request)))
-    throw new Declined(refusals.of('only-now'))
+  if (isFollowed && !['now', 'compared'].includes(classifyQuery(request)))
+    throw new ApiError(apiErrors.create('only-now'))
   return request
 }
 

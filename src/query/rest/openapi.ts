@@ -1,6 +1,6 @@
 import type { Parameter } from '../../grammar/parameters.ts'
 import { rangeOf } from '../../grammar/values.ts'
-import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
 import {
@@ -157,6 +157,6 @@ const problem: JsonSchema = {
 function problemResponse(description: string): object {
   return {
     description,
-    content: { [PROBLEM_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
+    content: { [PROBLEM_CONTENT_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } },
   }
 }

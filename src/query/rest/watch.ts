@@ -2,8 +2,8 @@ import type { ServerResponse } from 'node:http'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
 import { OverloadedError } from '../../http/request-queue.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { problemOf } from '../../model/messages/problem.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { createProblem } from '../../model/messages/problem.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { diffResults } from './watch-diff.ts'
@@ -52,7 +52,8 @@ export class WatchManager {
   /** Throws TooMany or Declined. @param reply the first answer */
   start(follower: WatchRequest, { body }: HttpReply): void {
     const { clientId, response } = follower
-    if (typeof body !== 'string' || body.length > LONGEST) throw new Declined(refusals.of('long-to-follow'))
+    if (typeof body !== 'string' || body.length > LONGEST)
+      throw new ApiError(apiErrors.create('long-to-follow'))
     const its = [...this.all].filter((one) => one.clientId === clientId).length
     if (its >= MOST.each) throw new OverloadedError(`You follow ${its} answers already.`, AGAIN_S)
     if (this.all.size >= MOST.all)
@@ -100,7 +101,7 @@ async function askedAgain(one: Following): Promise<HttpReply | undefined> {
   try {
     return (await one.isAllowed()) ? await one.runQuery() : undefined
   } catch (error) {
-    return toProblemReply(problemOf(503, 'unavailable', errorMessage(error)))
+    return toProblemReply(createProblem(503, 'unavailable', errorMessage(error)))
   }
 }
 

@@ -1,10 +1,10 @@
 import { type HttpReply, toProblemReply } from '../../http/reply.ts'
-import { problemFor } from '../../model/messages/error-http.ts'
-import { Declined } from '../../model/messages/errors.ts'
+import { errorToProblem } from '../../model/messages/error-http.ts'
+import { ApiError } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { isUnknown, notesText } from '../../model/messages/warnings.ts'
+import { formatWarnings, isNotFoundWarning } from '../../model/messages/warnings.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { laneOf } from '../../model/queries/specs.ts'
+import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import type { Paths } from '../../platform/paths.ts'
 import type { QueryClass } from '../../tables/core/table.ts'
@@ -41,18 +41,27 @@ export class QueryDispatcher {
     try {
       const request = await this.own.resolveSnapshotNames(asked)
       const at = parseAroundTime(request, now) ?? now
-      const { type, body, notes, exit = 0 } = await this.lanes[laneOf(request)].answer({ request, at, now })
+      const {
+        type,
+        body,
+        notes,
+        exit = 0,
+      } = await this.lanes[classifyQuery(request)].answer({ request, at, now })
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
         body,
-        ...(type === 'text' && notes.length > 0 ? { warningText: notesText(notes) } : {}),
-        ...(exit !== 0 ? { exitStatus: exit } : notes.some(isUnknown) ? { exitStatus: EXIT.no } : {}),
+        ...(type === 'text' && notes.length > 0 ? { warningText: formatWarnings(notes) } : {}),
+        ...(exit !== 0
+          ? { exitStatus: exit }
+          : notes.some(isNotFoundWarning)
+            ? { exitStatus: EXIT.negative }
+            : {}),
       }
     } catch (error) {
-      if (!(error instanceof Declined)) throw error
+      if (!(error instanceof ApiError)) throw error
       const judges = queryHandlers.get(asked.question)?.hasVerdict === true
-      return toProblemReply(problemFor(error), judges ? { exitStatus: EXIT.failed } : {})
+      return toProblemReply(errorToProblem(error), judges ? { exitStatus: EXIT.failed } : {})
     }
   }
 

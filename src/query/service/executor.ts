@@ -2,14 +2,14 @@ import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
 import { DamagedPiece } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/view.ts'
-import { DAMAGED } from '../../model/protocol/history-stats.ts'
+import { CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import { laneOf } from '../../model/queries/specs.ts'
+import { classifyQuery } from '../../model/queries/specs.ts'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import { callDaemon } from '../../platform/net/rpc-client.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { influxOf } from '../../stats/influx/credentials.ts'
-import { Database } from '../../stats/influx/store.ts'
+import { toInfluxEndpoint } from '../../stats/influx/credentials.ts'
+import { InfluxStore } from '../../stats/influx/store.ts'
 import { RedisConnectError, retryOnDisconnect } from '../../store/client/connection.ts'
 import {
   createReaderConnection,
@@ -47,7 +47,7 @@ export interface TimedQuery {
 export class QueryExecutor {
   private readonly own: LocalRedisConnection
   private readonly past: LocalHistory
-  private readonly statistics: Database
+  private readonly statistics: InfluxStore
   private readonly servers: QuerySources['servers']
   private readonly historySocket: string
 
@@ -55,7 +55,7 @@ export class QueryExecutor {
     this.own = createReaderConnection({ paths, secrets: () => requireServiceSecrets(paths), commandMs: 5000 })
     this.past = new LocalHistory(paths.history, address ?? hostname())
     this.historySocket = paths.historySocket
-    this.statistics = new Database(influxOf(paths))
+    this.statistics = new InfluxStore(toInfluxEndpoint(paths))
     this.servers = () =>
       callDaemon(paths.ctsAuthSocket, '/v1/view', {}, undefined, { schema: clusterViewSchema })
   }
@@ -72,13 +72,15 @@ export class QueryExecutor {
         // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
         if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
         told.add(error.id)
-        await callDaemon(this.historySocket, DAMAGED, { id: error.id }).catch(() => Promise.reject(error))
+        await callDaemon(this.historySocket, CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
+          Promise.reject(error),
+        )
       }
     }
   }
 
   private answerOnce({ request, at, now }: TimedQuery): Promise<QueryResponse> {
-    const isPast = at !== now || laneOf(request) === 'past'
+    const isPast = at !== now || classifyQuery(request) === 'past'
     const store = isPast ? this.past.openAt(at, now) : new LocalStoreReader(this.own)
     const { past, statistics, servers } = this
     const from = {

@@ -1,6 +1,6 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
-import type { ownLines } from '../../model/queries/specs.ts'
+import type { builtinQueries } from '../../model/queries/specs.ts'
 import { tables } from '../../tables/index.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { toPrintable } from '../../text/format/table.ts'
@@ -25,7 +25,7 @@ import { sqlHandler } from '../sql/handler.ts'
 import { traceQuestion } from '../trace/handler.ts'
 
 /** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
-const own: Readonly<Record<keyof typeof ownLines, QueryHandler>> = {
+const own: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   agents: agentsHandler,
   notifications: notificationsHandler,
   validation: validationHandler,
@@ -66,7 +66,7 @@ export async function executeQuery(
 ): Promise<QueryResponse> {
   const question = queryHandlers.get(request.question)
   if (!question)
-    throw new Declined(refusals.of('unknown-question', { question: toPrintable(request.question) }))
+    throw new ApiError(apiErrors.create('unknown-question', { question: toPrintable(request.question) }))
   const value = await question.execute(request, from, at)
   if ('text' in value) {
     const { text, ...besides } = value

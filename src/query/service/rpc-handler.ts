@@ -3,9 +3,9 @@ import { getClientId } from '../../http/connection-limiter.ts'
 import { type HttpReply, negotiateReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
 import { QueryQueues } from '../../http/request-queue.ts'
 import type { ResponseBudget } from '../../http/response-budget.ts'
-import { problemOf } from '../../model/messages/problem.ts'
-import { questionOfFormer } from '../../model/protocol/legacy-queries.ts'
-import { LONGEST_WORD, type ShowRequest } from '../../model/protocol/local-api.ts'
+import { createProblem } from '../../model/messages/problem.ts'
+import { fromLegacyRequest } from '../../model/protocol/legacy-queries.ts'
+import { MAX_ARGUMENT_CHARS, type ShowRequest } from '../../model/protocol/local-api.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
 
@@ -66,13 +66,15 @@ async function respond(
 
 /** What is asked, or the answer to what is no question. */
 async function questionIn(call: IncomingMessage): Promise<ShowRequest | HttpReply> {
-  if (call.method !== 'POST') return toProblemReply(problemOf(405, 'only-post', 'netqd takes only POST.'))
+  if (call.method !== 'POST') return toProblemReply(createProblem(405, 'only-post', 'netqd takes only POST.'))
   if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
   if (call.url !== '/v1/show')
-    return toProblemReply(problemOf(404, 'no-question', 'There is nothing here but /v1/show.'))
+    return toProblemReply(createProblem(404, 'no-question', 'There is nothing here but /v1/show.'))
   const text = await readBodyText(call, QUESTION_BYTES)
-  if (text === undefined) return toProblemReply(problemOf(413, 'too-large', 'The question is too long.'))
-  return requestIn(text) ?? toProblemReply(problemOf(400, 'malformed', 'The question is not well formed.'))
+  if (text === undefined) return toProblemReply(createProblem(413, 'too-large', 'The question is too long.'))
+  return (
+    requestIn(text) ?? toProblemReply(createProblem(400, 'malformed', 'The question is not well formed.'))
+  )
 }
 
 /** The question in a text; undefined if it is none: everybody on the network may ask anything. */
@@ -84,7 +86,7 @@ function requestIn(text: string): ShowRequest | undefined {
     const values = typeof args === 'object' && args !== null ? Object.values(words) : [undefined]
     // Of a list, such as that of `netq resolve`, each is one.
     const isWord = (value: unknown) =>
-      typeof value === 'string' && value.split(',').every(({ length }) => length <= LONGEST_WORD)
+      typeof value === 'string' && value.split(',').every(({ length }) => length <= MAX_ARGUMENT_CHARS)
     const fits =
       (hostname === undefined || isWord(hostname)) &&
       typeof sql === 'string' &&
@@ -93,7 +95,7 @@ function requestIn(text: string): ShowRequest | undefined {
     const asked = { ...(hostname === undefined ? {} : { hostname }), args } as Omit<ShowRequest, 'question'>
     if (typeof question === 'string') return { question, ...asked }
     if (typeof table !== 'string' || !Number.isSafeInteger(show)) return undefined
-    return questionOfFormer({ table, show: show as number }, asked)
+    return fromLegacyRequest({ table, show: show as number }, asked)
   } catch {
     return undefined
   }

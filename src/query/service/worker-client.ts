@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { QueryResponse } from '../core/handler.ts'
 import type { ServerLocation, TimedQuery } from './executor.ts'
@@ -62,7 +62,7 @@ export class QueryWorker {
     const reply = await this.reply(this.thread)
     this.idle = setTimeout(() => this.renew(), IDLE_MS).unref()
     if ('answer' in reply) return reply.answer
-    throw 'declined' in reply ? new Declined(reply.declined) : new Error(reply.failed)
+    throw 'declined' in reply ? new ApiError(reply.declined) : new Error(reply.failed)
   }
 
   private renew(): void {
@@ -92,7 +92,7 @@ export class QueryWorker {
   private async reply(thread: Worker): Promise<WorkerReply> {
     const { seconds, memory } = this.limits
     const over = new AbortController()
-    const giveUp = (limit: string) => over.abort(new Declined(refusals.of('takes-long', { limit })))
+    const giveUp = (limit: string) => over.abort(new ApiError(apiErrors.create('takes-long', { limit })))
     // Neither keeps netqd from ending.
     const late = setTimeout(() => giveUp(`${seconds} s`), 1000 * seconds).unref()
     const looking = setInterval(async () => {

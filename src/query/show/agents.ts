@@ -1,6 +1,6 @@
-import { ownLines } from '../../model/queries/specs.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { type Asking, FORGOTTEN_MS } from '../../model/settings/enrollment.ts'
+import { PENDING_AGENT_TTL_MS, type PendingAgent } from '../../model/settings/enrollment.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -42,9 +42,9 @@ const heads = [
 ]
 
 export const agentsHandler: QueryHandler = {
-  name: ownLines.agents.name,
+  name: builtinQueries.agents.name,
   command: {
-    line: ownLines.agents,
+    line: builtinQueries.agents,
     records: {
       name: 'agents',
       fields: {
@@ -94,7 +94,7 @@ export const agentsHandler: QueryHandler = {
  */
 function agentsListing(
   agents: readonly AgentRecord[],
-  asking: readonly Asking[],
+  asking: readonly PendingAgent[],
   health: StoreHealth,
   now: number,
 ): ResultTable {
@@ -129,7 +129,7 @@ const uptime = (ms: number) => formatAge(ms).replace(/^(\d+d:.*):\d+s$/, '$1')
 
 function agentRecord(
   agent: AgentRecord,
-  asker: Asking | undefined,
+  asker: PendingAgent | undefined,
   health: StoreHealth,
   now: number,
 ): Record<string, unknown> {
@@ -153,7 +153,7 @@ function agentRecord(
     // null: the agent is of a version that does not say.
     unreadable: agent.info.unreadable ? listUnreadableTables([agent]).map(toUnreadableJson) : null,
     // Another agent that calls itself so; one that has not asked for ten minutes does no more.
-    asking: asker && now - asker.asked < FORGOTTEN_MS ? toPendingAgentJson(asker) : null,
+    asking: asker && now - asker.asked < PENDING_AGENT_TTL_MS ? toPendingAgentJson(asker) : null,
     limit: toQuotaJson(agent, now),
     lastChanged: seconds(agent.seen),
   }

@@ -1,4 +1,4 @@
-import { MOMENT, NAMES, ownLines } from '../../model/queries/specs.ts'
+import { builtinQueries, COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
 import { findArgumentField, stringArgument } from '../../tables/core/filters.ts'
 import { findTableQuery } from '../../tables/index.ts'
 import { macTable } from '../../tables/l2/mac.ts'
@@ -18,7 +18,7 @@ const MOST = 200
 const HOSTS = 20
 
 export const completionHandler: QueryHandler = {
-  name: NAMES,
+  name: COMPLETION_QUERY,
   async execute(asked, from) {
     return { json: await names(asked, from), notes: [] }
   },
@@ -36,12 +36,15 @@ async function names(
     const agents = await reader.agents(beginning)
     return firstOf(agents.map((agent) => agent.hostname))
   }
-  if (argument === MOMENT) return firstOf((await snapshots()).map(({ name }) => name).filter(beginning))
+  if (argument === SNAPSHOT_ARGUMENT)
+    return firstOf((await snapshots()).map(({ name }) => name).filter(beginning))
   // The interface statistics are no table; their interfaces are those of the links.
   const of = stringArgument(args, 'of') ?? ''
-  if (of === ownLines.query.name) return firstOf(completeSql(prefix))
-  if (of === ownLines['query-fields'].name) return firstOf(sqlViews.map(({ name }) => name).filter(beginning))
-  const table = findTableQuery(of)?.table ?? (of === ownLines['mac-history'].name ? macTable : linkTable)
+  if (of === builtinQueries.query.name) return firstOf(completeSql(prefix))
+  if (of === builtinQueries['query-fields'].name)
+    return firstOf(sqlViews.map(({ name }) => name).filter(beginning))
+  const table =
+    findTableQuery(of)?.table ?? (of === builtinQueries['mac-history'].name ? macTable : linkTable)
   const named = findArgumentField(table, argument)
   if (!named) return []
   const hosts = await reader.agents(hostname === undefined ? undefined : createHostMatcher(hostname))

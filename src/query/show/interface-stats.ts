@@ -1,12 +1,12 @@
-import { Declined } from '../../model/messages/errors.ts'
-import { type Note, notes, notesJson } from '../../model/messages/warnings.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { ApiError } from '../../model/messages/errors.ts'
+import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import type { AgentRecord } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
-import { COUNTERS, type Counter } from '../../stats/influx/constants.ts'
-import type { Database } from '../../stats/influx/store.ts'
-import { type Usage, usageIn } from '../../stats/rates.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../stats/influx/constants.ts'
+import type { InfluxStore } from '../../stats/influx/store.ts'
+import { type InterfaceUsage, usageIn } from '../../stats/rates.ts'
 import { buildReplicaWarnings, isReplicaStale } from '../../store/read/staleness.ts'
 import { createNameFilter } from '../../tables/core/filters.ts'
 import { linkTable } from '../../tables/link/link.ts'
@@ -32,10 +32,10 @@ const RANGE_MS = 5 * 60 * 1000
 /** What InfluxDB may lack of the stream before that is said, in milliseconds. */
 const BEHIND_MS = 30_000
 
-type Column = readonly [head: string, cell: (usage: Usage) => string]
+type Column = readonly [head: string, cell: (usage: InterfaceUsage) => string]
 
-const total = (counter: Counter) => (usage: Usage) => String(usage.totals[counter])
-const rate = (counter: Counter) => (usage: Usage) => {
+const total = (counter: InterfaceCounter) => (usage: InterfaceUsage) => String(usage.totals[counter])
+const rate = (counter: InterfaceCounter) => (usage: InterfaceUsage) => {
   const bits = perSecond(usage, usage.totals[counter] * 8)
   return bits === null ? '-' : formatSiUnits(bits, 'bit/s')
 }
@@ -72,9 +72,9 @@ const troubles: readonly Column[] = [
  * sentence if Redis or InfluxDB does not answer.
  */
 export const interfaceStatsHandler: QueryHandler = {
-  name: ownLines['interface-stats'].name,
+  name: builtinQueries['interface-stats'].name,
   command: {
-    line: ownLines['interface-stats'],
+    line: builtinQueries['interface-stats'],
     records: {
       name: 'interface-stats',
       fields: {
@@ -82,7 +82,7 @@ export const interfaceStatsHandler: QueryHandler = {
         interface: stringSchema,
         rxBitsPerSecond: nullableNumberSchema,
         txBitsPerSecond: nullableNumberSchema,
-        ...Object.fromEntries(COUNTERS.map((counter) => [counter, numberSchema])),
+        ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, numberSchema])),
         samples: numberSchema,
         firstSample: timestampSchema,
         lastSample: timestampSchema,
@@ -143,18 +143,18 @@ export async function readInterfaceUsage(
   { args }: QueryParams,
   { statistics }: QuerySources,
   now: number,
-): Promise<readonly Usage[]> {
+): Promise<readonly InterfaceUsage[]> {
   return (await read(statistics, rangeOf(args, now), {})).found
 }
 
-async function read(database: Database, range: { from: number; to: number }, asked: object) {
+async function read(database: InfluxStore, range: { from: number; to: number }, asked: object) {
   try {
     // First what has one statement only: of several, a missing database leaves but "not executed".
-    const progress = await database.progress()
+    const progress = await database.readCheckpoint()
     const found = await usageIn(database, range, asked)
-    return { found, upTo: timeOfEntry(progress?.id ?? '0-0') }
+    return { found, upTo: parseEntryTime(progress?.id ?? '0-0') }
   } catch (error) {
-    if (error instanceof Declined) throw error
+    if (error instanceof ApiError) throw error
     throw new Error(
       `this server has no interface statistics to show: ${errorMessage(error)} (services netq-influxdb, netq-stats-pushd)`,
     )
@@ -162,25 +162,25 @@ async function read(database: Database, range: { from: number; to: number }, ask
 }
 
 /** @param end when the newest entry of the stream was written; undefined if there is none */
-function behind(end: number | undefined, upTo: number): Note[] {
+function behind(end: number | undefined, upTo: number): Warning[] {
   if (end === undefined || end - upTo < BEHIND_MS) return []
-  return [notes.of('samples-late', { seconds: (end - upTo) / 1000 })]
+  return [queryWarnings.create('samples-late', { seconds: (end - upTo) / 1000 })]
 }
 
-function aboutAgents(agents: readonly AgentRecord[], pattern: string | undefined): Note[] {
+function aboutAgents(agents: readonly AgentRecord[], pattern: string | undefined): Warning[] {
   const unknown = buildUnknownHostWarnings(agents, pattern)
   if (unknown.length > 0 || agents.some(({ info }) => info.stats === true)) return unknown
-  return [notes.of('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
+  return [queryWarnings.create('statistics-off', pattern === undefined ? {} : { hostname: pattern })]
 }
 
-function perSecond({ from, to }: Usage, value: number): number | null {
+function perSecond({ from, to }: InterfaceUsage, value: number): number | null {
   return to > from ? (value * 1000) / (to - from) : null
 }
 
 function statisticsJson(
-  usages: readonly Usage[],
+  usages: readonly InterfaceUsage[],
   range: { from: number; to: number },
-  known: readonly Note[],
+  known: readonly Warning[],
 ): object {
   const records = usages.map((usage) => ({
     hostname: usage.hostname,
@@ -193,7 +193,7 @@ function statisticsJson(
     lastSample: usage.to / 1000,
   }))
   return {
-    ...notesJson(known),
+    ...warningsToJson(known),
     'interface-stats': records,
     from: range.from / 1000,
     to: (range.to - 1) / 1000,

@@ -1,5 +1,5 @@
-import { SEVERITIES, type SentRecord } from '../../model/events/notifications.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { type DeliveryRecord, SEVERITIES } from '../../model/events/notifications.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { createHostFilter, type QueryHandler, renderResultTable } from '../core/handler.ts'
@@ -15,9 +15,9 @@ import type { ResultTable } from '../core/result-table.ts'
 const heads = ['When', 'Integration', 'Filter', 'Outcome', 'Tries', 'Severity', 'Message']
 
 export const notificationsHandler: QueryHandler = {
-  name: ownLines.notifications.name,
+  name: builtinQueries.notifications.name,
   command: {
-    line: ownLines.notifications,
+    line: builtinQueries.notifications,
     records: {
       name: 'notifications',
       fields: {
@@ -47,7 +47,7 @@ export const notificationsHandler: QueryHandler = {
 
 /** `show notifications`: what the notifier sent, to whom and when, the newest first. */
 function notificationsListing(
-  records: readonly SentRecord[],
+  records: readonly DeliveryRecord[],
   fitsHost: (hostname: string) => boolean,
   now: number,
 ): ResultTable {

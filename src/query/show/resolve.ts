@@ -1,5 +1,5 @@
-import type { Note } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import type { Warning } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { createNameFilter, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
@@ -18,9 +18,9 @@ const FIELDS = ['address', 'hostname', 'interface', 'vrf'] as const
 
 /** Who has these addresses. A gateway's may be on several nodes, a MAC address on several interfaces. */
 export const resolveHandler: QueryHandler = {
-  name: ownLines.resolve.name,
+  name: builtinQueries.resolve.name,
   command: {
-    line: ownLines.resolve,
+    line: builtinQueries.resolve,
     records: { name: 'owners', fields: Object.fromEntries(FIELDS.map((field) => [field, stringSchema])) },
   },
   async execute(asked, { store }, at) {
@@ -78,7 +78,7 @@ function inVlan(vlan: number, links: readonly StoredRow[]): (stored: StoredRow) 
 }
 
 /** What is to be said where nobody has an interface in the VRF that was named. */
-function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Note[] {
+function unknownVrf(value: string | undefined, rows: readonly StoredRow[]): Warning[] {
   const vrfs = new Set(rows.map(({ row }) => String(row.vrf)))
   if (value === undefined || vrfs.size === 0) return []
   return [buildUnknownValueWarning('VRF', value, vrfs)]

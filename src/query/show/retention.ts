@@ -1,7 +1,7 @@
 import { sizesOf } from '../../history/maintenance/size-retention.ts'
-import { notes } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
-import { GB, pastBytes, pastDays } from '../../model/settings/limits.ts'
+import { queryWarnings } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { getTableTitle, visibleTableTitles } from '../../tables/index.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
@@ -22,9 +22,9 @@ const SHORT_MS = 3_600_000
 
 /** How far back this server can be asked of each table, and what sets an end to that. */
 export const retentionHandler: QueryHandler = {
-  name: ownLines.retention.name,
+  name: builtinQueries.retention.name,
   command: {
-    line: ownLines.retention,
+    line: builtinQueries.retention,
     records: {
       name: 'retention',
       fields: {
@@ -49,8 +49,8 @@ export const retentionHandler: QueryHandler = {
       const since = Math.max(begin, ...parts.map((part) => known.get(part.table) ?? 0))
       const bytes = parts.reduce((sum, part) => sum + part.bytes, 0)
       return {
-        ...{ table, days: pastDays(limits, table), since: since / 1000, bytes },
-        gigabytes: (pastBytes(limits, table) ?? 0) / GB || null,
+        ...{ table, days: resolveHistoryDays(limits, table), since: since / 1000, bytes },
+        gigabytes: (resolveHistoryBytes(limits, table) ?? 0) / BYTES_PER_GB || null,
         bytesPerDay: now - since < SHORT_MS ? null : Math.round((bytes * DAY_MS) / (now - since)),
       }
     })
@@ -79,9 +79,9 @@ export const retentionHandler: QueryHandler = {
 
 /** How far back this server can be asked, and which hosts take the room of it. */
 export const storageHandler: QueryHandler = {
-  name: ownLines.past.name,
+  name: builtinQueries.past.name,
   command: {
-    line: ownLines.past,
+    line: builtinQueries.past,
     records: {
       name: 'past',
       fields: { hostname: stringSchema, since: timestampSchema, bytes: numberSchema },
@@ -100,7 +100,7 @@ export const storageHandler: QueryHandler = {
       }))
       .sort((a, b) => b.bytes - a.bytes || naturalCompare(a.hostname, b.hostname))
     const known = [
-      notes.of('past-kept', {
+      queryWarnings.create('past-kept', {
         time: formatIsoSeconds(begin),
         days: retentionDays,
         size: formatBytes(bytes),
@@ -110,7 +110,11 @@ export const storageHandler: QueryHandler = {
       ...file
         .unknown()
         .map(({ from, until, why }) =>
-          notes.of('changes-unknown', { from: formatIsoSeconds(from), until: formatIsoSeconds(until), why }),
+          queryWarnings.create('changes-unknown', {
+            from: formatIsoSeconds(from),
+            until: formatIsoSeconds(until),
+            why,
+          }),
         ),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
       ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], asked.hostname)),

@@ -1,5 +1,5 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import type { Note } from '../../model/messages/warnings.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import type { Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreReader } from '../../model/queries/store-reader.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
@@ -82,7 +82,7 @@ function filterOf(show: TableQuerySpec, { args }: QueryParams): Filter {
   try {
     return show.filter?.(args) ?? (() => true)
   } catch (error) {
-    throw new Declined(refusals.of('bad-argument', { problem: toPrintable(errorMessage(error)) }))
+    throw new ApiError(apiErrors.create('bad-argument', { problem: toPrintable(errorMessage(error)) }))
   }
 }
 
@@ -112,7 +112,7 @@ async function matching(
   { args }: QueryParams,
   agents: readonly AgentRecord[],
   store: StoreReader,
-): Promise<{ rows: StoredRow[]; unknown: Note[]; missing: MissingRowTracker }> {
+): Promise<{ rows: StoredRow[]; unknown: Warning[]; missing: MissingRowTracker }> {
   const hostnames = agents.map(({ hostname }) => hostname)
   const { table, show } = about
   const missing = new MissingRowTracker()

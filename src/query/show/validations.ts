@@ -1,8 +1,8 @@
 import { newestOf, type Transition } from '../../history/read/change-scan.ts'
-import { resultIn, VALIDATION } from '../../model/events/validation-events.ts'
-import { type Note, notes } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
-import type { Scheduled } from '../../model/settings/validation.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import type { ValidationStatus } from '../../model/settings/validation.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { createNameFilter, stringArgument } from '../../tables/core/filters.ts'
 import { formatAge } from '../../text/format/duration.ts'
@@ -47,8 +47,8 @@ const fields = {
 
 /** What came of the scheduled checks the last time, now or at a moment of the past. */
 export const validationHandler: QueryHandler = {
-  name: ownLines.validation.name,
-  command: { line: ownLines.validation, records: { name: 'validation', fields } },
+  name: builtinQueries.validation.name,
+  command: { line: builtinQueries.validation, records: { name: 'validation', fields } },
   async execute(asked, { store }, at) {
     const [all, health] = await Promise.all([store.validations(), store.health()])
     const name = stringArgument(asked.args, 'name')
@@ -63,9 +63,9 @@ export const validationHandler: QueryHandler = {
 
 /** The same of each time in a while: when a check began to fail, and how often it did. */
 export const validationHistoryHandler: QueryHandler = {
-  name: ownLines['validation-history'].name,
+  name: builtinQueries['validation-history'].name,
   command: {
-    line: ownLines['validation-history'],
+    line: builtinQueries['validation-history'],
     records: { name: 'validation-history', fields },
   },
   async execute(asked, { store, history }, now) {
@@ -74,8 +74,8 @@ export const validationHistoryHandler: QueryHandler = {
     const name = stringArgument(asked.args, 'name')
     const isWanted = createNameFilter(asked.args, 'name')
     const take = ({ key, after }: Transition) => {
-      if (after === undefined || !key.startsWith(VALIDATION)) return undefined
-      const one = resultIn(key, after)
+      if (after === undefined || !key.startsWith(VALIDATION_KEY_PREFIX)) return undefined
+      const one = parseValidationRow(key, after)
       return isWanted(one.name) ? one : undefined
     }
     const asking = { hosts: [OF_SERVERS], tables: [OF_SERVERS], from: known.from, to: known.to }
@@ -87,11 +87,11 @@ export const validationHistoryHandler: QueryHandler = {
     const { found, count, since } = await newestOf(known.file, asking, limits, take)
     const isCut = since > known.from
     const told = [
-      notes.of('changes', toRangeDetails(known)),
+      queryWarnings.create('changes', toRangeDetails(known)),
       ...known.warnings,
       ...buildRetentionWarnings(known, [], (host) => host === OF_SERVERS),
       ...buildStalenessWarnings(await known.store.health(), known.to),
-      ...(isCut ? [notes.of('changes-cut', { time: new Date(since).toISOString() })] : []),
+      ...(isCut ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
       ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
     ]
     const listing = { name: 'validation-history', count, isCut, ...rowsOf(found, now) }
@@ -100,14 +100,17 @@ export const validationHistoryHandler: QueryHandler = {
 }
 
 /** What to say where nothing is called so. */
-function unknownName(name: string | undefined, all: readonly Scheduled[]): Note[] {
+function unknownName(name: string | undefined, all: readonly ValidationStatus[]): Warning[] {
   const instead = all.map((one) => one.name).sort(naturalCompare)
   return name === undefined || instead.some(compileGlob(name))
     ? []
-    : [notes.of('no-validation', { name, instead })]
+    : [queryWarnings.create('no-validation', { name, instead })]
 }
 
-function rowsOf(all: readonly Scheduled[], at: number): Pick<ResultTable, 'heads' | 'cells' | 'records'> {
+function rowsOf(
+  all: readonly ValidationStatus[],
+  at: number,
+): Pick<ResultTable, 'heads' | 'cells' | 'records'> {
   return {
     heads,
     cells: () =>

@@ -1,5 +1,5 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import { stringArgument } from '../../tables/core/filters.ts'
 import type { FieldValue } from '../../tables/core/table.ts'
@@ -28,9 +28,9 @@ const recordsWith = (fields: Readonly<Record<string, JsonSchema>>) => ({ name: '
 
 /** What a query can name. */
 export const sqlTablesHandler: QueryHandler = {
-  name: ownLines['query-tables'].name,
+  name: builtinQueries['query-tables'].name,
   command: {
-    line: ownLines['query-tables'],
+    line: builtinQueries['query-tables'],
     records: recordsWith({
       table: stringSchema,
       keys: { type: 'array', items: stringSchema },
@@ -46,15 +46,15 @@ export const sqlTablesHandler: QueryHandler = {
 
 /** The fields of one of them. */
 export const sqlFieldsHandler: QueryHandler = {
-  name: ownLines['query-fields'].name,
+  name: builtinQueries['query-fields'].name,
   command: {
-    line: ownLines['query-fields'],
+    line: builtinQueries['query-fields'],
     records: recordsWith({ field: stringSchema, type: stringSchema, key: booleanSchema }),
   },
   async execute(asked, _, now) {
     const name = stringArgument(asked.args, 'table') ?? ''
     const view = sqlViews.find((one) => one.name === translateNetqlName(name))
-    if (!view) throw new Declined(refusals.of('no-table', { table: toPrintable(name) }))
+    if (!view) throw new ApiError(apiErrors.create('no-table', { table: toPrintable(name) }))
     const all = Object.entries(view.fields).map(([field, type]) => ({
       field,
       type,

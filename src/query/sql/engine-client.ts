@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { SqlEngineMessage, SqlRequest, SqlRowBatch } from './engine.ts'
 import type { SqlValue } from './types.ts'
@@ -55,7 +55,7 @@ export async function runSqlInSandbox(
   const closed = new Promise((resolve) => child.once('close', resolve))
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const tooMuch = () =>
-    new Declined(refusals.of('takes-long', { limit: isLate ? `${seconds} s` : `${memory} MiB` }))
+    new ApiError(apiErrors.create('takes-long', { limit: isLate ? `${seconds} s` : `${memory} MiB` }))
   /** The kernel ends it where it takes too much; by itself it ends only by a fault. */
   const whyEnded = async () => {
     await closed
@@ -68,8 +68,8 @@ export async function runSqlInSandbox(
     const { problem, lacks } = said
     if (problem === undefined) return said
     if (lacks === 'memory') throw tooMuch()
-    throw new Declined(
-      lacks === 'rights' ? refusals.of('only-select') : refusals.of('bad-query', { problem }),
+    throw new ApiError(
+      lacks === 'rights' ? apiErrors.create('only-select') : apiErrors.create('bad-query', { problem }),
     )
   }
   const send = async (text: string) => {

@@ -1,7 +1,7 @@
-import { Declined } from '../../model/messages/errors.ts'
-import { notes as allNotes, type Note } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
-import type { QueryColumn } from '../../model/queries/sql-column.ts'
+import { ApiError } from '../../model/messages/errors.ts'
+import { queryWarnings as allNotes, type Warning } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
+import type { SqlColumn } from '../../model/queries/sql-column.ts'
 import { formatCell } from '../../tables/core/columns.ts'
 import { stringArgument } from '../../tables/core/filters.ts'
 import { toPrintable, truncatePrintable } from '../../text/format/table.ts'
@@ -16,9 +16,9 @@ import { sqlFieldsByView } from './views.ts'
 
 /** SQL over the tables as they are, or were, and over what changed (docs/decisions/32-sql.md). */
 export const sqlHandler: QueryHandler = {
-  name: ownLines.query.name,
+  name: builtinQueries.query.name,
   command: {
-    line: ownLines.query,
+    line: builtinQueries.query,
     records: {
       name: 'query',
       fields: {},
@@ -40,18 +40,20 @@ export const sqlHandler: QueryHandler = {
         about = await new SqlLoader(asked, from, at).load(reads, put)
       })
     const typed = stringArgument(asked.args, 'sql') ?? ''
-    const readAs: Note[] = []
+    const readAs: Warning[] = []
     // What is SQL is taken as that.
     const found = await answered(typed).catch((error: unknown) => {
       const sql = translateNetql(typed)
       if (!namesUnknown(error) || sql === typed) throw error
       readAs.push(
-        allNotes.of('read-as-netql', { sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500) }),
+        allNotes.create('read-as-netql', {
+          sql: truncatePrintable(toPrintable(sql.replace(/\s+/g, ' ')), 500),
+        }),
       )
       return answered(sql)
     })
     const { health, unreadable, isCut } = about!
-    const cut = found.isCut ? [allNotes.of('query-cut', { rows: found.rows.length })] : []
+    const cut = found.isCut ? [allNotes.create('query-cut', { rows: found.rows.length })] : []
     const notes = [...readAs, ...about!.notes, ...cut]
     if (asked.args.csv === true) return { text: csvOf(found), notes }
     const columns = columnsOf(found)
@@ -62,11 +64,11 @@ export const sqlHandler: QueryHandler = {
 
 /** Whether a query names what is not there; so it does with a text in double quotes. */
 const namesUnknown = (error: unknown) =>
-  error instanceof Declined &&
+  error instanceof ApiError &&
   error.reason.code === 'bad-query' &&
   /^no such /.test(error.reason.facts.problem)
 
-function columnsOf({ columns, declared, rows }: SqlResult): QueryColumn[] {
+function columnsOf({ columns, declared, rows }: SqlResult): SqlColumn[] {
   return distinctNames(columns).map((name, i) => ({
     name,
     type: inferColumnType(
@@ -78,7 +80,7 @@ function columnsOf({ columns, declared, rows }: SqlResult): QueryColumn[] {
 
 function listingOf(
   { columns: heads, rows, isCut }: SqlResult,
-  columns: readonly QueryColumn[],
+  columns: readonly SqlColumn[],
   isMissing: boolean,
 ): ResultTable {
   return {

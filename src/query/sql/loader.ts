@@ -1,5 +1,5 @@
 import { eachTransition } from '../../history/read/change-scan.ts'
-import type { Note } from '../../model/messages/warnings.ts'
+import type { Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
 import { parseStoredRow } from '../../store/read/stored-row.ts'
@@ -31,7 +31,7 @@ import {
 
 /** What is to be known of the rows that a query was answered from. */
 export interface SqlLoadSummary {
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
   /** Whether rows are missing for which there was no room. */
@@ -46,7 +46,7 @@ export class SqlLoader {
   private readonly from: QuerySources
   private readonly at: number
   private readonly missing = new MissingRowTracker()
-  private readonly notes: Note[] = []
+  private readonly notes: Warning[] = []
   private changed: readonly string[] = []
 
   /** @param at ms since the epoch */

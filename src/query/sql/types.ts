@@ -1,4 +1,4 @@
-import type { ColumnType } from '../../model/queries/sql-column.ts'
+import type { SqlColumnType } from '../../model/queries/sql-column.ts'
 import { parseJsonObject } from '../../store/read/stored-row.ts'
 
 /** What SQLite answers with, as JSON has it. */
@@ -8,7 +8,7 @@ export type SqlValue = string | number | null
  * How each type is declared to SQLite. By the words INT and TEXT in them it takes `mtu = '9216'` for what is
  * meant (sqlite.org/datatype3.html, 3.1).
  */
-export const SQLITE_COLUMN_TYPES: Readonly<Record<ColumnType, string>> = {
+export const SQLITE_COLUMN_TYPES: Readonly<Record<SqlColumnType, string>> = {
   text: 'TEXT',
   integer: 'INTEGER',
   real: 'REAL',
@@ -17,7 +17,7 @@ export const SQLITE_COLUMN_TYPES: Readonly<Record<ColumnType, string>> = {
   time: 'TIME TEXT',
 }
 
-const FITS: Readonly<Record<ColumnType, (value: SqlValue) => boolean>> = {
+const FITS: Readonly<Record<SqlColumnType, (value: SqlValue) => boolean>> = {
   text: (value) => typeof value === 'string',
   integer: Number.isSafeInteger,
   real: (value) => typeof value === 'number',
@@ -34,17 +34,17 @@ const FITS: Readonly<Record<ColumnType, (value: SqlValue) => boolean>> = {
  * have. A union mixes fields, and any host can send a text for a number.
  * @param declared as in `DECLARED`; null: the column is computed
  */
-export function inferColumnType(declared: string | null, values: readonly SqlValue[]): ColumnType {
+export function inferColumnType(declared: string | null, values: readonly SqlValue[]): SqlColumnType {
   const known = values.filter((value) => value !== null)
-  const own = (Object.keys(SQLITE_COLUMN_TYPES) as ColumnType[]).filter(
+  const own = (Object.keys(SQLITE_COLUMN_TYPES) as SqlColumnType[]).filter(
     (type) => SQLITE_COLUMN_TYPES[type] === declared,
   )
-  const others: readonly ColumnType[] = known.length > 0 ? ['integer', 'real'] : []
+  const others: readonly SqlColumnType[] = known.length > 0 ? ['integer', 'real'] : []
   return [...own, ...others].find((type) => known.every(FITS[type])) ?? 'text'
 }
 
 /** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */
-export function sqlValueToJson(value: SqlValue, type: ColumnType): unknown {
+export function sqlValueToJson(value: SqlValue, type: SqlColumnType): unknown {
   if (value === null) return null
   return type === 'boolean' ? value === 1 : type === 'list' ? parseJsonObject(String(value)) : value
 }

@@ -1,10 +1,10 @@
-import type { ColumnType } from '../../model/queries/sql-column.ts'
-import { COUNTERS } from '../../stats/influx/constants.ts'
+import type { SqlColumnType } from '../../model/queries/sql-column.ts'
+import { INTERFACE_COUNTERS } from '../../stats/influx/constants.ts'
 import { getFieldType, type Table } from '../../tables/core/table.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 
 /** In their order, with what their values are. */
-export type SqlViewFields = Readonly<Record<string, ColumnType>>
+export type SqlViewFields = Readonly<Record<string, SqlColumnType>>
 
 /** What a query can name. Its fields have the names that they have in JSON. */
 export interface SqlView {
@@ -71,7 +71,7 @@ export const INTERFACE_STATS_VIEW: SqlView = {
   fields: {
     hostname: 'text',
     interface: 'text',
-    ...Object.fromEntries([...COUNTERS, 'samples'].map((field) => [field, 'integer'])),
+    ...Object.fromEntries([...INTERFACE_COUNTERS, 'samples'].map((field) => [field, 'integer'])),
     firstSample: 'time',
     lastSample: 'time',
   },

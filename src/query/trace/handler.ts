@@ -1,7 +1,7 @@
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
-import { type Note, notesJson } from '../../model/messages/warnings.ts'
-import { ownLines } from '../../model/queries/specs.ts'
+import { type Warning, warningsToJson } from '../../model/messages/warnings.ts'
+import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
@@ -26,15 +26,15 @@ import { type Traced, trace, traceBack, type Way } from './trace.ts'
 type Verdict = Path['end']['verdict']
 const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
 const EXIT_OF: Readonly<Record<Verdict, number>> = {
-  delivered: EXIT.done,
-  dropped: EXIT.no,
-  unknown: EXIT.unjudged,
+  delivered: EXIT.success,
+  dropped: EXIT.negative,
+  unknown: EXIT.indeterminate,
 }
 
 /** Where packets go, and where they end. A host before `trace` asks for the ways by it alone. */
 export const traceQuestion: QueryHandler = {
-  name: ownLines.trace.name,
-  command: { line: ownLines.trace, records: records() },
+  name: builtinQueries.trace.name,
+  command: { line: builtinQueries.trace, records: records() },
   hasVerdict: true,
   async execute(asked, { store }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
@@ -67,8 +67,8 @@ function wayOf({ args }: QueryParams): Way {
   ]
   const ip = normalizeIp(stringArgument(args, 'ip') ?? '')
   const address = parsePrefix(ip)
-  if (mac === undefined && !address) throw new Declined(refusals.of('no-ip', { word: ip }))
-  if (address && !isRoutable(address)) throw new Declined(refusals.of('not-routed', { ip }))
+  if (mac === undefined && !address) throw new ApiError(apiErrors.create('no-ip', { word: ip }))
+  if (address && !isRoutable(address)) throw new ApiError(apiErrors.create('not-routed', { ip }))
   const to = mac === undefined ? { ip } : { mac, vlan: parseVlanArgument(args)! }
   return { from, to, ...(vrf === undefined ? {} : { vrf }) }
 }
@@ -89,10 +89,10 @@ function screensOf([there, back]: readonly Traced[], { args }: QueryParams): str
 
 const toOf = ({ to }: Traced) => ('ip' in to ? to.ip : to.mac)
 
-function traceJson(both: readonly Traced[], notes: readonly Note[], at: number): object {
+function traceJson(both: readonly Traced[], notes: readonly Warning[], at: number): object {
   const [there, back] = both.map(wayRecord)
   return {
-    ...notesJson(notes),
+    ...warningsToJson(notes),
     verdict: verdictOf(both),
     asOf: Math.floor(at / 1000),
     ...there,

@@ -46,11 +46,11 @@ export class Bridging {
     const { hostname } = here(trail)
     const own = this.network.links(hostname).get(name)
     if (!own) {
-      yield open(trail, gaps.of('no-interface', { hostname, interface: name }))
+      yield open(trail, gaps.create('no-interface', { hostname, interface: name }))
       return
     }
     if (!own.isUp) {
-      yield dropped(trail, drops.of('interface-down', { hostname, interface: name }))
+      yield dropped(trail, drops.create('interface-down', { hostname, interface: name }))
       return
     }
     const next = through(trail, own.mtu)
@@ -77,7 +77,7 @@ export class Bridging {
     frame.flooded?.add(place)
     const next = seenAt(trail, place)
     const gap = this.network.gap(hostname, linkTable, macTable)
-    if (!next) yield dropped(trail, drops.of('bridging-loop', { hostname, bridge: bridge.name }))
+    if (!next) yield dropped(trail, drops.create('bridging-loop', { hostname, bridge: bridge.name }))
     else if (gap) yield open(next, gap)
     else {
       const own = this.network.ownerOn(bridge, vlan, frame.mac, hostname)
@@ -88,7 +88,7 @@ export class Bridging {
       else if (typeof learned?.vtep === 'string')
         for (const vtep of learned.vtep.split(' ')) yield* this.tunnel(port, vlan, vtep, frame, next)
       else if (!learned || learned.remote) yield* this.flood(bridge, vlan, from, frame, next)
-      else if (port === from) yield dropped(next, drops.of('sent-back', { hostname, interface: port }))
+      else if (port === from) yield dropped(next, drops.create('sent-back', { hostname, interface: port }))
       else yield* this.outOf(port, vlan, frame, next)
     }
   }
@@ -102,7 +102,7 @@ export class Bridging {
     const place = { hostname, interface: (own ?? bridge).name }
     return dropped(
       trail,
-      own ? drops.of('interface-down', place) : drops.of('vlan-missing', { ...place, vlan }),
+      own ? drops.create('interface-down', place) : drops.create('vlan-missing', { ...place, vlan }),
     )
   }
 
@@ -112,7 +112,7 @@ export class Bridging {
     const port = this.network.links(hostname).get(name)
     const isAware = this.network.isAware(hostname, port?.master)
     if (port && vlan !== null && isAware && !isInRanges(port.vlans, vlan))
-      yield dropped(trail, drops.of('vlan-missing', { hostname, interface: name, vlan }))
+      yield dropped(trail, drops.create('vlan-missing', { hostname, interface: name, vlan }))
     // The VLAN of untagged frames is untagged on its way out, too.
     else yield* this.leave(name, vlan === port?.pvid ? null : vlan, frame, trail)
   }
@@ -139,7 +139,7 @@ export class Bridging {
         !this.network.isBlocked(hostname, port.name) &&
         (vlan === null || !isAware || isInRanges(port.vlans, vlan)),
     )
-    const next = remarked(trail, remarks.of('flooded', facts))
+    const next = remarked(trail, remarks.create('flooded', facts))
     const reached: Reached[] = []
     let unknown: Path | undefined
     for (const one of this.floodedTo(ports, from, vlan, frame, next))
@@ -148,7 +148,7 @@ export class Bridging {
       else if (one.end.verdict === 'unknown') unknown ??= one
     if (reached.length > 0) yield* reached
     else if (unknown) yield unknown
-    else if (!flooded) yield dropped(trail, drops.of('mac-nowhere', facts))
+    else if (!flooded) yield dropped(trail, drops.create('mac-nowhere', facts))
   }
 
   private *floodedTo(
@@ -180,7 +180,8 @@ export class Bridging {
     const peers = new Map(
       members.map((own) => [this.network.peerOf({ hostname, interface: own.name })?.hostname, own]),
     )
-    if (peers.size === 0) yield dropped(trail, drops.of('interface-down', { hostname, interface: bond.name }))
+    if (peers.size === 0)
+      yield dropped(trail, drops.create('interface-down', { hostname, interface: bond.name }))
     const next = this.network.lacking(hostname, bond).reduce(remarked, trail)
     for (const own of peers.values()) yield* this.cable(own, vlan, frame, next)
   }
@@ -191,8 +192,8 @@ export class Bridging {
     const gone = noted(through(trail, port.mtu), { outPort: port.name, outVlan: vlan })
     const heard = this.network.peerOf(own)
     const ends = heard ? [heard] : this.network.likelyPeers(own, frame.flooded ? undefined : frame.mac)
-    if (ends.length === 0) yield open(gone, gaps.of('no-cable', { ...own, mac: frame.mac }))
-    const next = heard ? gone : remarked(gone, remarks.of('no-lldp', own))
+    if (ends.length === 0) yield open(gone, gaps.create('no-cable', { ...own, mac: frame.mac }))
+    const next = heard ? gone : remarked(gone, remarks.create('no-lldp', own))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
   }
 
@@ -208,13 +209,13 @@ export class Bridging {
     const peer = gap ? undefined : this.network.portCalled(end)
     const there = { hostname: end.hostname, interface: peer?.name ?? end.interface }
     if (gap) yield open(trail, gap)
-    else if (!peer) yield open(trail, gaps.of('no-interface', there))
-    else if (!peer.isUp) yield dropped(trail, drops.of('interface-down', there))
+    else if (!peer) yield open(trail, gaps.create('no-interface', there))
+    else if (!peer.isUp) yield dropped(trail, drops.create('interface-down', there))
     else {
       const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
       const own = { hostname: here(trail).hostname, interface: port.name }
       const facts = { ...own, mtu, peerHostname: there.hostname, peerInterface: there.interface, peerMtu }
-      const next = mtu === peerMtu ? trail : remarked(trail, remarks.of('mtu-differs', facts))
+      const next = mtu === peerMtu ? trail : remarked(trail, remarks.create('mtu-differs', facts))
       const hop = { hostname: there.hostname, inPort: there.interface, inVlan: vlan }
       yield* this.enter(peer, vlan, frame, through(entering(next, hop), peer.mtu))
     }
@@ -230,18 +231,18 @@ export class Bridging {
     const [ofVlan] = tag === null ? [] : this.network.vlansOn(hostname, port.name, tag)
     if (ofVlan) yield* this.enter(ofVlan, null, frame, trail)
     else if (master?.type === 'bond') yield* this.enter(master, tag, frame, trail)
-    else if (this.network.isBlocked(hostname, port.name)) yield dropped(trail, drops.of('blocked', place))
+    else if (this.network.isBlocked(hostname, port.name)) yield dropped(trail, drops.create('blocked', place))
     else if (master?.type === 'bridge') {
       const isAware = this.network.isAware(hostname, master.name)
       const vlan = isAware ? (tag ?? port.pvid) : tag
       if (isAware && (vlan === null || !isInRanges(port.vlans, vlan)))
-        yield dropped(trail, drops.of('vlan-missing', { ...place, ...(vlan === null ? {} : { vlan }) }))
+        yield dropped(trail, drops.create('vlan-missing', { ...place, ...(vlan === null ? {} : { vlan }) }))
       else yield* this.bridged(master, vlan, port.name, frame, trail)
-    } else if (tag !== null) yield dropped(trail, drops.of('vlan-missing', { ...place, vlan: tag }))
+    } else if (tag !== null) yield dropped(trail, drops.create('vlan-missing', { ...place, vlan: tag }))
     else {
       const own = this.network.ownerOn(port, null, frame.mac, hostname)
       if (own !== undefined) yield { ...trail, interface: own }
-      else yield dropped(trail, drops.of('mac-elsewhere', { ...place, mac: frame.mac }))
+      else yield dropped(trail, drops.create('mac-elsewhere', { ...place, mac: frame.mac }))
     }
   }
 
@@ -257,7 +258,7 @@ export class Bridging {
     const gap = this.network.gap(hostname, vxlanTable)
     const own = gap ? undefined : vniOf(this.network, hostname, name, vlan)
     if (gap || !own) {
-      yield open(trail, gap ?? gaps.of('no-interface', { hostname, interface: name }))
+      yield open(trail, gap ?? gaps.create('no-interface', { hostname, interface: name }))
       return
     }
     const begun = noted(trail, { outTunnel: own.vni })
@@ -281,8 +282,9 @@ export class Bridging {
     const own = this.network.vnis(hostname).find((one) => one.vni === vni)
     const links = this.network.links(hostname)
     const port = own && links.get(own.interface)
-    if (!port) yield dropped(trail, drops.of('vni-missing', { hostname, vni }))
-    else if (!port.isUp) yield dropped(trail, drops.of('interface-down', { hostname, interface: port.name }))
+    if (!port) yield dropped(trail, drops.create('vni-missing', { hostname, vni }))
+    else if (!port.isUp)
+      yield dropped(trail, drops.create('interface-down', { hostname, interface: port.name }))
     else yield* this.enter(port, own.vlan === port.pvid ? null : own.vlan, frame, trail)
   }
 }

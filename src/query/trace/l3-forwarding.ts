@@ -35,7 +35,7 @@ export class Walk {
     const next = seenAt(trail, `${hostname} ${vrf} ${ip}`)
     const gap = this.network.gapTo(ip, hostname)
     if (!next) {
-      yield dropped(trail, drops.of('routing-loop', { hostname, vrf }))
+      yield dropped(trail, drops.create('routing-loop', { hostname, vrf }))
       return
     }
     if (gap) {
@@ -43,16 +43,16 @@ export class Walk {
       return
     }
     const best = this.routeTo(hostname, vrf, ip)
-    if (!best) yield dropped(next, drops.of('no-route', { hostname, vrf, ip }))
+    if (!best) yield dropped(next, drops.create('no-route', { hostname, vrf, ip }))
     else if (best.type === 'local') yield delivered(next, best.ways[0]?.interface ?? 'lo')
     else if (best.type !== 'unicast')
       yield dropped(
         next,
-        drops.of('route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type }),
+        drops.create('route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type }),
       )
     else {
       const ruled = this.hasRules(hostname)
-        ? remarked(next, remarks.of('rules-not-followed', { hostname }))
+        ? remarked(next, remarks.create('rules-not-followed', { hostname }))
         : next
       for (const way of best.ways) yield* this.forwarded(best.prefix, way, ip, ruled)
     }
@@ -75,7 +75,7 @@ export class Walk {
       const unsaid = way
         ? [way.interface, way.encap ?? ''].join(' ').trim()
         : 'a next hop without an interface'
-      yield open(trail, gaps.of('not-followed', { hostname, way: unsaid }))
+      yield open(trail, gaps.create('not-followed', { hostname, way: unsaid }))
       return
     }
     const known = { route: prefix, via: way.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
@@ -86,21 +86,21 @@ export class Walk {
       return
     }
     if (!out.isUp) {
-      yield dropped(next, drops.of('interface-down', { hostname, interface: out.name }))
+      yield dropped(next, drops.create('interface-down', { hostname, interface: out.name }))
       return
     }
     if (out.macAddress === null || out.type === 'loopback') {
-      yield open(next, gaps.of('not-followed', { hostname, way: out.name }))
+      yield open(next, gaps.create('not-followed', { hostname, way: out.name }))
       return
     }
     const asked = { hostname, interface: out.name, ip: way.gateway ?? ip }
     const heard = this.neighbourOf(asked)
     const address = heard ?? this.ownerOf(asked.ip, hostname)
     if (address === undefined) {
-      yield open(next, gaps.of('no-neighbor', asked))
+      yield open(next, gaps.create('no-neighbor', asked))
       return
     }
-    const sent = heard === undefined ? remarked(next, remarks.of('not-asked', asked)) : next
+    const sent = heard === undefined ? remarked(next, remarks.create('not-asked', asked)) : next
     yield* this.sent(out, { mac: address }, ip, sent)
   }
 

@@ -1,4 +1,4 @@
-import type { Said } from '../../model/messages/catalog.ts'
+import type { Message } from '../../model/messages/catalog.ts'
 
 /** A node on the way of a packet, with how it comes in and goes out. What does not apply is null. */
 export interface Hop {
@@ -24,7 +24,7 @@ export interface Hop {
 /** The way until now. Ways that part have their beginning in common, so nothing in one is ever changed. */
 export interface Trail {
   readonly hops: readonly Hop[]
-  readonly warnings: readonly Said[]
+  readonly warnings: readonly Message[]
   /** Where the packet was looked at already, and as what: a second time is a loop. */
   readonly seen: ReadonlySet<string>
 }
@@ -32,7 +32,7 @@ export interface Trail {
 /** How a way ends. Only who has the destination itself, and says so now, has got the packet. */
 type End =
   | { readonly verdict: 'delivered'; readonly interface: string }
-  | { readonly verdict: 'dropped' | 'unknown'; readonly why: Said }
+  | { readonly verdict: 'dropped' | 'unknown'; readonly why: Message }
 
 export interface Path extends Trail {
   readonly end: End
@@ -71,7 +71,7 @@ export function through(trail: Trail, mtu: number | null): Trail {
   return mtu === null || (before !== null && before <= mtu) ? trail : noted(trail, { mtu })
 }
 
-export function warned(trail: Trail, warning: Said): Trail {
+export function warned(trail: Trail, warning: Message): Trail {
   const isKnown = trail.warnings.some(({ sentence }) => sentence === warning.sentence)
   return isKnown ? trail : { ...trail, warnings: [...trail.warnings, warning] }
 }

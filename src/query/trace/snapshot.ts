@@ -86,11 +86,11 @@ export class Network {
 
   /** Why these tables of a node cannot be gone by; undefined: they can. To be asked before they are read. */
   gap(hostname: string, ...tables: readonly Table[]): Gap | undefined {
-    if (!this.evidence.heard(hostname)) return gaps.of('no-agent', { hostname })
-    if (!this.reading.has(hostname)) return gaps.of('not-read', { hostname })
+    if (!this.evidence.heard(hostname)) return gaps.create('no-agent', { hostname })
+    if (!this.reading.has(hostname)) return gaps.create('not-read', { hostname })
     const missing = tables.find((table) => this.evidence.rows(table, hostname) === undefined)
     if (!missing) return undefined
-    return gaps.of('not-current', { hostname, why: this.evidence.whyUnknown(missing, hostname) })
+    return gaps.create('not-current', { hostname, why: this.evidence.whyUnknown(missing, hostname) })
   }
 
   /** The same of where a node sends what is for an address. */
@@ -98,7 +98,7 @@ export class Network {
     // Asked for first: what is missing of a node is read together.
     const isThere = !this.evidence.heard(hostname) || this.reading.hasRoutes(hostname, ip)
     const gap = this.gap(hostname, linkTable, routeTable, neighborTable)
-    return gap ?? (isThere ? undefined : gaps.of('not-read', { hostname }))
+    return gap ?? (isThere ? undefined : gaps.create('not-read', { hostname }))
   }
 
   /** The host that is called so, by whoever speaks of it; undefined: no agent is. */
@@ -167,8 +167,8 @@ export class Network {
     const [pair] = this.gap(hostname, clagTable) ? [] : this.rows(clagTable, hostname)
     const peer = String(pair?.peer ?? 'its peer')
     return [
-      ...(textsIn(pair?.single).includes(name) ? [remarks.of('single-homed', { ...port, peer })] : []),
-      ...(idle.length > 0 ? [remarks.of('bond-part', { ...port, idle: idle.join(', ') })] : []),
+      ...(textsIn(pair?.single).includes(name) ? [remarks.create('single-homed', { ...port, peer })] : []),
+      ...(idle.length > 0 ? [remarks.create('bond-part', { ...port, idle: idle.join(', ') })] : []),
     ]
   }
 

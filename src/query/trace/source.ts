@@ -28,8 +28,8 @@ export function senderOf(network: Network, from: string, version: 4 | 6 | undefi
   const isNode = fitting.length === 0 || (version === undefined && hostnames.length === 1)
   const senders = [...(isNode ? hostnames : fitting)].sort(naturalCompare)
   if (senders.length === 1) return senders[0]!
-  const several = gaps.of('several-sources', { mac: from, senders: fewOf(senders) })
-  return open(startAt(from), senders.length > 1 ? several : gaps.of('no-source', { ip: from }))
+  const several = gaps.create('several-sources', { mac: from, senders: fewOf(senders) })
+  return open(startAt(from), senders.length > 1 ? several : gaps.create('no-source', { ip: from }))
 }
 
 /**
@@ -42,10 +42,10 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
   if (!parsePrefix(from)) {
     const hostname = network.hostCalled(from)
     const why =
-      hostname === undefined ? gaps.of('no-agent', { hostname: from }) : network.gap(hostname, linkTable)
+      hostname === undefined ? gaps.create('no-agent', { hostname: from }) : network.gap(hostname, linkTable)
     if (hostname === undefined || why) return unknown(why!)
     const isThere = vrf === undefined || vrf === 'default' || network.links(hostname).get(vrf)?.type === 'vrf'
-    if (!isThere) return unknown(gaps.of('no-vrf', { hostname, vrf }))
+    if (!isThere) return unknown(gaps.create('no-vrf', { hostname, vrf }))
     return [{ trail: startAt(hostname), hostname, vrf: vrf ?? 'default' }]
   }
   const ip = normalizeIp(from)
@@ -64,9 +64,9 @@ export function startsFrom(network: Network, from: string, vrf: string | undefin
   if (own.length > 0) return own
   const beside = network.withNeighbor(ip).filter((port) => !leadsToSwitch(network, port))
   const behind = starts(beside, (port) =>
-    remarked(startAt(port.hostname), remarks.of('source-without-agent', { ip, ...port })),
+    remarked(startAt(port.hostname), remarks.create('source-without-agent', { ip, ...port })),
   )
-  return behind.length > 0 ? behind : unknown(gaps.of('no-source', { ip }))
+  return behind.length > 0 ? behind : unknown(gaps.create('no-source', { ip }))
 }
 
 /**

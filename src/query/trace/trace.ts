@@ -72,7 +72,9 @@ function compared(paths: readonly Path[]): Path[] {
   return paths.map((path) => {
     const [nodes, least] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
     const isLonger = isWhole(path) && nodes > least
-    return isLonger ? { ...path, ...remarked(path, remarks.of('longer', { nodes, fewest: least })) } : path
+    return isLonger
+      ? { ...path, ...remarked(path, remarks.create('longer', { nodes, fewest: least })) }
+      : path
   })
 }
 
@@ -97,7 +99,7 @@ function* bridgedFrom(
   { mac, vlan }: Exclude<Destination, { ip: string }>,
 ): Ways {
   const ways = interfacesIn(network, hostname, vlan, mac)
-  if (ways.length === 0) yield open(trail, gaps.of('not-in-vlan', { hostname, vlan }))
+  if (ways.length === 0) yield open(trail, gaps.create('not-in-vlan', { hostname, vlan }))
   for (const { out, tag } of ways) yield* walk.bridged(out, tag, mac, trail)
 }
 
@@ -111,7 +113,7 @@ export async function traceBack(network: Network, { from, to, vrf, paths }: Trac
   const unknown = (name: string): Traced => ({
     from: name,
     to: { ip: from },
-    paths: [open(startAt(name), gaps.of('no-way-back', { name: from }))],
+    paths: [open(startAt(name), gaps.create('no-way-back', { name: from }))],
     isCut: false,
   })
   if ('ip' in to) {

@@ -27,5 +27,7 @@ export function tunnelled(network: Network, own: Vni, vtep: string, before: Trai
   const below = Math.min(mtuThere(first!.outPort), mtuOf({ hops: further }) ?? Infinity)
   const mtu = Math.min(below - overheadOf(vtep), mtuThere(own.interface))
   const trail = through(noted(passed, { inTunnel: own.vni, inRouterIf: null, inVrf: null }), mtu)
-  return mtu < (mtuOf(before) ?? 0) ? remarked(trail, remarks.of('tunnel-mtu', { vni: own.vni, mtu })) : trail
+  return mtu < (mtuOf(before) ?? 0)
+    ? remarked(trail, remarks.create('tunnel-mtu', { vni: own.vni, mtu }))
+    : trail
 }

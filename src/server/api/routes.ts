@@ -2,29 +2,33 @@ import { PassThrough } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import { validateServers } from '../../config/servers.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import { type Checked, checkOutput } from '../../model/cluster/health.ts'
-import { exitOf, problemForOperator, wellFormed } from '../../model/messages/error-http.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { EXIT } from '../../model/messages/exit.ts'
-import { PROBLEM_TYPE } from '../../model/messages/problem.ts'
-import { type Say, steps } from '../../model/messages/progress.ts'
-import { exitLine } from '../../model/messages/results.ts'
-import { whyNoWrite } from '../../model/messages/write-errors.ts'
+import { type ClusterHealth, formatClusterHealth } from '../../model/cluster/health.ts'
 import {
-  type AcceptRequest,
+  errorToOperatorProblem,
+  problemToExitStatus,
+  validateRequest,
+} from '../../model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { EXIT } from '../../model/messages/exit.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
+import { type EmitProgress, progressSteps } from '../../model/messages/progress.ts'
+import { formatExitLine } from '../../model/messages/results.ts'
+import { explainWriteRejection } from '../../model/messages/write-errors.ts'
+import {
+  type AcceptAgentRequest,
   type AddServersRequest,
+  type CompletionNames,
   type ConfirmRequest,
   type DecommissionRequest,
   EXIT_HEADER,
-  EXIT_MARK,
+  EXIT_LINE_PREFIX,
+  EXIT_NEEDS_CONFIRMATION,
   type JsonRequest,
-  type Names,
-  NEEDS_YES,
   type RestoreRequest,
   type ShowServersRequest,
   type TrustRequest,
 } from '../../model/protocol/local-api.ts'
-import { questions } from '../../model/protocol/peer.ts'
+import { peerRequestSchemas } from '../../model/protocol/peer.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
@@ -66,22 +70,22 @@ export interface AdminApiDeps extends ServerStatusDeps {
   restart(why: string): void
   renewSentinel(master: string, epoch: number): Promise<void>
   /** How the servers are as a whole. */
-  check(): Checked
+  check(): ClusterHealth
 }
 
 /** What `netq config ts ...` asks of cts-auth, on its unix socket. */
 export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   const server = fastify({ ...FASTIFY_NO_SCHEMA_OPTIONS, bodyLimit: 64 * 1024, forceCloseConnections: true })
   const decline = (reply: FastifyReply, error: unknown) => {
-    const problem = problemForOperator(error)
-    const exit = exitOf(problem)
+    const problem = errorToOperatorProblem(error)
+    const exit = problemToExitStatus(problem)
     if (exit !== undefined) reply.header(EXIT_HEADER, exit)
-    return reply.code(problem.status).type(PROBLEM_TYPE).send(problem)
+    return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
   }
   server.setReplySerializer((answer) => toSafeJson(answer))
   server.setErrorHandler(async (error, _call, reply) => decline(reply, error))
   server.setNotFoundHandler(async ({ method, url }, reply) =>
-    decline(reply, new Declined(refusals.of('no-question', { method, path: url }))),
+    decline(reply, new ApiError(apiErrors.create('no-question', { method, path: url }))),
   )
   // The others may take seconds to be asked: who asked is to know that this is at work (cli/core/http-client.ts).
   server.addHook('preHandler', async (_call, reply) => reply.raw.writeProcessing())
@@ -91,7 +95,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     if (taken.kind === 'formation' && taken.self !== parts.address) {
       const why = `this server takes the address ${taken.self}`
       reply.raw.once('close', () => parts.restart(why))
-      throw new Declined(refusals.of('starting-anew', { why }))
+      throw new ApiError(apiErrors.create('starting-anew', { why }))
     }
     return streamed(reply, (say, stays) => applyServerList(parts, taken, say, stays), call.body)
   })
@@ -101,10 +105,10 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: DecommissionRequest }>('/v1/decommission', async (call, reply) => {
     const { hostname, yes } = call.body ?? {}
-    if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
+    if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
     return streamed(reply, (say) => decommissionHosts(parts, { hostname, yes: yes === true }, say), call.body)
   })
-  server.post<{ Body: AcceptRequest }>('/v1/enrolment/accept', async (call, reply) => {
+  server.post<{ Body: AcceptAgentRequest }>('/v1/enrolment/accept', async (call, reply) => {
     const asked = parseAcceptRequest(call.body ?? {})
     return streamed(reply, (say) => acceptAgents(parts, asked, say), call.body)
   })
@@ -125,10 +129,10 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
     const { file, yes } = call.body ?? {}
-    if (typeof file !== 'string' || file === '') throw new Declined(refusals.of('file-missing'))
+    if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // The console has no files, and this is root.
     if (call.headers.authorization !== undefined && !isListed(parts.paths, file))
-      throw new Declined(refusals.of('not-listed'))
+      throw new ApiError(apiErrors.create('not-listed'))
     const asked = { file, yes: yes === true }
     return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
   })
@@ -155,10 +159,10 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   })
   server.post<{ Body: JsonRequest }>('/v1/check', async (call, reply) => {
     const checked = parts.check()
-    const output = checkOutput(checked, call.body?.json === true)
-    return reply.type('text/plain').send(`${output}${EXIT_MARK}${checked.exit}\n`)
+    const output = formatClusterHealth(checked, call.body?.json === true)
+    return reply.type('text/plain').send(`${output}${EXIT_LINE_PREFIX}${checked.exit}\n`)
   })
-  server.post('/v1/names', async (): Promise<Names> => {
+  server.post('/v1/names', async (): Promise<CompletionNames> => {
     const { desired } = parts.state
     const enrolment = await readEnrollmentStatus(parts, Date.now()).catch(() => undefined)
     return {
@@ -175,12 +179,16 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(parts)))
   server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
   server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
-    const question = wellFormed(questions.stats, call.body, 'that is no question about statistics')
+    const question = validateRequest(
+      peerRequestSchemas.stats,
+      call.body,
+      'that is no question about statistics',
+    )
     const { peers, ip } = otherNamed(parts, call.body)
     return peers.stats(ip, question)
   })
   server.post<{ Body: Relayed }>('/v1/past/ask', async (call) => {
-    const question = wellFormed(questions.past, call.body, 'that is no question about the past')
+    const question = validateRequest(peerRequestSchemas.past, call.body, 'that is no question about the past')
     const { peers, ip } = otherNamed(parts, call.body)
     return peers.past(ip, question)
   })
@@ -197,33 +205,34 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
  */
 function streamed(
   reply: FastifyReply,
-  run: (say: Say, stays: ClientConnectedCheck) => Promise<number>,
+  run: (say: EmitProgress, stays: ClientConnectedCheck) => Promise<number>,
   asked: JsonRequest | undefined,
 ): FastifyReply {
   const json = asked?.json === true
   const stream = new PassThrough()
   const line = (text: string) => stream.writable && stream.write(`${text}\n`)
-  const say: Say = (step) => line(json ? toSafeJson(steps.json(step)) : steps.words(step))
+  const say: EmitProgress = (step) =>
+    line(json ? toSafeJson(progressSteps.toMessage(step)) : progressSteps.format(step))
   run(say, () => !reply.raw.destroyed)
     .catch((error: unknown) => {
-      if (error instanceof Declined) {
-        say(steps.of('declined', { why: error.reason }))
-        return EXIT.no
+      if (error instanceof ApiError) {
+        say(progressSteps.create('declined', { why: error.reason }))
+        return EXIT.negative
       }
       const problem = errorMessage(error)
-      const why = whyNoWrite(problem)
+      const why = explainWriteRejection(problem)
       say(
-        steps.of('failed', {
+        progressSteps.create('failed', {
           problem: why === undefined ? problem : `The master takes no writes now: ${why}`,
         }),
       )
-      say(steps.of('not-known'))
-      return EXIT.unjudged
+      say(progressSteps.create('not-known'))
+      return EXIT.indeterminate
     })
     .then((exit) => {
       // A plan that waits for a `yes` has not ended: whoever asks for that does.
-      if (json && exit !== NEEDS_YES) line(exitLine(exit))
-      stream.end(`${EXIT_MARK}${exit}\n`)
+      if (json && exit !== EXIT_NEEDS_CONFIRMATION) line(formatExitLine(exit))
+      stream.end(`${EXIT_LINE_PREFIX}${exit}\n`)
     })
   return reply.type('text/plain').send(stream)
 }
@@ -235,16 +244,16 @@ function configure(
 ): ServerListChange {
   const words: unknown = request?.addresses
   if (!Array.isArray(words) || !words.every((word) => typeof word === 'string')) {
-    throw new Declined(refusals.of('addresses-missing'))
+    throw new ApiError(apiErrors.create('addresses-missing'))
   }
   const valid = validateServers(words)
-  if ('problem' in valid) throw new Declined(refusals.of('bad-addresses', valid))
+  if ('problem' in valid) throw new ApiError(apiErrors.create('bad-addresses', valid))
   const order = valid.addresses
   const known = state.desired
   const own = known?.formed && address !== undefined ? [address] : ownAddresses()
   const mine = order.find((ip) => own.includes(ip))
   if (mine === undefined) {
-    throw new Declined(refusals.of('not-this-server', { order, own }))
+    throw new ApiError(apiErrors.create('not-this-server', { order, own }))
   }
   if (!known?.formed) {
     if (request.dryRun) return { kind: 'plan', order }
@@ -255,10 +264,10 @@ function configure(
   if (known.order.join(' ') === order.join(' ')) return { kind: 'same', order }
   const added = order.filter((ip) => !known.order.includes(ip))
   if (added.length > 1) {
-    throw new Declined(refusals.of('several-new', { added, order: known.order }))
+    throw new ApiError(apiErrors.create('several-new', { added, order: known.order }))
   }
   if (added[0] !== undefined && order[0] === added[0])
-    throw new Declined(refusals.of('new-first', { server: added[0] }))
+    throw new ApiError(apiErrors.create('new-first', { server: added[0] }))
   if (request.dryRun) return { kind: 'plan', order }
   return { kind: 'change', request: { order, base: known.generation }, from: known.order }
 }
@@ -271,7 +280,7 @@ interface Relayed {
 function otherNamed(parts: AdminApiDeps, { server }: Relayed) {
   const ip = String(server)
   if (!parts.peers || !othersOf(parts).includes(ip))
-    throw new Declined(refusals.of('no-other-server', { server: ip }))
+    throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   return { peers: parts.peers, ip }
 }
 

@@ -1,6 +1,6 @@
 import type { Server, Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { Callers } from './callers.ts'
@@ -122,7 +122,7 @@ export function onlyAdministratorsChange(
       return
     }
     log.warning(`refused ${command} to ${peer?.name}, who is not in the group netq`)
-    throw new Declined(refusals.of('not-an-administrator', { command }))
+    throw new ApiError(apiErrors.create('not-an-administrator', { command }))
   })
 }
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { readUserName } from '../../platform/accounts.ts'
 import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
@@ -48,11 +48,11 @@ export class Callers {
     const user = sessions.userOf(session, Date.now())
     if (user === undefined) {
       log.warning(`refused ${command} to the console, which showed no session that is good`)
-      throw new Declined(refusals.of('not-logged-in'))
+      throw new ApiError(apiErrors.create('not-logged-in'))
     }
     if (!sessions.mayChange(session) || !(await administersHere(user, paths))) {
       log.warning(`refused ${command} to ${user} in the console, who may only look`)
-      throw new Declined(refusals.of('may-only-look', { user, command }))
+      throw new ApiError(apiErrors.create('may-only-look', { user, command }))
     }
     this.inConsole.set(call, user)
     return user

@@ -2,13 +2,13 @@ import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import type {
-  AccountAnswer,
   AccountRequest,
-  LogInAnswer,
-  LogInRequest,
-  SessionAnswer,
+  AccountResponse,
+  LoginRequest,
+  LoginResponse,
+  LoginSessionResponse,
+  SessionLookupResponse,
   SessionRequest,
-  WhoseAnswer,
 } from '../../model/protocol/login.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -25,14 +25,14 @@ const AT_ONCE = 4
  */
 export function logInApi(server: FastifyInstance, paths: Paths, sessions: Sessions): void {
   let busy = 0
-  server.post<{ Body: LogInRequest }>('/v1/log-in', async (call): Promise<SessionAnswer> => {
+  server.post<{ Body: LoginRequest }>('/v1/log-in', async (call): Promise<LoginSessionResponse> => {
     const { user, password } = call.body ?? {}
     if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
       return { ok: false, why: 'the user or the password is missing' }
     if (busy >= AT_ONCE) return { ok: false, why: 'too many log in at once: try again in a few seconds' }
     busy += 1
     try {
-      const answer = await askHelper<LogInAnswer>({ user, password } satisfies LogInRequest, paths)
+      const answer = await askHelper<LoginResponse>({ user, password } satisfies LoginRequest, paths)
       if (!answer.ok) return answer
       const session = sessions.make(user, Date.now())
       if (answer.administers) sessions.letChange(session)
@@ -41,11 +41,14 @@ export function logInApi(server: FastifyInstance, paths: Paths, sessions: Sessio
       busy -= 1
     }
   })
-  server.post<{ Body: SessionRequest }>('/v1/log-in/session', async (call): Promise<WhoseAnswer> => {
-    const session = String(call.body?.session)
-    const user = sessions.userOf(session, Date.now())
-    return user === undefined ? {} : { user, administers: sessions.mayChange(session) }
-  })
+  server.post<{ Body: SessionRequest }>(
+    '/v1/log-in/session',
+    async (call): Promise<SessionLookupResponse> => {
+      const session = String(call.body?.session)
+      const user = sessions.userOf(session, Date.now())
+      return user === undefined ? {} : { user, administers: sessions.mayChange(session) }
+    },
+  )
   server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (call) => {
     sessions.end(String(call.body?.session), Date.now())
     return {}
@@ -55,7 +58,7 @@ export function logInApi(server: FastifyInstance, paths: Paths, sessions: Sessio
 /** Whether this account may administer this server now, as root and the group `netq` may. */
 export async function administersHere(account: string, paths: Paths): Promise<boolean> {
   const question: AccountRequest = { account }
-  return (await askHelper<AccountAnswer>(question, paths)).administers
+  return (await askHelper<AccountResponse>(question, paths)).administers
 }
 
 /**

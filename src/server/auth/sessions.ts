@@ -1,5 +1,5 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
-import { type LoggedOut, MOST_LOGGED_OUT } from '../../model/cluster/report.ts'
+import { MAX_REVOKED_SESSIONS, type RevokedSession } from '../../model/cluster/report.ts'
 
 /** For how long a log-in to the console is good, in milliseconds: a night's work. */
 const GOOD_MS = 12 * 3_600_000
@@ -57,14 +57,14 @@ export class Sessions {
   }
 
   /** Some were ended on another server. */
-  hear(ended: readonly LoggedOut[], now: number): void {
+  hear(ended: readonly RevokedSession[], now: number): void {
     for (const { id, until } of ended) if (now < until) this.loggedOut.set(id, until)
   }
 
   /** Those that are to be told to the other servers. */
-  ended(now: number): LoggedOut[] {
+  ended(now: number): RevokedSession[] {
     for (const [id, until] of this.loggedOut) if (until <= now) this.loggedOut.delete(id)
-    return [...this.loggedOut].slice(-MOST_LOGGED_OUT).map(([id, until]) => ({ id, until }))
+    return [...this.loggedOut].slice(-MAX_REVOKED_SESSIONS).map(([id, until]) => ({ id, until }))
   }
 
   /** Who has this session; undefined: nobody, or not any more. */
@@ -74,7 +74,7 @@ export class Sessions {
   }
 
   /** What a session says; undefined: no server of this cluster has made it. */
-  private claimIn(session: string): (LoggedOut & { readonly user: string }) | undefined {
+  private claimIn(session: string): (RevokedSession & { readonly user: string }) | undefined {
     const [text = '', signature = '', ...more] = session.split('.')
     // As text: the same bytes have many spellings, and each would be remembered as a session by itself.
     const [given, right] = [Buffer.from(signature), Buffer.from(this.signed(text))]

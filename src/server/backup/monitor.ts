@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { readNetqConfig } from '../../config/netq-yml.ts'
-import type { BackupsTold } from '../../model/cluster/report.ts'
+import type { BackupStatus } from '../../model/cluster/report.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { backupsOf } from './files.ts'
@@ -10,7 +10,7 @@ const LOOK_MS = 60_000
 
 /** Looks now and then whether backups are made here: who reports of them each second reads no folder. */
 export class BackupWatch {
-  told: BackupsTold | undefined
+  told: BackupStatus | undefined
   private readonly paths: Paths
   private readonly since = Date.now()
 

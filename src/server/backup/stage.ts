@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { Stage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
+import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
 import { scan } from './inspect.ts'
 
@@ -18,7 +18,7 @@ const SAY_EVERY_MS = 500
 export const REPLICA_MS = 10_000
 
 /** The stage in a Redis that is the master. */
-export class StoreStage implements Stage {
+export class StoreStage implements RestoreStage {
   private readonly master: Redis
   private readonly prefix: string
   private readonly replicas: boolean
@@ -51,7 +51,7 @@ export interface Staging {
   /** The Redis that has the backup loaded, and what its keys begin with. */
   readonly from: Redis
   readonly prefix: string
-  readonly to: Stage
+  readonly to: RestoreStage
   readonly id: string
 }
 

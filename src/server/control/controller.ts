@@ -1,7 +1,7 @@
 import type { ClusterSecrets } from '../../config/secrets.ts'
-import type { Seen, ServerReport } from '../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../model/messages/controller-reasons.ts'
-import { CAUSES } from '../../model/messages/failover-causes.ts'
+import type { PeerObservation, ServerReport } from '../../model/cluster/report.ts'
+import { type ControllerReason, controllerReasons } from '../../model/messages/controller-reasons.ts'
+import { MASTER_CHANGE_CAUSES } from '../../model/messages/failover-causes.ts'
 import { PROTOCOL_VERSION } from '../../model/protocol/version.ts'
 import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
@@ -73,9 +73,9 @@ export class Controller {
   /** Set by whoever asks this server to give way (step-down.ts); `until` is in ms of performance.now(). */
   stepsDown: { readonly to?: string; readonly until: number } | undefined
   /** The last decision, for operators. */
-  decision: Decision = { action: { do: 'nothing' }, why: reasons.of('starting') }
+  decision: Decision = { action: { do: 'nothing' }, why: controllerReasons.create('starting') }
   /** What kept the last action from being done. */
-  problem: Reason | undefined
+  problem: ControllerReason | undefined
 
   constructor(parts: {
     self: string
@@ -159,7 +159,7 @@ export class Controller {
   }
 
   /** What the other servers of the list say now; all are asked at once. */
-  async askPeers(): Promise<Map<string, Seen>> {
+  async askPeers(): Promise<Map<string, PeerObservation>> {
     const all = new Set([...(this.state.desired?.order ?? []), ...this.candidates()])
     const others = [...all].filter((ip) => ip !== this.self)
     const seen = await Promise.all(others.map((ip) => this.peers!.report(ip)))
@@ -181,7 +181,7 @@ export class Controller {
   }
 
   /** What the loop does, or what keeps it from that. */
-  get doing(): Reason {
+  get doing(): ControllerReason {
     return this.problem ?? this.decision.why
   }
 
@@ -209,12 +209,12 @@ export class Controller {
       this.settleProposal(mine, peers)
       const seen = this.durations.view(this.self, mine, peers)
       const view: View = this.actor.damaged ? { ...seen, damaged: true } : seen
-      if (mine.redis?.role === 'replica') this.actor.becameMasterBy = CAUSES.failover
+      if (mine.redis?.role === 'replica') this.actor.becameMasterBy = MASTER_CHANGE_CAUSES.failover
       this.watch.looked(view, asked)
       this.rowTimes.dated(serverLines({ mine, peers, roles: new Map(), now: Date.now() }), Date.now())
       this.decision = decide(view)
       const { action, why } = this.decision
-      const sentence = reasons.words(why)
+      const sentence = controllerReasons.format(why)
       if (sentence !== this.lastWhy) this.log.info(`${action.do}: ${sentence}`)
       this.lastWhy = sentence
       if (action.do === 'mark') {
@@ -230,9 +230,9 @@ export class Controller {
       this.problem = undefined
     } catch (error) {
       const problem = errorMessage(error)
-      if (!this.problem || problem !== reasons.words(this.problem))
+      if (!this.problem || problem !== controllerReasons.format(this.problem))
         this.log.warning(`${this.decision.action.do}: ${problem}`)
-      this.problem = reasons.of('failed', { problem })
+      this.problem = controllerReasons.create('failed', { problem })
     } finally {
       this.watch.roundEnded()
     }
@@ -245,7 +245,7 @@ export class Controller {
   }
 
   /** A change that was asked for on this server ends here. */
-  private settleProposal(mine: ServerReport, peers: Map<string, Seen>): void {
+  private settleProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
     const reports = [...reportsOf({ mine, peers }).values()]
     const { proposal, desired } = this.state
     this.candidatesSeen = candidatesAmong(reports)
@@ -256,7 +256,7 @@ export class Controller {
     const made = proposal.restore
       ? `${proposal.restore} is restored`
       : `the servers are ${proposal.order.join(' ')} now`
-    this.log.info(outcome === 'made' ? made : reasons.words(outcome))
+    this.log.info(outcome === 'made' ? made : controllerReasons.format(outcome))
     this.state.dropProposal()
   }
 }

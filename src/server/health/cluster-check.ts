@@ -1,5 +1,5 @@
-import { CHECK_STATES, type Checked, unknownCheck } from '../../model/cluster/health.ts'
-import { findings } from '../../model/messages/health-reasons.ts'
+import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
+import { healthReasons } from '../../model/messages/health-reasons.ts'
 import { lookOfNow, type Verdict, verdictOn, writesAt } from './probes.ts'
 import type { Look, Situation } from './types.ts'
 
@@ -14,29 +14,29 @@ interface Writes extends Verdict {
  * The servers as a whole, by the same verdicts as the health endpoints of each. It asks nobody: it is what
  * the control loop saw last. What is not known is not in order.
  */
-export function checkOf(situation: Situation): Checked {
+export function checkOf(situation: Situation): ClusterHealth {
   const look = lookOfNow(situation)
-  if (!look) return unknownCheck(findings.json(verdictOn('health', situation).why))
+  if (!look) return createUnknownHealth(healthReasons.toMessage(verdictOn('health', situation).why))
   const writes = writesOf(look, situation.now)
   const { servers, reports, formed, doing, ageMs } = look
   const silent = reports.get(writes.master ?? '')?.notifierSilentSeconds
   const seen = [
     writes.why,
     ...(writes.master !== undefined && silent !== undefined
-      ? [findings.of('nobody-told', { server: writes.master, seconds: silent })]
+      ? [healthReasons.create('nobody-told', { server: writes.master, seconds: silent })]
       : []),
-    ...(servers.length > 1 && !formed ? [findings.of('not-formed', { doing })] : []),
+    ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing })] : []),
     ...servers.flatMap(({ server, status }) =>
-      status.code === 'ok' ? [] : [findings.of('not-ok', { server, status })],
+      status.code === 'ok' ? [] : [healthReasons.create('not-ok', { server, status })],
     ),
   ]
   const exit = !writes.ok ? 2 : seen.length > 1 ? 1 : 0
   return {
-    state: writes.known ? CHECK_STATES[exit] : 'not known',
+    state: writes.known ? CLUSTER_HEALTH_STATES[exit] : 'not known',
     exit,
     writesTaken: writes.known ? writes.ok : null,
     master: writes.master ?? null,
-    reasons: seen.map(findings.json),
+    reasons: seen.map(healthReasons.toMessage),
     ageSeconds: Math.round(ageMs / 100) / 10,
   }
 }
@@ -54,5 +54,5 @@ function writesOf(look: Look, now: number): Writes {
 
 function nobody({ reports, servers }: Look): Writes {
   const known = servers.every(({ server }) => reports.has(server))
-  return { ok: false, known, why: findings.of(known ? 'no-master' : 'no-master-seen') }
+  return { ok: false, known, why: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
 }

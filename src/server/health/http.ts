@@ -1,7 +1,7 @@
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
-import type { PastFigures } from '../../model/protocol/history-stats.ts'
+import type { HistoryStats } from '../../model/protocol/history-stats.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
@@ -33,7 +33,7 @@ export interface HealthParts {
     since(ip: string, role: string, epoch: number): Promise<number | undefined>
   }
   /** What netq-history says of itself; rejects while it does not answer, or keeps nothing yet. */
-  past(): Promise<PastFigures>
+  past(): Promise<HistoryStats>
 }
 
 /**

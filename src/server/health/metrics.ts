@@ -1,5 +1,5 @@
-import type { Filled } from '../../model/cluster/report.ts'
-import type { PastFigures } from '../../model/protocol/history-stats.ts'
+import type { MemoryBreakdown } from '../../model/cluster/report.ts'
+import type { HistoryStats } from '../../model/protocol/history-stats.ts'
 import type { Family, Sample } from './exposition.ts'
 import { CHECKS, lagOf, lookOfNow, markAge, verdictOn } from './probes.ts'
 import type { Figures, Situation } from './types.ts'
@@ -17,7 +17,7 @@ export function metricsOf(
   situation: Situation,
   figures: Figures | undefined,
   version: string,
-  past?: PastFigures,
+  past?: HistoryStats,
 ): Family[] {
   const { now, rounds, roundAgeMs, gapMs } = situation
   const look = lookOfNow(situation)
@@ -130,7 +130,7 @@ export function metricsOf(
   ]
 }
 
-function pastOf(past: PastFigures | undefined, now: number): Family[] {
+function pastOf(past: HistoryStats | undefined, now: number): Family[] {
   return [
     one('past_up', 'Whether netq-history runs here and keeps the past.', past !== undefined),
     one(
@@ -145,7 +145,7 @@ function pastOf(past: PastFigures | undefined, now: number): Family[] {
   ]
 }
 
-function filledOf(filled: Filled | undefined): Sample[] {
+function filledOf(filled: MemoryBreakdown | undefined): Sample[] {
   if (!filled) return []
   const { log, stats, taken } = filled
   const of = { log, statistics: stats, rows: Math.max(0, taken - log - stats) }

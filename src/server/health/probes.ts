@@ -1,5 +1,5 @@
-import { type Finding, findings } from '../../model/messages/health-reasons.ts'
-import { statuses } from '../../model/messages/server-status.ts'
+import { type HealthReason, healthReasons } from '../../model/messages/health-reasons.ts'
+import { serverStatuses } from '../../model/messages/server-status.ts'
 import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
 import type { Look, RedisSeen, Situation } from './types.ts'
 
@@ -10,7 +10,7 @@ export type Check = (typeof CHECKS)[number]
 /** Whether it is so, and why. */
 export interface Verdict {
   readonly ok: boolean
-  readonly why: Finding
+  readonly why: HealthReason
 }
 
 /** The body of every answer: what is true of this server, whatever was asked. */
@@ -32,7 +32,7 @@ export interface Health {
   readonly since: number | null
   /** Why the answer is as it is, for people, and its code (model/messages/health-reasons.ts). */
   readonly reason: string
-  readonly code: Finding['code']
+  readonly code: HealthReason['code']
 }
 
 /** The control loop makes progress if its last round is not older than this, in milliseconds. */
@@ -48,7 +48,7 @@ export function verdictOn(check: Check, situation: Situation, maxLagMs = MASTER_
   const { look, redis } = current
   switch (check) {
     case 'health':
-      return yes(findings.of('redis-answers', { role: redis.role }))
+      return yes(healthReasons.create('redis-answers', { role: redis.role }))
     case 'primary':
       return primary(look, redis, situation.now)
     case 'replica':
@@ -56,25 +56,25 @@ export function verdictOn(check: Check, situation: Situation, maxLagMs = MASTER_
     case 'readiness': {
       if (redis.role === 'replica') return linked(redis)
       const why = rivalOf(look, look.self, {})
-      return why ? no(why) : yes(findings.of('is-master'))
+      return why ? no(why) : yes(healthReasons.create('is-master'))
     }
   }
 }
 
 /** @param since when this server took its role, ms since the epoch */
-export function healthOf(situation: Situation, since: number | undefined, why: Finding): Health {
+export function healthOf(situation: Situation, since: number | undefined, why: HealthReason): Health {
   const look = lookOfNow(situation)
   const line = look?.servers.find(({ server }) => server === look.self)
   const { redis, sentinel } = look?.mine ?? {}
   const lagMs = redis && lagOf(redis, situation.now)
   return {
-    state: statuses.words(line?.status ?? statuses.of('unknown')),
+    state: serverStatuses.format(line?.status ?? serverStatuses.create('unknown')),
     role: line?.role ?? 'unknown',
     master: line === undefined || line.master === '-' ? null : line.master,
     lag: lagMs === undefined ? null : Math.round(lagMs / 100) / 10,
     epoch: redis || sentinel ? Math.max(redis?.epoch ?? 0, sentinel?.epoch ?? 0) : null,
     since: since === undefined ? null : since / 1000,
-    reason: findings.words(why),
+    reason: healthReasons.format(why),
     code: why.code,
   }
 }
@@ -97,25 +97,29 @@ export function markAge({ markerTime }: RedisSeen, now: number): number | undefi
 
 function liveness({ roundAgeMs, rounds }: Situation): Verdict {
   const code = rounds === 0 ? 'first-round-open' : 'last-round'
-  return { ok: roundAgeMs <= ROUND_MS, why: findings.of(code, { seconds: roundAgeMs / 1000 }) }
+  return { ok: roundAgeMs <= ROUND_MS, why: healthReasons.create(code, { seconds: roundAgeMs / 1000 }) }
 }
 
 /** This server's Redis as it is now, if it runs and answers. */
-function currentRedis(situation: Situation): { look: Look; redis: RedisSeen } | { why: Finding } {
+function currentRedis(situation: Situation): { look: Look; redis: RedisSeen } | { why: HealthReason } {
   const look = lookOfNow(situation)
   if (!look) {
     const last = situation.look && { seconds: situation.look.ageMs / 1000 }
-    return { why: findings.of('not-looked', last ?? {}) }
+    return { why: healthReasons.create('not-looked', last ?? {}) }
   }
   const { redis, redisProblem: problem } = look.mine
   if (!redis)
-    return { why: problem ? findings.of('redis-silent', { problem }) : findings.of('redis-stopped') }
-  return redis.loading ? { why: findings.of('redis-loading') } : { look, redis }
+    return {
+      why: problem
+        ? healthReasons.create('redis-silent', { problem })
+        : healthReasons.create('redis-stopped'),
+    }
+  return redis.loading ? { why: healthReasons.create('redis-loading') } : { look, redis }
 }
 
 function primary(look: Look, redis: RedisSeen, now: number): Verdict {
   if (redis.role === 'replica')
-    return no(findings.of('is-replica', redis.follows ? { master: redis.follows } : {}))
+    return no(healthReasons.create('is-replica', redis.follows ? { master: redis.follows } : {}))
   return writesAt(look, look.self, redis, now, {})
 }
 
@@ -132,17 +136,17 @@ export function writesAt(
 ): Verdict {
   const rival = rivalOf(look, ip, who)
   if (rival) return no(rival)
-  if (!redis.diskOk) return no(findings.of('disk-full', who))
-  if (redis.memoryFull) return no(findings.of('memory-full', who))
+  if (!redis.diskOk) return no(healthReasons.create('disk-full', who))
+  if (redis.memoryFull) return no(healthReasons.create('memory-full', who))
   if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
-    return no(findings.of('replicas-gone', who))
+    return no(healthReasons.create('replicas-gone', who))
   // The loop writes a mark every second through the same function library and the same rules as every other
   // write.
   const age = markAge(redis, now)
-  if (age === undefined) return no(findings.of('first-mark-due', who))
+  if (age === undefined) return no(healthReasons.create('first-mark-due', who))
   return age > MASTER_HEARTBEAT_STALE_MS
-    ? no(findings.of('writes-stopped', { ...who, seconds: age / 1000 }))
-    : yes(findings.of('takes-writes', who))
+    ? no(healthReasons.create('writes-stopped', { ...who, seconds: age / 1000 }))
+    : yes(healthReasons.create('takes-writes', who))
 }
 
 /** Why another server's claim to be the master goes before that of `ip`; undefined if no other has one. */
@@ -150,32 +154,36 @@ function rivalOf(
   { servers, named, formed }: Look,
   ip: string,
   who: { readonly server?: string },
-): Finding | undefined {
+): HealthReason | undefined {
   // Servers that wait for each other to form a cluster are each a master of its own.
   if (!formed || named === ip) return undefined
   const rival = servers.find(({ server, role }) => server !== ip && role === 'master')?.server
   if (rival === undefined) return undefined
-  return rival === named ? findings.of('replaced', { ...who, by: rival }) : findings.of('rival', { rival })
+  return rival === named
+    ? healthReasons.create('replaced', { ...who, by: rival })
+    : healthReasons.create('rival', { rival })
 }
 
 function replica(redis: RedisSeen, now: number, maxLagMs: number): Verdict {
-  if (redis.role === 'master') return no(findings.of('is-master'))
+  if (redis.role === 'master') return no(healthReasons.create('is-master'))
   const link = linked(redis)
   if (!link.ok) return link
   const master = redis.follows!
   const age = markAge(redis, now)
-  if (age === undefined) return no(findings.of('copy-unmarked', { master }))
+  if (age === undefined) return no(healthReasons.create('copy-unmarked', { master }))
   const seconds = age / 1000
   return age > maxLagMs
-    ? no(findings.of('copy-old', { seconds, allowedSeconds: maxLagMs / 1000 }))
-    : yes(findings.of('copy-in-time', { master, seconds }))
+    ? no(healthReasons.create('copy-old', { seconds, allowedSeconds: maxLagMs / 1000 }))
+    : yes(healthReasons.create('copy-in-time', { master, seconds }))
 }
 
 function linked({ follows: master, syncing: percent, linkUp }: RedisSeen): Verdict {
-  if (master === undefined) return no(findings.of('follows-nobody'))
-  if (percent !== undefined) return no(findings.of('copying', { master, percent }))
-  return linkUp ? yes(findings.of('is-replica', { master })) : no(findings.of('link-down', { master }))
+  if (master === undefined) return no(healthReasons.create('follows-nobody'))
+  if (percent !== undefined) return no(healthReasons.create('copying', { master, percent }))
+  return linkUp
+    ? yes(healthReasons.create('is-replica', { master }))
+    : no(healthReasons.create('link-down', { master }))
 }
 
-const yes = (why: Finding): Verdict => ({ ok: true, why })
-const no = (why: Finding): Verdict => ({ ok: false, why })
+const yes = (why: HealthReason): Verdict => ({ ok: true, why })
+const no = (why: HealthReason): Verdict => ({ ok: false, why })

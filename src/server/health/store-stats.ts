@@ -1,6 +1,6 @@
-import { HOST_LIMITATIONS, REACHED_MS } from '../../model/messages/quota-reasons.ts'
+import { LIMIT_ACTIVE_MS, PER_HOST_QUOTA_CODES } from '../../model/messages/quota-reasons.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
-import { ASKS_NOW_MS } from '../../model/settings/enrollment.ts'
+import { PENDING_AGENT_ACTIVE_MS } from '../../model/settings/enrollment.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import {
   createReaderConnection,
@@ -132,7 +132,7 @@ async function readFigures(opened: StoreHandle, statusOf: StatusOf): Promise<Fig
     agents,
     reporting,
     unreadable: unreadableIn(known),
-    asking: asking.filter(({ asked }) => now - asked < ASKS_NOW_MS).length,
+    asking: asking.filter(({ asked }) => now - asked < PENDING_AGENT_ACTIVE_MS).length,
     limited: limitedIn(known, now),
     hellosRefused: health.late?.refused ?? 0,
     spooledSum: spooled.reduce((sum, n) => sum + n, 0),
@@ -146,9 +146,9 @@ function countedAs(status: 'Fresh' | 'Waiting' | 'Rotten'): keyof Figures['agent
 
 /** Every limit of a host is there, so that an alert on one is possible before it happens. */
 function limitedIn(agents: readonly AgentRecord[], now: number): Record<string, number> {
-  const counts: Record<string, number> = Object.fromEntries(HOST_LIMITATIONS.map((code) => [code, 0]))
+  const counts: Record<string, number> = Object.fromEntries(PER_HOST_QUOTA_CODES.map((code) => [code, 0]))
   for (const { limited } of agents)
-    if (limited && now - limited.last < REACHED_MS) counts[limited.limitation.code]! += 1
+    if (limited && now - limited.last < LIMIT_ACTIVE_MS) counts[limited.limitation.code]! += 1
   return counts
 }
 

@@ -1,7 +1,7 @@
-import type { Connections, Policed, Program } from '../../model/cluster/connections.ts'
-import type { Filled } from '../../model/cluster/report.ts'
-import type { Reason } from '../../model/messages/controller-reasons.ts'
-import type { Status } from '../../model/messages/server-status.ts'
+import type { ConnectionStats, PolicingStatus, RedisProcess } from '../../model/cluster/connections.ts'
+import type { MemoryBreakdown } from '../../model/cluster/report.ts'
+import type { ControllerReason } from '../../model/messages/controller-reasons.ts'
+import type { ServerStatus } from '../../model/messages/server-status.ts'
 
 /**
  * What the health endpoints answer from, as plain data: the control loop's last look at its servers, handed
@@ -19,7 +19,7 @@ export interface RedisSeen {
   /** It holds all that it may: a master takes no rows then. */
   readonly memoryFull?: boolean
   /** What fills the room for the data of a master, in bytes. */
-  readonly filled?: Filled
+  readonly filled?: MemoryBreakdown
   /** Percent of the full synchronisation under way. */
   readonly syncing?: number
   readonly offset: number
@@ -57,7 +57,7 @@ interface ServerLine {
   readonly server: string
   readonly role: string
   readonly master: string
-  readonly status: Status
+  readonly status: ServerStatus
 }
 
 export interface Look {
@@ -71,7 +71,7 @@ export interface Look {
   /** Whether this server belongs to a cluster of several. */
   readonly formed: boolean
   /** What the control loop does, or what keeps it from that. */
-  readonly doing: Reason
+  readonly doing: ControllerReason
   readonly servers: readonly ServerLine[]
   /** The master that a majority of the Sentinels names. */
   readonly named: string | undefined
@@ -86,8 +86,8 @@ export interface Situation {
   readonly roundAgeMs: number
   /** Absent until the first look. */
   readonly look?: Look
-  readonly connections?: Readonly<Partial<Record<Program, Connections>>>
-  readonly policed?: Policed
+  readonly connections?: Readonly<Partial<Record<RedisProcess, ConnectionStats>>>
+  readonly policed?: PolicingStatus
   /**
    * How long at most writes were interrupted at the last change of master, in milliseconds, if it was seen
    * here.

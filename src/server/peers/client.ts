@@ -1,21 +1,21 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ClusterList, Seen, ServerReport } from '../../model/cluster/report.ts'
-import { unreachable } from '../../model/messages/unreachable.ts'
+import type { ClusterMembership, PeerObservation, ServerReport } from '../../model/cluster/report.ts'
+import { unreachableReasons } from '../../model/messages/unreachable.ts'
 import {
-  answers,
-  NOTIFIER_BYTES,
-  type NotifierAnswer,
-  type NotifierQuestion,
-  PAST_BYTES,
-  type PastAnswer,
-  type PastQuestion,
-  type Removal,
-  type RemovedHosts,
-  SAMPLES_BYTES,
-  type StageQuestion,
+  type DecommissionPeerRequest,
+  type DecommissionPeerResponse,
+  type HistoryPeerRequest,
+  type HistoryPeerResponse,
+  MAX_HISTORY_BODY_BYTES,
+  MAX_NOTIFIER_BODY_BYTES,
+  MAX_SAMPLES_BODY_BYTES,
+  type NotifierPeerRequest,
+  type NotifierPeerResponse,
+  peerResponseSchemas,
+  type StagePeerRequest,
 } from '../../model/protocol/peer.ts'
 import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
-import type { EnrolmentEdit, EnrolmentOutcome } from '../../model/settings/enrollment.ts'
+import type { EnrollmentEdit, EnrollmentOutcome } from '../../model/settings/enrollment.ts'
 import type { LimitEdit } from '../../model/settings/limits.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Identity } from '../pki/identity.ts'
@@ -61,8 +61,8 @@ export class PeerClient {
   private readonly state: ClusterState
   private readonly wire: PeerWire
   /** What was seen of those that did not answer the last time. */
-  private readonly silent = new Map<string, Seen>()
-  private readonly asking = new Map<string, Promise<Seen>>()
+  private readonly silent = new Map<string, PeerObservation>()
+  private readonly asking = new Map<string, Promise<PeerObservation>>()
 
   /** @param onLost told when a connection to another server ends: it may be gone */
   constructor(
@@ -80,7 +80,7 @@ export class PeerClient {
    * What `ip` says. One that did not answer the last time holds up nobody: it is asked on, and heard when it
    * answers.
    */
-  async report(ip: string): Promise<Seen> {
+  async report(ip: string): Promise<PeerObservation> {
     const before = this.silent.get(ip)
     if (before === undefined) return this.askReport(ip)
     const asked = this.asking.get(ip) ?? this.askReport(ip)
@@ -89,12 +89,12 @@ export class PeerClient {
     return Promise.race([asked, delay(PATIENCE_MS, before)])
   }
 
-  private async askReport(ip: string): Promise<Seen> {
-    let told: ClusterList[] = []
+  private async askReport(ip: string): Promise<PeerObservation> {
+    let told: ClusterMembership[] = []
     const seen = await this.wire
       .ask(ip, {
         path: '/v1/report',
-        answer: answers.report,
+        answer: peerResponseSchemas.report,
         what: 'report',
         onLists: (newest) => {
           told = newest
@@ -117,8 +117,13 @@ export class PeerClient {
    * What a server says that this one was not told of, for a plan: it is not believed, and its certificate not
    * remembered. It answers only if it was told of this server.
    */
-  async probe(ip: string): Promise<Seen> {
-    const question = { path: '/v1/report', answer: answers.report, what: 'report', judge: () => {} }
+  async probe(ip: string): Promise<PeerObservation> {
+    const question = {
+      path: '/v1/report',
+      answer: peerResponseSchemas.report,
+      what: 'report',
+      judge: () => {},
+    }
     return this.wire
       .ask(ip, question)
       .then((report) => ({ report: ownReport(ip, report) }))
@@ -127,7 +132,9 @@ export class PeerClient {
 
   /** The cluster's key, from its first server. Rejects with a sentence. */
   async clusterKey(ip: string): Promise<string> {
-    return (await this.wire.ask(ip, { path: '/v1/join', body: {}, answer: answers.join, what: 'key' })).key
+    return (
+      await this.wire.ask(ip, { path: '/v1/join', body: {}, answer: peerResponseSchemas.join, what: 'key' })
+    ).key
   }
 
   /**
@@ -138,9 +145,15 @@ export class PeerClient {
     let shown: string | undefined
     const judge = (fingerprint: string | undefined) => {
       shown = fingerprint
-      throw new NoReport(unreachable.of('no-certificate', { server: ip }))
+      throw new NoReport(unreachableReasons.create('no-certificate', { server: ip }))
     }
-    const question = { path: '/v1/report', ms: OPERATOR_MS, answer: answers.report, what: 'report', judge }
+    const question = {
+      path: '/v1/report',
+      ms: OPERATOR_MS,
+      answer: peerResponseSchemas.report,
+      what: 'report',
+      judge,
+    }
     try {
       await this.wire.ask(ip, question)
     } catch (error) {
@@ -157,7 +170,7 @@ export class PeerClient {
   /** Asks for the vote of `ip` for this server in an election. */
   async vote(ip: string, epoch: number): Promise<boolean> {
     try {
-      const question = { path: '/v1/vote', body: { epoch }, answer: answers.vote, what: 'vote' }
+      const question = { path: '/v1/vote', body: { epoch }, answer: peerResponseSchemas.vote, what: 'vote' }
       return (await this.wire.ask(ip, question)).granted
     } catch {
       return false
@@ -193,19 +206,32 @@ export class PeerClient {
   }
 
   /** Has `ip`, the master, take what is staged of a backup (remote-staging.ts). Rejects with a sentence. */
-  async stage(ip: string, question: StageQuestion, ms: number): Promise<void> {
+  async stage(ip: string, question: StagePeerRequest, ms: number): Promise<void> {
     await this.tell(ip, '/v1/stage', question, ms)
   }
 
   /** Has `ip`, the master, read or write what the notifiers of all servers share. Rejects with a sentence. */
-  async notifier(ip: string, question: NotifierQuestion): Promise<NotifierAnswer> {
-    const [path, bytes, what] = ['/v1/notifier', NOTIFIER_BYTES, 'answer about the notifier']
-    return this.wire.ask(ip, { path, body: question, ms: NOTIFIER_MS, bytes, answer: answers.notifier, what })
+  async notifier(ip: string, question: NotifierPeerRequest): Promise<NotifierPeerResponse> {
+    const [path, bytes, what] = ['/v1/notifier', MAX_NOTIFIER_BODY_BYTES, 'answer about the notifier']
+    return this.wire.ask(ip, {
+      path,
+      body: question,
+      ms: NOTIFIER_MS,
+      bytes,
+      answer: peerResponseSchemas.notifier,
+      what,
+    })
   }
 
   /** Has `ip`, the master, keep or delete a token of the REST API. Rejects with a sentence. */
   async token(ip: string, edit: TokenEdit): Promise<TokenOutcome> {
-    const question = { path: '/v1/token', body: edit, ms: TOKEN_MS, answer: answers.token, what: 'answer' }
+    const question = {
+      path: '/v1/token',
+      body: edit,
+      ms: TOKEN_MS,
+      answer: peerResponseSchemas.token,
+      what: 'answer',
+    }
     return (await this.wire.ask(ip, question)).outcome
   }
 
@@ -215,9 +241,9 @@ export class PeerClient {
   }
 
   /** Has `ip`, the master, change who is let in. Rejects with a sentence. */
-  async enrolment(ip: string, edit: EnrolmentEdit): Promise<EnrolmentOutcome> {
+  async enrolment(ip: string, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
     const [path, what] = ['/v1/enrolment', 'answer']
-    return this.wire.ask(ip, { path, body: edit, ms: TOKEN_MS, answer: answers.enrolment, what })
+    return this.wire.ask(ip, { path, body: edit, ms: TOKEN_MS, answer: peerResponseSchemas.enrolment, what })
   }
 
   /** Has `ip`, the master, set a limit. Rejects with a sentence. */
@@ -226,21 +252,35 @@ export class PeerClient {
   }
 
   /** Has `ip`, the master, remove hosts that are gone. Rejects with a sentence. */
-  async decommission(ip: string, body: Removal): Promise<RemovedHosts> {
+  async decommission(ip: string, body: DecommissionPeerRequest): Promise<DecommissionPeerResponse> {
     const [path, what] = ['/v1/decommission', 'answer about hosts']
-    return this.wire.ask(ip, { path, body, ms: HOSTS_MS, answer: answers.decommission, what })
+    return this.wire.ask(ip, { path, body, ms: HOSTS_MS, answer: peerResponseSchemas.decommission, what })
   }
 
   /** Asks `ip` what it has of the interface statistics. Rejects with a sentence. */
   async stats(ip: string, question: object): Promise<object> {
-    const [path, bytes, what] = ['/v1/stats', SAMPLES_BYTES, 'answer about samples']
-    return this.wire.ask(ip, { path, body: question, ms: STATS_MS, bytes, answer: answers.stats, what })
+    const [path, bytes, what] = ['/v1/stats', MAX_SAMPLES_BODY_BYTES, 'answer about samples']
+    return this.wire.ask(ip, {
+      path,
+      body: question,
+      ms: STATS_MS,
+      bytes,
+      answer: peerResponseSchemas.stats,
+      what,
+    })
   }
 
   /** Asks `ip` of its past. Rejects with a sentence. */
-  async past(ip: string, question: PastQuestion): Promise<PastAnswer> {
-    const [path, bytes, what] = ['/v1/past', PAST_BYTES, 'answer about the past']
-    return this.wire.ask(ip, { path, body: question, ms: PAST_MS, bytes, answer: answers.past, what })
+  async past(ip: string, question: HistoryPeerRequest): Promise<HistoryPeerResponse> {
+    const [path, bytes, what] = ['/v1/past', MAX_HISTORY_BODY_BYTES, 'answer about the past']
+    return this.wire.ask(ip, {
+      path,
+      body: question,
+      ms: PAST_MS,
+      bytes,
+      answer: peerResponseSchemas.past,
+      what,
+    })
   }
 
   close(): void {
@@ -248,13 +288,15 @@ export class PeerClient {
   }
 
   private async tell(ip: string, path: string, body: object = {}, ms = ANSWER_MS): Promise<void> {
-    await this.wire.ask(ip, { path, body, ms, answer: answers.done, what: 'answer' })
+    await this.wire.ask(ip, { path, body, ms, answer: peerResponseSchemas.done, what: 'answer' })
   }
 }
 
-const unseen = (error: unknown): Seen => ({
+const unseen = (error: unknown): PeerObservation => ({
   unreachable:
-    error instanceof NoReport ? error.reason : unreachable.of('failed', { problem: errorMessage(error) }),
+    error instanceof NoReport
+      ? error.reason
+      : unreachableReasons.create('failed', { problem: errorMessage(error) }),
   ...(error instanceof TakenForStranger ? { stranger: true as const } : {}),
 })
 

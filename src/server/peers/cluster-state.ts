@@ -1,6 +1,6 @@
 import { lstatSync } from 'node:fs'
-import type { ClusterList, Desired, Proposal } from '../../model/cluster/report.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import type { ClusterMembership, DesiredConfig, Proposal } from '../../model/cluster/report.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
@@ -52,13 +52,13 @@ export class ClusterState {
     )
   }
 
-  get desired(): Desired | undefined {
+  get desired(): DesiredConfig | undefined {
     return this.state.desired
   }
 
   /** The list of the cluster that this server is in. Throws Declined if it is in none. */
-  member(): Desired {
-    if (!this.state.desired?.formed) throw new Declined(refusals.of('in-no-cluster'))
+  member(): DesiredConfig {
+    if (!this.state.desired?.formed) throw new ApiError(apiErrors.create('in-no-cluster'))
     return this.state.desired
   }
 
@@ -74,7 +74,7 @@ export class ClusterState {
     return this.state.pins[ip]
   }
 
-  setDesired(desired: Desired): void {
+  setDesired(desired: DesiredConfig): void {
     this.change({ ...this.state, desired: { ...desired, order: [...desired.order] } })
   }
 
@@ -89,7 +89,7 @@ export class ClusterState {
   /** The proposal of this id is not to be carried out any more. Throws Declined if there is none. */
   cancelProposal(id: string, by: string): void {
     const { proposal } = this.state
-    if (proposal?.id !== id) throw new Declined(refusals.of('not-asked-for'))
+    if (proposal?.id !== id) throw new ApiError(apiErrors.create('not-asked-for'))
     this.change({ ...this.state, proposal: { ...proposal, cancelled: by } })
   }
 
@@ -102,7 +102,7 @@ export class ClusterState {
    * Leaves the cluster: a single server again. The pins stay, should it be asked to come back.
    * @param ended the cluster's last list, of one server; undefined: it goes on without this server
    */
-  leave(ended?: ClusterList): void {
+  leave(ended?: ClusterMembership): void {
     const { pins, vote, desired } = this.state
     const left = ended ? { ...ended, order: [...ended.order] } : undefined
     // A server that only waited for a cluster may hold the data of the one that ended here before.
@@ -111,7 +111,7 @@ export class ClusterState {
   }
 
   /** The newest lists of clusters that this server knows and `ip` is not in, or no more with others. */
-  listsWithout(ip: string): ClusterList[] {
+  listsWithout(ip: string): ClusterMembership[] {
     const { desired, left } = this.state
     const now = desired?.formed && !desired.order.includes(ip) ? [desired] : []
     return [...now, ...(left ? [left] : [])].map(({ clusterId, generation, order }) => ({

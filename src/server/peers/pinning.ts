@@ -1,12 +1,12 @@
-import { type Unreachable, unreachable } from '../../model/messages/unreachable.ts'
+import { type UnreachableReason, unreachableReasons } from '../../model/messages/unreachable.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 /** A server is not spoken with, for this reason. */
 export class NoReport extends Error {
-  readonly reason: Unreachable
+  readonly reason: UnreachableReason
 
-  constructor(reason: Unreachable) {
-    super(unreachable.words(reason))
+  constructor(reason: UnreachableReason) {
+    super(unreachableReasons.format(reason))
     this.reason = reason
   }
 }
@@ -28,17 +28,19 @@ export function trust(
   fingerprint: string | undefined,
   candidates: Candidates,
 ): void {
-  if (!fingerprint) throw new NotTrusted(unreachable.of('no-certificate', { server: ip }))
+  if (!fingerprint) throw new NotTrusted(unreachableReasons.create('no-certificate', { server: ip }))
   const pinned = state.pin(ip)
   const { desired } = state
   if (!desired?.order.includes(ip) && !candidates().includes(ip)) {
     if (pinned === fingerprint && desired?.formed)
-      throw new NotTrusted(unreachable.of('not-a-member', { server: ip, order: desired.order }))
+      throw new NotTrusted(unreachableReasons.create('not-a-member', { server: ip, order: desired.order }))
     if (pinned === fingerprint && state.left)
-      throw new NotTrusted(unreachable.of('cluster-ended', { server: ip }))
-    throw new NotTrusted(unreachable.of('not-told', { server: ip }))
+      throw new NotTrusted(unreachableReasons.create('cluster-ended', { server: ip }))
+    throw new NotTrusted(unreachableReasons.create('not-told', { server: ip }))
   }
   if (pinned === undefined) state.setPin(ip, fingerprint)
   else if (pinned !== fingerprint)
-    throw new NotTrusted(unreachable.of('other-certificate', { server: ip, pinned, shown: fingerprint }))
+    throw new NotTrusted(
+      unreachableReasons.create('other-certificate', { server: ip, pinned, shown: fingerprint }),
+    )
 }

@@ -4,25 +4,25 @@ import type { z } from 'zod'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { ServerReport } from '../../model/cluster/report.ts'
-import { problemFor, wellFormed } from '../../model/messages/error-http.ts'
-import { Declined, refusals } from '../../model/messages/errors.ts'
-import { PROBLEM_TYPE, type Problem, problemOf } from '../../model/messages/problem.ts'
+import { errorToProblem, validateRequest } from '../../model/messages/error-http.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../model/messages/problem.ts'
 import {
-  LISTS,
-  MOST_TEXT,
-  NOTIFIER_BYTES,
-  type NotifierAnswer,
-  type NotifierQuestion,
-  type PastQuestion,
-  questions,
-  type Removal,
-  type RemovedHosts,
-  STAGE_BYTES,
-  type StageQuestion,
+  type DecommissionPeerRequest,
+  type DecommissionPeerResponse,
+  type HistoryPeerRequest,
+  MAX_CHECK_INPUT_CHARS,
+  MAX_NOTIFIER_BODY_BYTES,
+  MAX_STAGE_BODY_BYTES,
+  MEMBERSHIPS_HEADER,
+  type NotifierPeerRequest,
+  type NotifierPeerResponse,
+  peerRequestSchemas,
+  type StagePeerRequest,
 } from '../../model/protocol/peer.ts'
-import { reportOnWire } from '../../model/protocol/peer-report.ts'
+import { encodeServerReport } from '../../model/protocol/peer-report.ts'
 import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
-import type { EnrolmentEdit, EnrolmentOutcome } from '../../model/settings/enrollment.ts'
+import type { EnrollmentEdit, EnrollmentOutcome } from '../../model/settings/enrollment.ts'
 import type { LimitEdit } from '../../model/settings/limits.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
 import type { Identity } from '../pki/identity.ts'
@@ -57,23 +57,23 @@ export interface PeerHandlers {
   /** The certificate of another member, as an operator named it on `ip`. */
   trust(server: string, fingerprint: string, ip: string): void
   /** Takes what is staged of a backup into the store of this server, the master (remote-staging.ts). */
-  stage(question: StageQuestion): Promise<void>
+  stage(question: StagePeerRequest): Promise<void>
   /** Reads or writes what the notifiers of all servers share, in the store of this server, the master. */
-  notifier(question: NotifierQuestion): Promise<NotifierAnswer>
+  notifier(question: NotifierPeerRequest): Promise<NotifierPeerResponse>
   /** Removes hosts that are gone from the store of this server, the master. */
-  decommission(removal: Removal): Promise<RemovedHosts>
+  decommission(removal: DecommissionPeerRequest): Promise<DecommissionPeerResponse>
   /** Keeps or deletes a token of the REST API in the store of this server, the master. */
   token(edit: TokenEdit): Promise<TokenOutcome>
   /** Changes who is let in, in the store of this server, the master. */
-  enrolment(edit: EnrolmentEdit): Promise<EnrolmentOutcome>
+  enrolment(edit: EnrollmentEdit): Promise<EnrollmentOutcome>
   /** Sets a limit in the store of this server, the master. */
   limit(edit: LimitEdit): Promise<void>
   /** Whether clear text is refused, in the store of this server, the master. */
   clearText(refused: boolean): Promise<void>
   /** What this server's InfluxDB has of the interface statistics; rejects with a sentence. */
-  stats(question: z.infer<typeof questions.stats>): Promise<object>
+  stats(question: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** What this server's netq-history has; rejects with a sentence. */
-  past(question: PastQuestion): Promise<object>
+  past(question: HistoryPeerRequest): Promise<object>
   candidates: Candidates
 }
 
@@ -101,85 +101,89 @@ export function peerServer(
   const known = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
   limitConnections(server.server, { ...PLACES, isTrusted: known })
   const mustBeMember = (ip: string) => {
-    if (!state.desired?.order.includes(ip)) throw new Declined(refusals.of('no-other-server', { server: ip }))
+    if (!state.desired?.order.includes(ip))
+      throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   }
   server.addHook('onRequest', async (call, reply) => {
     const fingerprint256 = getPeerFingerprint(call.raw.socket)
     const lists = state.listsWithout(call.ip)
-    if (lists.length > 0 && fingerprint256 === state.pin(call.ip)) reply.header(LISTS, JSON.stringify(lists))
+    if (lists.length > 0 && fingerprint256 === state.pin(call.ip))
+      reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
     trust(state, call.ip, fingerprint256, handlers.candidates)
   })
   server.setErrorHandler(async (error, call, reply) => {
-    const problem = error instanceof NotTrusted ? problemOfStranger(error) : problemFor(error)
-    if (call.headers.accept === PROBLEM_TYPE)
-      return reply.code(problem.status).type(PROBLEM_TYPE).send(problem)
+    const problem = error instanceof NotTrusted ? problemOfStranger(error) : errorToProblem(error)
+    if (call.headers.accept === PROBLEM_CONTENT_TYPE)
+      return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
     // A former version knows no other status, and the sentence alone.
     return reply
       .code(problem.status === 403 ? 403 : 409)
       .type('text/plain')
       .send(problem.detail)
   })
-  server.get('/v1/report', async () => reportOnWire(await handlers.report()))
+  server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
   server.post('/v1/join', async (call) => ({ key: handlers.clusterKey(call.ip) }))
   server.post('/v1/vote', async (call) => {
-    const { epoch } = wellFormed(questions.vote, call.body, NO_QUESTION)
+    const { epoch } = validateRequest(peerRequestSchemas.vote, call.body, NO_QUESTION)
     return { granted: handlers.vote(call.ip, epoch) }
   })
   server.post('/v1/cancel', async (call) => {
-    handlers.cancel(wellFormed(questions.cancel, call.body, NO_QUESTION).id, call.ip)
+    handlers.cancel(validateRequest(peerRequestSchemas.cancel, call.body, NO_QUESTION).id, call.ip)
     return {}
   })
   server.post('/v1/failover', async (call) => {
-    const { epoch } = wellFormed(questions.failover, call.body ?? {}, NO_QUESTION)
+    const { epoch } = validateRequest(peerRequestSchemas.failover, call.body ?? {}, NO_QUESTION)
     await handlers.failover(call.ip, epoch)
     return {}
   })
   server.post('/v1/take-over', async (call) => {
-    const { offset } = wellFormed(questions.takeOver, call.body, NO_QUESTION)
+    const { offset } = validateRequest(peerRequestSchemas.takeOver, call.body, NO_QUESTION)
     await handlers.takeOver(call.ip, offset, () => !call.raw.socket.destroyed)
     return {}
   })
   server.post('/v1/renew-sentinel', async (call) => {
-    const { master, epoch } = wellFormed(questions.renewSentinel, call.body, NO_QUESTION)
+    const { master, epoch } = validateRequest(peerRequestSchemas.renewSentinel, call.body, NO_QUESTION)
     mustBeMember(master)
     await handlers.renewSentinel(master, epoch)
     return {}
   })
   server.post('/v1/trust', async (call) => {
-    const { server: named, fingerprint } = wellFormed(questions.trust, call.body, NO_QUESTION)
+    const { server: named, fingerprint } = validateRequest(peerRequestSchemas.trust, call.body, NO_QUESTION)
     state.member()
     mustBeMember(named)
     handlers.trust(named, fingerprint, call.ip)
     return {}
   })
-  server.post('/v1/stage', { bodyLimit: STAGE_BYTES }, async (call) => {
-    await handlers.stage(wellFormed(questions.stage, call.body, NO_QUESTION))
+  server.post('/v1/stage', { bodyLimit: MAX_STAGE_BODY_BYTES }, async (call) => {
+    await handlers.stage(validateRequest(peerRequestSchemas.stage, call.body, NO_QUESTION))
     return {}
   })
-  server.post('/v1/notifier', { bodyLimit: NOTIFIER_BYTES }, async (call) =>
-    handlers.notifier(wellFormed(questions.notifier, call.body, NO_QUESTION)),
+  server.post('/v1/notifier', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (call) =>
+    handlers.notifier(validateRequest(peerRequestSchemas.notifier, call.body, NO_QUESTION)),
   )
   server.post('/v1/decommission', async (call) =>
-    handlers.decommission(wellFormed(questions.decommission, call.body, NO_QUESTION)),
+    handlers.decommission(validateRequest(peerRequestSchemas.decommission, call.body, NO_QUESTION)),
   )
-  server.post('/v1/token', { bodyLimit: 2 * MOST_TEXT }, async (call) => ({
-    outcome: await handlers.token(wellFormed(questions.token, call.body, NO_QUESTION)),
+  server.post('/v1/token', { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS }, async (call) => ({
+    outcome: await handlers.token(validateRequest(peerRequestSchemas.token, call.body, NO_QUESTION)),
   }))
   server.post('/v1/clear-text', async (call) => {
-    await handlers.clearText(wellFormed(questions.clearText, call.body, NO_QUESTION).refused)
+    await handlers.clearText(validateRequest(peerRequestSchemas.clearText, call.body, NO_QUESTION).refused)
     return {}
   })
   server.post('/v1/enrolment', async (call) =>
-    handlers.enrolment(wellFormed(questions.enrolment, call.body, NO_QUESTION)),
+    handlers.enrolment(validateRequest(peerRequestSchemas.enrolment, call.body, NO_QUESTION)),
   )
   server.post('/v1/limit', async (call) => {
-    await handlers.limit(wellFormed(questions.limit, call.body, NO_QUESTION))
+    await handlers.limit(validateRequest(peerRequestSchemas.limit, call.body, NO_QUESTION))
     return {}
   })
   server.post('/v1/stats', async (call) =>
-    handlers.stats(wellFormed(questions.stats, call.body, NO_QUESTION)),
+    handlers.stats(validateRequest(peerRequestSchemas.stats, call.body, NO_QUESTION)),
   )
-  server.post('/v1/past', async (call) => handlers.past(wellFormed(questions.past, call.body, NO_QUESTION)))
+  server.post('/v1/past', async (call) =>
+    handlers.past(validateRequest(peerRequestSchemas.past, call.body, NO_QUESTION)),
+  )
   server.post('/v1/hurry', async () => {
     handlers.hurry()
     return {}
@@ -187,5 +191,5 @@ export function peerServer(
   return server as FastifyInstance<Server>
 }
 
-const problemOfStranger = ({ message, reason }: NotTrusted): Problem =>
-  problemOf(403, reason.code, message, reason.facts)
+const problemOfStranger = ({ message, reason }: NotTrusted): ProblemDetails =>
+  createProblem(403, reason.code, message, reason.facts)

@@ -1,14 +1,16 @@
 import { z } from 'zod'
-import { order } from '../../model/protocol/primitives.ts'
+import { serverOrderSchema } from '../../model/protocol/primitives.ts'
 import { parseJsonObject } from '../../platform/versioned-files.ts'
 
 const schema = z.object({
-  desired: z.object({ order, clusterId: z.string(), generation: z.number(), formed: z.boolean() }).optional(),
+  desired: z
+    .object({ order: serverOrderSchema, clusterId: z.string(), generation: z.number(), formed: z.boolean() })
+    .optional(),
   /** What an operator asked for on this server and is not carried out yet. */
   proposal: z
     .object({
       id: z.string(),
-      order,
+      order: serverOrderSchema,
       base: z.number(),
       at: z.number(),
       restore: z.string().optional(),
@@ -16,7 +18,7 @@ const schema = z.object({
     })
     .optional(),
   /** The cluster that ended on this server: its former members are told. */
-  left: z.object({ clusterId: z.string(), generation: z.number(), order }).optional(),
+  left: z.object({ clusterId: z.string(), generation: z.number(), order: serverOrderSchema }).optional(),
   /** Certificates' fingerprints of the servers that this one was told of, by address, as first seen. */
   pins: z.record(z.string(), z.string()),
   /** The last epoch in which this server gave its vote, and to whom. */

@@ -2,11 +2,11 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { z } from 'zod'
 import { PinnedHttpsClient, readResponseBody } from '../../http/pinned-client.ts'
-import type { ClusterList } from '../../model/cluster/report.ts'
-import { unreachable } from '../../model/messages/unreachable.ts'
-import { ANSWER_BYTES, LISTS, PEER_PORT } from '../../model/protocol/peer.ts'
-import { lists } from '../../model/protocol/peer-report.ts'
-import { parsed } from '../../model/protocol/primitives.ts'
+import type { ClusterMembership } from '../../model/cluster/report.ts'
+import { unreachableReasons } from '../../model/messages/unreachable.ts'
+import { MAX_PEER_RESPONSE_BYTES, MEMBERSHIPS_HEADER, PEER_PORT } from '../../model/protocol/peer.ts'
+import { membershipListSchema } from '../../model/protocol/peer-report.ts'
+import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
 import type { Identity } from '../pki/identity.ts'
@@ -41,7 +41,7 @@ export interface Question<T> {
   /** Says whether this certificate is taken, in the place of what is known; throws if not. */
   readonly judge?: (fingerprint: string | undefined) => void
   /** Called before the promise is settled, also where the question is refused. */
-  readonly onLists?: (lists: ClusterList[]) => void
+  readonly onLists?: (lists: ClusterMembership[]) => void
 }
 
 /**
@@ -83,7 +83,16 @@ export class PeerWire {
   /** Rejects with a sentence; with NoReport where there is no answer. */
   async ask<T>(
     ip: string,
-    { path, body, ms = ANSWER_MS, bytes = ANSWER_BYTES, answer, what, judge, onLists }: Question<T>,
+    {
+      path,
+      body,
+      ms = ANSWER_MS,
+      bytes = MAX_PEER_RESPONSE_BYTES,
+      answer,
+      what,
+      judge,
+      onLists,
+    }: Question<T>,
   ): Promise<T> {
     const { response, abort } = this.https.request({
       host: ip,
@@ -92,22 +101,23 @@ export class PeerWire {
       body: body && JSON.stringify(body),
       verifyCertificate: judge ?? ((fingerprint) => trust(this.state, ip, fingerprint, this.candidates)),
     })
-    const late = () => abort(new NoReport(unreachable.of('no-answer', { server: ip, ms })))
+    const late = () => abort(new NoReport(unreachableReasons.create('no-answer', { server: ip, ms })))
     const timer = setTimeout(late, ms)
     try {
       const answered = await response
       // At the end of the answer it is gone from it: it is kept for the next question.
       const { socket, headers } = answered
       const text = await readResponseBody(answered, bytes, `${ip} answered`)
-      const newest = headers[LISTS]
-      if (typeof newest === 'string') onLists?.(parsed(lists, newest, `${ip} told lists that are none`))
+      const newest = headers[MEMBERSHIPS_HEADER]
+      if (typeof newest === 'string')
+        onLists?.(parseJsonWithSchema(membershipListSchema, newest, `${ip} told lists that are none`))
       if (answered.statusCode !== 200) throw refusalOf(ip, answered, text)
-      const value = parsed(answer, text, `${ip} answered something that is no ${what}`)
+      const value = parseJsonWithSchema(answer, text, `${ip} answered something that is no ${what}`)
       this.watch(socket)
       return value
     } catch (error) {
       const code = SAID[(error as NodeJS.ErrnoException).code ?? '']
-      throw code ? new NoReport(unreachable.of(code, { server: ip })) : error
+      throw code ? new NoReport(unreachableReasons.create(code, { server: ip })) : error
     } finally {
       clearTimeout(timer)
     }
@@ -135,6 +145,6 @@ function refusalOf(ip: string, { statusCode }: IncomingMessage, text: string): E
     return new Error(`${ip} runs an older version of netq: upgrade it first`)
   const sentence = toPrintable(said).slice(0, REASON_LENGTH) || `${ip} answered with status ${statusCode}`
   if (statusCode !== 403) return new Error(sentence)
-  const reason = unreachable.schema.safeParse({ code, facts }).data
-  return new TakenForStranger(reason ?? unreachable.of('said', { sentence }))
+  const reason = unreachableReasons.schema.safeParse({ code, facts }).data
+  return new TakenForStranger(reason ?? unreachableReasons.create('said', { sentence }))
 }

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { chmodSync, existsSync, statSync } from 'node:fs'
-import { DOOR_SUBJECT } from '../../model/cluster/connections.ts'
+import { HTTPS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
@@ -26,7 +26,7 @@ export function ensureDoorCertificate(
 ): string | undefined {
   let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
-    if (pem !== pemOf(identity) && !isSignedBy({ key: pem, chain: pem }, identity, DOOR_SUBJECT)) {
+    if (pem !== pemOf(identity) && !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
       pem = isOfFirstVersion(paths) ? pemOf(identity) : made(paths, identity)
       quarantineIfDirectory(paths.httpsCertificate, tell)
       const account = readServiceAccount(paths)
@@ -58,6 +58,6 @@ function isOfFirstVersion({ identityKey, httpsCertificate, storeCertificate }: P
 }
 
 function made(paths: Paths, identity: Identity): string {
-  const { key, chain } = signedBy(paths, identity, DOOR_SUBJECT, EXTENSIONS)
+  const { key, chain } = signedBy(paths, identity, HTTPS_CERT_SUBJECT, EXTENSIONS)
   return key + chain
 }

@@ -1,4 +1,4 @@
-import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
+import { REDIS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
 import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -20,8 +20,8 @@ export function ensureStoreCertificate(
     key: readIfRegularFile(paths.storeKey) ?? '',
     chain: readIfRegularFile(paths.storeCertificate) ?? '',
   }
-  if (isSignedBy(there, identity, STORE_SUBJECT)) return false
-  const { key, chain } = signedBy(paths, identity, STORE_SUBJECT)
+  if (isSignedBy(there, identity, REDIS_CERT_SUBJECT)) return false
+  const { key, chain } = signedBy(paths, identity, REDIS_CERT_SUBJECT)
   const account = readServiceAccount(paths)
   for (const path of [paths.storeKey, paths.storeCertificate]) quarantineIfDirectory(path, tell)
   replaceFile(paths.storeKey, key, 0o600, account)

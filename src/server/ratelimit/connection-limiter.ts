@@ -1,5 +1,9 @@
 import type { Redis } from 'ioredis'
-import { type Connections, PROGRAMS, type Program } from '../../model/cluster/connections.ts'
+import {
+  type ConnectionStats,
+  REDIS_PROCESS_NAMES,
+  type RedisProcess,
+} from '../../model/cluster/connections.ts'
 import type { Log } from '../../platform/log.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -26,7 +30,7 @@ const SAY_MS = 20_000
 /** Who still crowds is named again after so long, in milliseconds. */
 const NAME_AGAIN_MS = 60_000
 
-const ALL = Object.keys(PROGRAMS) as Program[]
+const ALL = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
 
 /**
  * Keeps room for others in the Redis and the Sentinel of this server. Neither has a limit for each address,
@@ -36,7 +40,7 @@ const ALL = Object.keys(PROGRAMS) as Program[]
 export class CrowdWatch {
   private readonly local: LocalConnections
   private readonly log: Log
-  private readonly watched: Record<Program, Watched>
+  private readonly watched: Record<RedisProcess, Watched>
   private readonly most: number
 
   /** @param most the connections that each of the two takes */
@@ -62,16 +66,16 @@ export class CrowdWatch {
   }
 
   /** Which of them refuses connections, because all are taken. */
-  get refuses(): Program | undefined {
+  get refuses(): RedisProcess | undefined {
     return ALL.find((program) => performance.now() - this.watched[program].refusedAt < SAY_MS)
   }
 
   /** Which of them took long to answer the last look: they have too much to do. */
-  get late(): readonly Program[] {
+  get late(): readonly RedisProcess[] {
     return ALL.filter((program) => this.watched[program].tookMs > LATE_MS)
   }
 
-  get figures(): Partial<Record<Program, Connections>> {
+  get figures(): Partial<Record<RedisProcess, ConnectionStats>> {
     return Object.fromEntries(
       ALL.flatMap((program) => {
         const { crowd } = this.watched[program]
@@ -85,7 +89,7 @@ export class CrowdWatch {
    * of them. Redis keeps no place for that. One that does not run has none either: the kernel is not asked
    * then, as that takes a process each time.
    */
-  private async makeRoom(program: Program, problem: unknown): Promise<void> {
+  private async makeRoom(program: RedisProcess, problem: unknown): Promise<void> {
     if (problem instanceof RedisConnectError && problem.isNotRunning) return
     const watched = this.watched[program]
     if (performance.now() - watched.madeRoomAt < MAKE_ROOM_AGAIN_MS) return
@@ -93,11 +97,11 @@ export class CrowdWatch {
     const ended = await endMost(program, this.local.address, SHARE * this.most)
     if (!ended) return
     this.log.warning(
-      `${ended.ip} held all connections of ${PROGRAMS[program]} here: the kernel has ended its ${ended.holds}`,
+      `${ended.ip} held all connections of ${REDIS_PROCESS_NAMES[program]} here: the kernel has ended its ${ended.holds}`,
     )
   }
 
-  private async lookAt(program: Program, connection: Redis): Promise<void> {
+  private async lookAt(program: RedisProcess, connection: Redis): Promise<void> {
     const watched = this.watched[program]
     const before = watched.crowd
     const crowd = { ...(await figuresOf(program, connection)), ended: before?.ended ?? 0 }
@@ -123,41 +127,43 @@ export class CrowdWatch {
     watched.endedNow += ended
   }
 
-  private refused(program: Program, { connectionsMax }: Connections): void {
+  private refused(program: RedisProcess, { connectionsMax }: ConnectionStats): void {
     const watched = this.watched[program]
     if (this.refuses !== program)
-      this.log.error(`${PROGRAMS[program]} here refuses connections: all ${connectionsMax} are taken`)
+      this.log.error(
+        `${REDIS_PROCESS_NAMES[program]} here refuses connections: all ${connectionsMax} are taken`,
+      )
     watched.refusedAt = performance.now()
   }
 
-  private evicted(program: Program, ended: number): void {
+  private evicted(program: RedisProcess, ended: number): void {
     this.log.warning(
-      `${PROGRAMS[program]} here has ended ${pluralize(ended, 'connection')}: all of them took more memory than they may`,
+      `${REDIS_PROCESS_NAMES[program]} here has ended ${pluralize(ended, 'connection')}: all of them took more memory than they may`,
     )
   }
 
-  private crowded(program: Program, { connections }: Connections, excess: readonly Excess[]): void {
+  private crowded(program: RedisProcess, { connections }: ConnectionStats, excess: readonly Excess[]): void {
     const watched = this.watched[program]
     if (performance.now() - watched.namedAt < NAME_AGAIN_MS) return
     watched.namedAt = performance.now()
     const [most] = excess.toSorted((a, b) => b.holds - a.holds)
     this.log.warning(
-      `${most!.ip} holds ${most!.holds} of ${pluralize(connections, 'connection')} of ${PROGRAMS[program]} here, and others need room: ${pluralize(most!.ended.length, 'connection')} of it are ended, and what it opens more`,
+      `${most!.ip} holds ${most!.holds} of ${pluralize(connections, 'connection')} of ${REDIS_PROCESS_NAMES[program]} here, and others need room: ${pluralize(most!.ended.length, 'connection')} of it are ended, and what it opens more`,
     )
   }
 
-  private calm(program: Program): void {
+  private calm(program: RedisProcess): void {
     const watched = this.watched[program]
     if (watched.endedNow === 0 || performance.now() - watched.namedAt < NAME_AGAIN_MS) return
     this.log.info(
-      `${PROGRAMS[program]} here has room again; ${pluralize(watched.endedNow, 'connection')} were ended in all`,
+      `${REDIS_PROCESS_NAMES[program]} here has room again; ${pluralize(watched.endedNow, 'connection')} were ended in all`,
     )
     watched.endedNow = 0
   }
 }
 
 class Watched {
-  crowd: Connections | undefined
+  crowd: ConnectionStats | undefined
   tookMs = 0
   madeRoomAt = Number.NEGATIVE_INFINITY
   refusedAt = Number.NEGATIVE_INFINITY
@@ -166,7 +172,7 @@ class Watched {
   endedNow = 0
 }
 
-async function figuresOf(program: Program, connection: Redis): Promise<Omit<Connections, 'ended'>> {
+async function figuresOf(program: RedisProcess, connection: Redis): Promise<Omit<ConnectionStats, 'ended'>> {
   const pipeline = connection.pipeline()
   for (const section of ['clients', 'stats', ...(program === 'redis' ? ['memory'] : [])])
     pipeline.info(section)

@@ -1,5 +1,9 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
-import { MOST_HELD, type Policed, type Program } from '../../model/cluster/connections.ts'
+import {
+  MAX_THROTTLED_ADDRESSES,
+  type PolicingStatus,
+  type RedisProcess,
+} from '../../model/cluster/connections.ts'
 import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
@@ -22,7 +26,7 @@ const TELL_AGAIN_MS = 10_000
  * stopped all writes for as long as they did (15 s of 15, measured).
  */
 export class StorePolicing {
-  private readonly late: () => readonly Program[]
+  private readonly late: () => readonly RedisProcess[]
   private readonly paths: Paths
   private readonly address: string | undefined
   private readonly exempt: () => readonly string[]
@@ -31,7 +35,7 @@ export class StorePolicing {
   private readonly program: string
   private nft: Nft | undefined
   private exempted = ''
-  private state: Policed = { held: [] }
+  private state: PolicingStatus = { held: [] }
   private held: readonly Held[] = []
   private toldAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
@@ -45,7 +49,7 @@ export class StorePolicing {
     paths: Paths,
     address: string | undefined,
     members: () => readonly string[],
-    late: () => readonly Program[],
+    late: () => readonly RedisProcess[],
     log: Log,
     program = 'nft',
   ) {
@@ -59,7 +63,7 @@ export class StorePolicing {
   }
 
   /** Whom the kernel holds back now, or why it polices nobody. */
-  get policed(): Policed {
+  get policed(): PolicingStatus {
     return this.state
   }
 
@@ -75,7 +79,7 @@ export class StorePolicing {
       const held = await this.heldBack()
       this.tell(held.filter(({ name }) => this.held.every((before) => before.name !== name)))
       this.held = held
-      this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MOST_HELD) }
+      this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MAX_THROTTLED_ADDRESSES) }
       return LOOK_MS
     } catch (error) {
       this.stop()
@@ -95,7 +99,7 @@ export class StorePolicing {
   }
 
   /** The rules are stricter with those that send too much while one of these answers late. */
-  private beStrict(late: readonly Program[]): void {
+  private beStrict(late: readonly RedisProcess[]): void {
     if (late.length === 0 || performance.now() - this.strictAt < LATE_S * 1000) return
     this.strictAt = performance.now()
     this.nft?.say(`add element ip ${this.table} late { ${portsOfAll(...late)} }`)

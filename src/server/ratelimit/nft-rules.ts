@@ -1,4 +1,4 @@
-import type { Program } from '../../model/cluster/connections.ts'
+import type { RedisProcess } from '../../model/cluster/connections.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../model/protocol/console.ts'
 import { HEALTH_PORT, SHOW_PORT } from '../../model/protocol/local-api.ts'
 import { PEER_PORT } from '../../model/protocol/peer.ts'
@@ -43,7 +43,7 @@ export const MOST = {
   ofUser: `${KIBIBYTES_WHEN_LATE} KiB`,
 } as const
 
-export const portsOfAll = (...programs: readonly Program[]) => programs.flatMap(portsOf).join(', ')
+export const portsOfAll = (...programs: readonly RedisProcess[]) => programs.flatMap(portsOf).join(', ')
 
 const QUESTIONS = [CONSOLE_PLAIN_PORT, SHOW_PORT, HEALTH_PORT, CONSOLE_PORT]
 

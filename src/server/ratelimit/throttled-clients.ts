@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { MOST_HELD, type Policed } from '../../model/cluster/connections.ts'
+import { MAX_THROTTLED_ADDRESSES, type PolicingStatus } from '../../model/cluster/connections.ts'
 
 /** A port names one a minute (`logCrowds`): who goes on is named again before this is over. Milliseconds. */
 const KEPT_MS = 90_000
@@ -11,7 +11,7 @@ export class RefusedAddresses {
 
   readonly add = (ip: unknown): void => {
     if (typeof ip === 'string' && isIPv4(ip))
-      this.named = [{ ip, at: performance.now() }, ...this.named].slice(0, MOST_HELD)
+      this.named = [{ ip, at: performance.now() }, ...this.named].slice(0, MAX_THROTTLED_ADDRESSES)
   }
 
   /** Lets netqd and the console name those of their ports. */
@@ -23,8 +23,8 @@ export class RefusedAddresses {
   }
 
   /** Those that the kernel holds back, and these. */
-  besides(policed: Policed): Policed {
+  besides(policed: PolicingStatus): PolicingStatus {
     const lately = this.named.filter(({ at }) => performance.now() - at < KEPT_MS).map(({ ip }) => ip)
-    return { ...policed, held: [...new Set([...policed.held, ...lately])].slice(0, MOST_HELD) }
+    return { ...policed, held: [...new Set([...policed.held, ...lately])].slice(0, MAX_THROTTLED_ADDRESSES) }
   }
 }

@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import type { Program } from '../../model/cluster/connections.ts'
+import type { RedisProcess } from '../../model/cluster/connections.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constants.ts'
 
 const run = promisify(execFile)
 
 /** The ports of the store, in clear text and over TLS. */
-export function portsOf(program: Program): readonly [number, number] {
+export function portsOf(program: RedisProcess): readonly [number, number] {
   const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
   return [port, toTlsPort(port)]
 }
@@ -26,7 +26,7 @@ export const boundAt = (address: string): readonly string[] =>
  * @param address this server's own; undefined: any of this machine
  */
 export async function endMost(
-  program: Program,
+  program: RedisProcess,
   address: string | undefined,
   many: number,
 ): Promise<{ readonly ip: string; readonly holds: number } | undefined> {

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { Declined, refusals } from '../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { connectRedis, type RedisConnectOptions } from '../../store/client/connection.ts'
 import { REDIS_PORT } from '../../store/client/constants.ts'
 import { RedisInfo } from '../../store/client/info.ts'
@@ -86,7 +86,7 @@ export async function takeOver(
   await successor.call('REPLICAOF', 'NO', 'ONE')
 }
 
-const notTakenOver = (problem: string) => new Declined(refusals.of('not-taken-over', { problem }))
+const notTakenOver = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
 /** Whether the Redis of a server says that it is a master; anybody may ask it that. */
 async function isMaster(host: string, judge: RedisConnectOptions['verifyCertificate']): Promise<boolean> {

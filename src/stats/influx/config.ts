@@ -1,5 +1,5 @@
 import type { Paths } from '../../platform/paths.ts'
-import { INFLUX_BACKUP_PORT, INFLUX_OWN_PORT, influxHost } from './constants.ts'
+import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, resolveInfluxHost } from './constants.ts'
 
 /**
  * The whole of influxdb.conf of a server's InfluxDB 1.x. The programs of netq ask it over a unix socket and
@@ -7,8 +7,8 @@ import { INFLUX_BACKUP_PORT, INFLUX_OWN_PORT, influxHost } from './constants.ts'
  * netq-stats-pushd sets from netq.yml.
  * @param address the server's address as its environment gives it (see influxHost)
  */
-export function influxConfig(paths: Paths, address: string | undefined): string {
-  const host = influxHost(address)
+export function renderInfluxConfig(paths: Paths, address: string | undefined): string {
+  const host = resolveInfluxHost(address)
   return `# InfluxDB of netq: the interface statistics of this server.
 reporting-disabled = true
 bind-address = "${host}:${INFLUX_BACKUP_PORT}"
@@ -36,7 +36,7 @@ bind-address = "${host}:${INFLUX_BACKUP_PORT}"
   enabled = false
 
 [http]
-  bind-address = "${host}:${INFLUX_OWN_PORT}"
+  bind-address = "${host}:${INFLUX_HTTP_PORT}"
   unix-socket-enabled = true
   bind-socket = "${paths.influxSocket}"
   auth-enabled = true

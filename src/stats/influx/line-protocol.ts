@@ -1,7 +1,7 @@
-import { COUNTERS, MEASUREMENT } from './constants.ts'
+import { INTERFACE_COUNTERS, SAMPLES_MEASUREMENT } from './constants.ts'
 
 /** One entry of the stream of statistics (store/lua/batch.lua): the samples of one host at one time. */
-export interface Entry {
+export interface StatsEntry {
   /** `<ms>-<n>` by the master's clock; grows along the stream. */
   readonly id: string
   readonly host: string
@@ -12,21 +12,21 @@ export interface Entry {
 }
 
 /** The largest integer that InfluxDB has; the kernel's counters are unsigned, and never get that far. */
-const MOST = 2n ** 63n - 1n
+const MAX_INT64 = 2n ** 63n - 1n
 
 /**
  * The samples of an entry in line protocol. The store lets nothing through that would need an escape, and
  * digits stay digits: a JavaScript number would lose the end of a counter above 2^53.
  */
-export function pointsOf({ host, time, lines }: Entry): string[] {
+export function entryToPoints({ host, time, lines }: StatsEntry): string[] {
   if (lines === '') return []
   return lines.split('\n').map((line) => {
     const [name = '', counters = ''] = line.split('\t')
     const values = new Map([...counters.matchAll(/"(\w+)":(\d+)/g)].map(([, key, digits]) => [key, digits!]))
-    return point(
+    return formatPoint(
       host,
       name,
-      COUNTERS.map((counter) => bounded(values.get(counter) ?? '0')),
+      INTERFACE_COUNTERS.map((counter) => clampToInt64(values.get(counter) ?? '0')),
       time,
     )
   })
@@ -36,19 +36,19 @@ export function pointsOf({ host, time, lines }: Entry): string[] {
  * The points of a CSV answer of InfluxDB whose columns are name, tags, time, hostname, interface and the
  * counters.
  */
-export function pointsOfCsv(csv: string): string[] {
+export function csvToPoints(csv: string): string[] {
   const [, ...rows] = csv.split('\n').filter((row) => row !== '')
   return rows.map((row) => {
     const [, , time = '', host = '', name = '', ...values] = row.split(',')
-    return point(host, name, values, time)
+    return formatPoint(host, name, values, time)
   })
 }
 
-function point(host: string, name: string, values: readonly string[], time: string): string {
-  const fields = COUNTERS.map((counter, i) => `${counter}=${values[i] || '0'}i`).join(',')
-  return `${MEASUREMENT},hostname=${host},interface=${name} ${fields} ${time}`
+function formatPoint(host: string, name: string, values: readonly string[], time: string): string {
+  const fields = INTERFACE_COUNTERS.map((counter, i) => `${counter}=${values[i] || '0'}i`).join(',')
+  return `${SAMPLES_MEASUREMENT},hostname=${host},interface=${name} ${fields} ${time}`
 }
 
-function bounded(digits: string): string {
-  return digits.length >= 19 && BigInt(digits) > MOST ? String(MOST) : digits
+function clampToInt64(digits: string): string {
+  return digits.length >= 19 && BigInt(digits) > MAX_INT64 ? String(MAX_INT64) : digits
 }

@@ -1,13 +1,13 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { askInflux } from './client.ts'
-import type { InfluxPlace } from './credentials.ts'
+import { postToInflux } from './client.ts'
+import type { InfluxEndpoint } from './credentials.ts'
 
 /** The longest question, in bytes. */
-const QUESTION_BYTES = 1 << 20
-const CONNECTIONS = 64
+const MAX_BODY_BYTES = 1 << 20
+const MAX_CONNECTIONS = 64
 /** What else of a question InfluxDB is told. */
-const PASSED = ['db', 'rp', 'epoch', 'pretty', 'chunked', 'params', 'u', 'p'] as const
+const FORWARDED_PARAMS = ['db', 'rp', 'epoch', 'pretty', 'chunked', 'params', 'u', 'p'] as const
 
 /**
  * The one way for other programs of this machine (Grafana) to the statistics: questions with a log-in, as
@@ -15,16 +15,18 @@ const PASSED = ['db', 'rp', 'epoch', 'pretty', 'chunked', 'params', 'u', 'p'] as
  * gives the whole database away. Only what reads may be asked, also because an InfluxDB that has no
  * administrator yet lets whoever comes first be it.
  */
-export class Door {
-  private readonly place: InfluxPlace
+export class InfluxReadProxy {
+  private readonly endpoint: InfluxEndpoint
   private readonly server: Server
 
-  constructor(place: InfluxPlace) {
-    this.place = place
-    this.server = createServer((call, reply) => {
-      this.answer(call, reply).catch((error: unknown) => fail(reply, 502, String((error as Error).message)))
+  constructor(endpoint: InfluxEndpoint) {
+    this.endpoint = endpoint
+    this.server = createServer((request, response) => {
+      this.handle(request, response).catch((error: unknown) =>
+        sendError(response, 502, String((error as Error).message)),
+      )
     })
-    this.server.maxConnections = CONNECTIONS
+    this.server.maxConnections = MAX_CONNECTIONS
   }
 
   async open(host: string, port: number): Promise<void> {
@@ -39,44 +41,44 @@ export class Door {
     await once(this.server, 'close')
   }
 
-  private async answer(call: IncomingMessage, reply: ServerResponse): Promise<void> {
-    const { pathname, searchParams } = new URL(call.url ?? '/', 'http://localhost')
-    if (pathname === '/ping') return void reply.writeHead(204, { 'x-influxdb-version': '1' }).end()
-    if (pathname !== '/query') return fail(reply, 404, 'only /query is answered here')
-    const asked = new URLSearchParams(await bodyOf(call))
-    const field = (name: string) => asked.get(name) ?? searchParams.get(name)
-    const question = field('q') ?? ''
-    if (!/^\s*(SELECT|SHOW)\s/i.test(question))
-      return fail(reply, 403, 'only SELECT and SHOW are answered here')
-    const { authorization } = call.headers
-    if (authorization === undefined && field('u') === null)
-      return fail(reply, 401, 'a log-in is needed: docs/operations.md says which')
-    const passed = new URLSearchParams({ q: question })
-    for (const name of PASSED) {
-      const value = field(name)
-      if (value !== null) passed.set(name, value)
+  private async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost')
+    if (pathname === '/ping') return void response.writeHead(204, { 'x-influxdb-version': '1' }).end()
+    if (pathname !== '/query') return sendError(response, 404, 'only /query is answered here')
+    const form = new URLSearchParams(await readBody(request))
+    const param = (name: string) => form.get(name) ?? searchParams.get(name)
+    const query = param('q') ?? ''
+    if (!/^\s*(SELECT|SHOW)\s/i.test(query))
+      return sendError(response, 403, 'only SELECT and SHOW are answered here')
+    const { authorization } = request.headers
+    if (authorization === undefined && param('u') === null)
+      return sendError(response, 401, 'a log-in is needed: docs/operations.md says which')
+    const forwarded = new URLSearchParams({ q: query })
+    for (const name of FORWARDED_PARAMS) {
+      const value = param(name)
+      if (value !== null) forwarded.set(name, value)
     }
-    const { status, type, text } = await askInflux(this.place.socket, '/query', passed.toString(), {
+    const { status, type, text } = await postToInflux(this.endpoint.socket, '/query', forwarded.toString(), {
       'content-type': 'application/x-www-form-urlencoded',
-      accept: call.headers.accept ?? 'application/json',
+      accept: request.headers.accept ?? 'application/json',
       ...(authorization === undefined ? {} : { authorization }),
     })
-    reply.writeHead(status, type === undefined ? {} : { 'content-type': type }).end(text)
+    response.writeHead(status, type === undefined ? {} : { 'content-type': type }).end(text)
   }
 }
 
-function fail(reply: ServerResponse, status: number, error: string): void {
-  if (reply.headersSent) return
-  reply.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify({ error })}\n`)
+function sendError(response: ServerResponse, status: number, error: string): void {
+  if (response.headersSent) return
+  response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify({ error })}\n`)
 }
 
-async function bodyOf(call: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = []
+async function readBody(request: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = []
   let bytes = 0
-  for await (const part of call as AsyncIterable<Buffer>) {
-    bytes += part.length
-    if (bytes > QUESTION_BYTES) throw new Error('the question is too long')
-    parts.push(part)
+  for await (const chunk of request as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes > MAX_BODY_BYTES) throw new Error('the question is too long')
+    chunks.push(chunk)
   }
-  return Buffer.concat(parts).toString()
+  return Buffer.concat(chunks).toString()
 }

@@ -1,4 +1,4 @@
-import type { RawEntry } from '../../model/protocol/batch.ts'
+import type { RawStreamEntry } from '../../model/protocol/batch.ts'
 import { RedisInfo } from './info.ts'
 import type { StoreHandle } from './local-connection.ts'
 
@@ -8,7 +8,7 @@ export interface RedisStreamPage {
    * Changes with every promotion of a master; the numbers of entries are one line only within one of them.
    */
   readonly replid: string
-  readonly entries: readonly RawEntry[]
+  readonly entries: readonly RawStreamEntry[]
   /**
    * The oldest entry that is left, or the newest of those that are gone if none is; undefined while nothing
    * was ever taken out of it.
@@ -39,7 +39,7 @@ export async function readStreamPage(
   const back = Array.isArray(stream) ? oldestLeft(stream) : undefined
   return {
     replid: new RedisInfo(info).text('master_replid') ?? '',
-    entries: entries as RawEntry[],
+    entries: entries as RawStreamEntry[],
     ...(back === undefined ? {} : { oldestRetainedId: back }),
   }
 }

@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
-import { checked } from '../../model/protocol/primitives.ts'
-import { type FunctionAnswer, functionAnswer } from '../../model/protocol/store.ts'
+import { validateWithSchema } from '../../model/protocol/primitives.ts'
+import { type FunctionReply, functionReplySchema } from '../../model/protocol/store.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 
@@ -19,14 +19,14 @@ export interface ClusterInfo {
   readonly previousClusterIds?: readonly string[]
 }
 
-export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionAnswer): ClusterInfo => ({
+export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionReply): ClusterInfo => ({
   lastAppliedSeq: mark,
   servers,
   clusterId,
 })
 
 /** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
-export function parseClusterInfoWithPins(answer: FunctionAnswer, secure: boolean): ClusterInfo {
+export function parseClusterInfoWithPins(answer: FunctionReply, secure: boolean): ClusterInfo {
   const [, , , , , said, former = ''] = answer
   const known = { ...parseClusterInfo(answer), former: former.split(' ') }
   return secure && said ? { ...known, certificates: certificatesIn(said) } : known
@@ -39,7 +39,7 @@ export function parseClusterInfoWithPins(answer: FunctionAnswer, secure: boolean
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const reply = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(
-    checked(functionAnswer, reply, 'it answered what no telemetry server answers'),
+    validateWithSchema(functionReplySchema, reply, 'it answered what no telemetry server answers'),
     secure,
   )
 }

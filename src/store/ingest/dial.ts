@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
-import { STORE_SUBJECT } from '../../model/cluster/connections.ts'
+import { REDIS_CERT_SUBJECT } from '../../model/cluster/connections.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { getPeerIssuerFingerprint } from '../../platform/net/tls-connect.ts'
 import { connectRedis, retryOnDisconnect } from '../client/connection.ts'
@@ -132,7 +132,7 @@ async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): P
  * 9001 shows. Throws a sentence if it is none of a telemetry server.
  */
 export function getSignerFingerprint(socket: TLSSocket): string {
-  const signer = getPeerIssuerFingerprint(socket, STORE_SUBJECT)
+  const signer = getPeerIssuerFingerprint(socket, REDIS_CERT_SUBJECT)
   if (signer !== undefined) return signer
   throw new Error('its certificate is none of a telemetry server')
 }

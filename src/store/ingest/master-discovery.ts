@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
-import { checked } from '../../model/protocol/primitives.ts'
-import { masterAnswer, roleAnswer } from '../../model/protocol/store.ts'
+import { validateWithSchema } from '../../model/protocol/primitives.ts'
+import { masterAddressReplySchema, roleReplySchema } from '../../model/protocol/store.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
@@ -158,7 +158,11 @@ export class MasterFinder {
   private async roleOf(ip: string, replicas = 0): Promise<Answer> {
     try {
       const { redis, secure, reply } = await this.ask(ip, this.port, 'ROLE')
-      const { role, follows, ...found } = checked(roleAnswer, reply, 'answered what is no role')
+      const { role, follows, ...found } = validateWithSchema(
+        roleReplySchema,
+        reply,
+        'answered what is no role',
+      )
       if (role === 'master' && found.replicas < replicas) return { why: 'has no replica' }
       if (role === 'master') {
         // It is the caller's now.
@@ -216,7 +220,11 @@ export class MasterFinder {
     try {
       const { reply } = await this.ask(server, SENTINEL_PORT, ...question)
       if (!reply) throw new Error(`${server}:${SENTINEL_PORT} watches no master`)
-      const [ip] = checked(masterAnswer, reply, `${server}:${SENTINEL_PORT} answered what is no address`)
+      const [ip] = validateWithSchema(
+        masterAddressReplySchema,
+        reply,
+        `${server}:${SENTINEL_PORT} answered what is no address`,
+      )
       learned.note(
         server,
         ip === server ? 'its Sentinel names it as the master' : `not the master; its Sentinel names ${ip}`,

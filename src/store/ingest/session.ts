@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
-import { limitationOf, limitations } from '../../model/messages/quota-reasons.ts'
-import { whyNoWrite } from '../../model/messages/write-errors.ts'
+import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
+import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { checked } from '../../model/protocol/primitives.ts'
-import { type FunctionAnswer, functionAnswer, parseStoreProtocol } from '../../model/protocol/store.ts'
+import { validateWithSchema } from '../../model/protocol/primitives.ts'
+import { type FunctionReply, functionReplySchema, parseStoreProtocol } from '../../model/protocol/store.ts'
 import { PROTOCOL } from '../../model/protocol/version.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
 import { type ClusterInfo, parseClusterInfo, parseClusterInfoWithPins } from './cluster-info.ts'
@@ -198,9 +198,9 @@ export class IngestSession {
  * What a function answers. Throws what its refusal means to the agent.
  * @param one the batch that it was given, where it was one
  */
-function answerIn(reply: unknown, one?: Batch): FunctionAnswer {
+function answerIn(reply: unknown, one?: Batch): FunctionReply {
   if (!(reply instanceof Error))
-    return checked(functionAnswer, reply, 'it answered what no telemetry server answers')
+    return validateWithSchema(functionReplySchema, reply, 'it answered what no telemetry server answers')
   const { message } = reply
   if (one && /REFUSED/.test(message))
     throw new BatchRejectedError(one.seq, message.replace(/^.*REFUSED /, ''))
@@ -217,7 +217,7 @@ function answerIn(reply: unknown, one?: Batch): FunctionAnswer {
 }
 
 /** What netq_push says of a malformed batch; it is one of those that it was given. */
-function refusalOf([, , , , , number, reason = '']: FunctionAnswer, batches: readonly Batch[]): Error {
+function refusalOf([, , , , , number, reason = '']: FunctionReply, batches: readonly Batch[]): Error {
   const refused = batches.find(({ seq }) => seq === Number(number))
   return refused
     ? new BatchRejectedError(refused.seq, reason)
@@ -225,15 +225,15 @@ function refusalOf([, , , , , number, reason = '']: FunctionAnswer, batches: rea
 }
 
 function limitedWords(code: string, limit: number): string {
-  const limitation = limitationOf(code, limit)
-  const why = limitation ? limitations.words(limitation) : `it has reached its limit (${code}: ${limit})`
+  const limitation = parseQuotaReason(code, limit)
+  const why = limitation ? quotaReasons.format(limitation) : `it has reached its limit (${code}: ${limit})`
   return `the servers take nothing more of this host now: ${why}`
 }
 
 /** Redis' own refusals in an operator's words. */
 function refusalWords(message: string): string {
   if (message.startsWith('READONLY')) return 'that server is a replica now'
-  const why = whyNoWrite(message)
+  const why = explainWriteRejection(message)
   if (why !== undefined) return `the master takes no writes: ${why}`
   if (/Function not found/.test(message)) return 'the master is not ready yet (its functions are not loaded)'
   return message

@@ -1,19 +1,19 @@
 import type { ChainableCommander } from 'ioredis'
-import type { SentRecord } from '../../model/events/notifications.ts'
-import { limitationOf } from '../../model/messages/quota-reasons.ts'
-import { storedIn } from '../../model/protocol/batch.ts'
-import { timeOfEntry } from '../../model/protocol/entry-id.ts'
+import type { DeliveryRecord } from '../../model/events/notifications.ts'
+import { parseQuotaReason } from '../../model/messages/quota-reasons.ts'
+import { parseStoredRowText } from '../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { resolveProtocol } from '../../model/protocol/version.ts'
 import type {
   AgentInfo,
   AgentRecord,
-  OnMissing,
+  CollectionFailure,
+  MissingRowsCallback,
   StoreHealth,
   StoreReader,
-  Unreadable,
 } from '../../model/queries/store-reader.ts'
-import type { Asking } from '../../model/settings/enrollment.ts'
-import type { Scheduled } from '../../model/settings/validation.ts'
+import type { PendingAgent } from '../../model/settings/enrollment.ts'
+import type { ValidationStatus } from '../../model/settings/validation.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { naturalCompare } from '../../text/format/natural-sort.ts'
 import { requireSupportedStore } from '../client/keys.ts'
@@ -61,7 +61,7 @@ export class LocalStoreReader implements StoreReader {
     return hosts.map((host, i) => agentRecord(host, records[i]!))
   }
 
-  async asking(fits: (hostname: string) => boolean = () => true): Promise<Asking[]> {
+  async asking(fits: (hostname: string) => boolean = () => true): Promise<PendingAgent[]> {
     const { redis, keys } = await this.opened()
     return parsePendingAgents(await redis.hgetall(keys.asking)).filter(({ hostname }) => fits(hostname))
   }
@@ -69,7 +69,7 @@ export class LocalStoreReader implements StoreReader {
   async rows(
     tables: readonly string[],
     hostnames: readonly string[],
-    onMissing?: OnMissing,
+    onMissing?: MissingRowsCallback,
     isWanted?: (key: string) => boolean,
   ): Promise<StoredRow[][]> {
     const { redis, keys } = await this.opened()
@@ -86,7 +86,7 @@ export class LocalStoreReader implements StoreReader {
       if (held.isFull) for (const { host } of portion) held.skipHost(host)
       else if (first.bytes > BYTES_AT_ONCE)
         for await (const [key, text] of scanHash(redis, first.key)) {
-          if (isWanted?.(key) !== false) held.add(first.host, first.table, storedIn(text))
+          if (isWanted?.(key) !== false) held.add(first.host, first.table, parseStoredRowText(text))
           if (held.isFull) break
         }
       else {
@@ -94,7 +94,7 @@ export class LocalStoreReader implements StoreReader {
           ? this.wanted(portion, isWanted)
           : this.each<Place, string[]>(portion, (pipeline, { key }) => pipeline.hvals(key))
         for (const [i, values] of (await texts).entries())
-          for (const text of values) held.add(portion[i]!.host, portion[i]!.table, storedIn(text))
+          for (const text of values) held.add(portion[i]!.host, portion[i]!.table, parseStoredRowText(text))
       }
     }
     return held.collect(hostnames)
@@ -117,20 +117,20 @@ export class LocalStoreReader implements StoreReader {
     }
   }
 
-  async notifications(): Promise<SentRecord[]> {
+  async notifications(): Promise<DeliveryRecord[]> {
     const { redis, keys } = await this.opened()
     const entries = await redis.xrevrange(keys.notifications, '+', '-', 'COUNT', RECORDS)
-    return entries.map(([, [, text]]) => JSON.parse(text!) as SentRecord)
+    return entries.map(([, [, text]]) => JSON.parse(text!) as DeliveryRecord)
   }
 
-  async validations(): Promise<Scheduled[]> {
+  async validations(): Promise<ValidationStatus[]> {
     return readValidationResults(await this.opened())
   }
 
   async statsEnd(): Promise<number | undefined> {
     const { redis, keys } = await this.opened()
     const [entry] = await redis.xrevrange(keys.stats, '+', '-', 'COUNT', 1)
-    return entry ? timeOfEntry(entry[0]) : undefined
+    return entry ? parseEntryTime(entry[0]) : undefined
   }
 
   private opened(): Promise<StoreHandle> {
@@ -207,7 +207,7 @@ function portions(places: readonly Sized[]): Sized[][] {
 }
 
 /** The list of who asks, as lua/admission.lua writes it. */
-export function parsePendingAgents(list: Readonly<Record<string, string>>): Asking[] {
+export function parsePendingAgents(list: Readonly<Record<string, string>>): PendingAgent[] {
   const all = Object.entries(list).map(([hostname, text]) => {
     const [since, asked, , digest, address] = text.split(' ')
     return {
@@ -256,18 +256,18 @@ function agentRecord(hostname: string, hash: Record<string, string>): AgentRecor
 /** "<which> <limit> <since> <last>", as lua/limits.lua writes it. */
 function limitedIn(text: string | undefined): Pick<AgentRecord, 'limited'> {
   const [code = '', limit, since, last] = text?.split(' ') ?? []
-  const limitation = limitationOf(code, Number(limit))
+  const limitation = parseQuotaReason(code, Number(limit))
   return limitation ? { limited: { limitation, since: Number(since), last: Number(last) } } : {}
 }
 
 /** Only what has the shape of it: what the store takes now, an older one may have taken unseen. */
-function unreadableIn(said: unknown): Record<string, Unreadable> | undefined {
+function unreadableIn(said: unknown): Record<string, CollectionFailure> | undefined {
   if (typeof said !== 'object' || said === null) return undefined
-  const entries = Object.entries(said as Record<string, Partial<Unreadable> | null>)
+  const entries = Object.entries(said as Record<string, Partial<CollectionFailure> | null>)
   const whole = entries.filter(([, one]) => typeof one?.since === 'number' && typeof one.why === 'string')
   return Object.fromEntries(
     whole.map(([table, one]) => {
-      const { since, read, why } = one as Unreadable
+      const { since, read, why } = one as CollectionFailure
       return [table, { since, why, ...(typeof read === 'number' ? { read } : {}) }]
     }),
   )

@@ -1,5 +1,5 @@
-import type { Stored } from '../../model/protocol/batch.ts'
-import type { OnMissing } from '../../model/queries/store-reader.ts'
+import type { StoredRowText } from '../../model/protocol/batch.ts'
+import type { MissingRowsCallback } from '../../model/queries/store-reader.ts'
 import type { StoredRow } from '../../tables/core/table.ts'
 import { parseStoredRow } from './stored-row.ts'
 
@@ -19,12 +19,12 @@ interface Held {
  */
 export class RowBuffer {
   private readonly tables: number
-  private readonly onMissing: OnMissing
+  private readonly onMissing: MissingRowsCallback
   private readonly hosts = new Map<string, Held>()
   private readonly closed = new Set<string>()
   private letters = 0
 
-  constructor(tables: number, onMissing: OnMissing = () => {}) {
+  constructor(tables: number, onMissing: MissingRowsCallback = () => {}) {
     this.tables = tables
     this.onMissing = onMissing
   }
@@ -35,7 +35,7 @@ export class RowBuffer {
   }
 
   /** @param table its place among those that were asked for */
-  add(hostname: string, table: number, stored: Stored): void {
+  add(hostname: string, table: number, stored: StoredRowText): void {
     if (this.closed.has(hostname)) return
     const row = parseStoredRow(hostname, stored)
     if (!row) {

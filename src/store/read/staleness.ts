@@ -1,4 +1,4 @@
-import { type Note, notes } from '../../model/messages/warnings.ts'
+import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../client/replica-lag.ts'
@@ -14,16 +14,16 @@ export function isReplicaStale(copy: Pick<Copy, 'markerTime'>, now: number): boo
 }
 
 /** What an operator has to know before believing the answer, of this server's copy and its clock. */
-export function buildReplicaWarnings(copy: Copy, now: number): Note[] {
+export function buildReplicaWarnings(copy: Copy, now: number): Warning[] {
   return [...(copy.past ? pastNotes(copy.past) : []), ...buildStalenessWarnings(copy, now)]
 }
 
-function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
-  const known = notes.of('as-of', { time: formatIsoSeconds(at), server })
+function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Warning[] {
+  const known = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
   if (!gap) return [known]
   return [
     known,
-    notes.of('past-unknown', {
+    queryWarnings.create('past-unknown', {
       from: formatIsoSeconds(gap.from),
       until: formatIsoSeconds(gap.until),
       why: gap.why,
@@ -32,14 +32,14 @@ function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Note[] {
 }
 
 /** Of that, only whether the copy reaches up to this moment. */
-export function buildStalenessWarnings(copy: Copy, now: number): Note[] {
+export function buildStalenessWarnings(copy: Copy, now: number): Warning[] {
   const seconds = (now - copy.markerTime) / 1000
   if (copy.isMaster && isReplicaStale(copy, now))
-    return [notes.of('no-writes', copy.markerTime > 0 ? { seconds } : {})]
-  if (copy.markerTime <= 0) return [notes.of('no-copy')]
+    return [queryWarnings.create('no-writes', copy.markerTime > 0 ? { seconds } : {})]
+  if (copy.markerTime <= 0) return [queryWarnings.create('no-copy')]
   if (isReplicaStale(copy, now))
-    return [notes.of('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
+    return [queryWarnings.create('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
   if (copy.markerTime - now > MASTER_HEARTBEAT_STALE_MS)
-    return [notes.of('clock-behind', { seconds: -seconds })]
+    return [queryWarnings.create('clock-behind', { seconds: -seconds })]
   return []
 }

@@ -1,4 +1,4 @@
-import type { Stored } from '../../model/protocol/batch.ts'
+import type { StoredRowText } from '../../model/protocol/batch.ts'
 import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
 
 /**
@@ -7,7 +7,7 @@ import type { FieldValue, Row, StoredRow } from '../../tables/core/table.ts'
  */
 export function parseStoredRow(
   hostname: string,
-  { taken, changed, row: json }: Stored,
+  { taken, changed, row: json }: StoredRowText,
 ): StoredRow | undefined {
   const row = parseJsonObject(json)
   if (!row || !Object.values(row).every(isValue)) return undefined

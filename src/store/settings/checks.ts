@@ -1,4 +1,4 @@
-import type { OwnCheck } from '../../model/settings/custom-check.ts'
+import type { CustomCheck } from '../../model/settings/custom-check.ts'
 import type { ExpectedCable } from '../../text/net/cable.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
@@ -17,14 +17,14 @@ export async function readBlueprint({ redis, keys }: StoreHandle): Promise<Expec
  * of others with its name each says whose it is. Those of a server that has left the cluster do not count.
  * Rejects like `blueprintIn`.
  */
-export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<OwnCheck[]> {
+export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<CustomCheck[]> {
   const [all, list] = await Promise.all([redis.hgetall(keys.checks), redis.hget(keys.cluster, 'servers')])
   const servers = list?.split(' ') ?? []
-  const found = new Map<string, OwnCheck>()
+  const found = new Map<string, CustomCheck>()
   for (const [name, text] of Object.entries(all).sort()) {
     const server = name.slice(formatCustomChecksField('').length)
     if (name === BLUEPRINT_FIELD || (servers.length > 1 && !servers.includes(server))) continue
-    for (const check of JSON.parse(text) as OwnCheck[]) {
+    for (const check of JSON.parse(text) as CustomCheck[]) {
       const other = found.get(check.name)
       if (JSON.stringify(other) === JSON.stringify(check)) continue
       const own = other ? `${check.name} of ${server}` : check.name

@@ -2,10 +2,10 @@ import { createHash, randomBytes } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { ApiToken } from '../../model/settings/api-token.ts'
 import {
-  CHOICES,
-  type Choice,
-  type EnrolmentEdit,
-  type EnrolmentOutcome,
+  ENROLLMENT_MODES,
+  type EnrollmentEdit,
+  type EnrollmentMode,
+  type EnrollmentOutcome,
 } from '../../model/settings/enrollment.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 import { waitForReplicaAck } from '../client/wait-replica.ts'
@@ -20,12 +20,12 @@ export const hashEnrollmentToken = (token: string) => createHash('sha1').update(
 export async function readEnrollmentSettings({
   redis,
   keys,
-}: StoreHandle): Promise<{ choice: Choice; tokens: ApiToken[] }> {
+}: StoreHandle): Promise<{ choice: EnrollmentMode; tokens: ApiToken[] }> {
   const [said, tokens] = await Promise.all([
     redis.hget(keys.enrolment, 'choice'),
     redis.hvals(keys.enrolmentTokens),
   ])
-  const choice = CHOICES.find((one) => one === said) ?? 'open'
+  const choice = ENROLLMENT_MODES.find((one) => one === said) ?? 'open'
   return { choice, tokens: tokens.map((text) => JSON.parse(text) as ApiToken) }
 }
 
@@ -36,8 +36,8 @@ export async function readEnrollmentSettings({
 export async function applyEnrollmentEdit(
   redis: Redis,
   servers: number,
-  edit: EnrolmentEdit,
-): Promise<EnrolmentOutcome> {
+  edit: EnrollmentEdit,
+): Promise<EnrollmentOutcome> {
   const outcome = await carriedOut(redis, edit)
   if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
@@ -46,11 +46,11 @@ export async function applyEnrollmentEdit(
   return outcome
 }
 
-async function carriedOut(redis: Redis, edit: EnrolmentEdit): Promise<EnrolmentOutcome> {
+async function carriedOut(redis: Redis, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
   const call = async (name: string, ...args: string[]) => String(await redis.call('FCALL', name, 0, ...args))
   const token = async (...args: string[]) => {
     const outcome = await call('netq_token', 'enrolment-tokens', ...args)
-    return { outcome: outcome as EnrolmentOutcome['outcome'], changed: [] }
+    return { outcome: outcome as EnrollmentOutcome['outcome'], changed: [] }
   }
   if (edit.do === 'add') return token('add', edit.token.name, edit.digest, JSON.stringify(edit.token))
   if (edit.do === 'del') return token('del', edit.name)

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import type { RemovedHosts } from '../../model/protocol/peer.ts'
+import type { DecommissionPeerResponse } from '../../model/protocol/peer.ts'
 import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 /** Keys that are looked at in one call: Redis answers others in between. */
@@ -15,7 +15,7 @@ export async function removeHosts(
   servers: number,
   hosts: readonly string[],
   { thoughHeard = false } = {},
-): Promise<RemovedHosts> {
+): Promise<DecommissionPeerResponse> {
   const removal = thoughHeard ? 'netq_purge' : 'netq_decommission'
   const tables = await tablesOf(redis, prefix, hosts)
   const gone: string[] = []

@@ -1,5 +1,5 @@
 import type { Redis } from 'ioredis'
-import { fieldOf, type LimitEdit } from '../../model/settings/limits.ts'
+import { type LimitEdit, toLimitField } from '../../model/settings/limits.ts'
 import { waitForReplicaAck } from '../client/wait-replica.ts'
 
 /**
@@ -7,7 +7,7 @@ import { waitForReplicaAck } from '../client/wait-replica.ts'
  * be proven.
  */
 export async function writeLimit(redis: Redis, servers: number, edit: LimitEdit): Promise<void> {
-  await redis.call('FCALL', 'netq_limit', 0, fieldOf(edit), String(edit.amount ?? ''))
+  await redis.call('FCALL', 'netq_limit', 0, toLimitField(edit), String(edit.amount ?? ''))
   if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show limits',

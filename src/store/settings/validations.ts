@@ -1,14 +1,15 @@
-import { VALIDATION } from '../../model/events/validation-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
 import {
-  type Scheduled,
   type Validation,
   type ValidationResult,
-  withBuiltIn,
+  type ValidationStatus,
+  withBuiltinValidations,
 } from '../../model/settings/validation.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
 
 /** The field of what the servers have observed last that has what came of this one. */
-export const formatValidationResultField = (name: string) => `cluster\tcluster\t${VALIDATION}${name}`
+export const formatValidationResultField = (name: string) =>
+  `cluster\tcluster\t${VALIDATION_KEY_PREFIX}${name}`
 
 /** Those of the operators, the oldest first. Rejects if Redis does not answer. */
 export async function readValidations({ redis, keys }: StoreHandle): Promise<Validation[]> {
@@ -17,8 +18,8 @@ export async function readValidations({ redis, keys }: StoreHandle): Promise<Val
 }
 
 /** All that are made, with what came of them the last time. Rejects like `validationsIn`. */
-export async function readValidationResults(opened: StoreHandle): Promise<Scheduled[]> {
-  const all = withBuiltIn(await readValidations(opened))
+export async function readValidationResults(opened: StoreHandle): Promise<ValidationStatus[]> {
+  const all = withBuiltinValidations(await readValidations(opened))
   const { redis, keys } = opened
   const texts = await redis.hmget(keys.observed, ...all.map(({ name }) => formatValidationResultField(name)))
   return all.map(({ name, check, every }, i) => ({

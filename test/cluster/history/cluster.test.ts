@@ -7,8 +7,8 @@ import { TABLES } from '../../../src/history/ingest/compactor.ts'
 import { packed } from '../../../src/history/storage/chunk.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { turnsOf } from '../../../src/history/storage/row-changes.ts'
-import { logEntryOf, type RawEntry } from '../../../src/model/protocol/batch.ts'
-import { timeOfEntry } from '../../../src/model/protocol/entry-id.ts'
+import { parseLogEntry, type RawStreamEntry } from '../../../src/model/protocol/batch.ts'
+import { parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import { createReaderConnection } from '../../../src/store/client/local-connection.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { spoil } from '../../support/history/copies.ts'
@@ -89,9 +89,9 @@ async function truth(name: string): Promise<Map<number, Moment>> {
     const rows = new Map<string, string>()
     const before = new Map<string, string | undefined>()
     const moments = new Map<number, Moment>()
-    for (const raw of (await redis.xrange(keys.log, '-', '+')) as RawEntry[]) {
-      const entry = logEntryOf(raw)
-      const at = timeOfEntry(entry.id)
+    for (const raw of (await redis.xrange(keys.log, '-', '+')) as RawStreamEntry[]) {
+      const entry = parseLogEntry(raw)
+      const at = parseEntryTime(entry.id)
       let changed = moments.get(at)?.changed ?? 0
       for (const { table, key, row } of turnsOf(entry).filter((one) => one.table === 'link')) {
         const id = `${entry.host} ${table} ${key}`

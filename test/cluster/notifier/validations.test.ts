@@ -5,7 +5,7 @@ import { readSecrets } from '../../../src/config/secrets.ts'
 import {
   type Validation,
   type ValidationResult,
-  withBuiltIn,
+  withBuiltinValidations,
 } from '../../../src/model/settings/validation.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { Row } from '../../../src/tables/core/table.ts'
@@ -164,7 +164,7 @@ test('all checks are made without being asked for, and tell nobody; each server 
     const { out } = await cluster.netq('ts02', 'show', 'validation', 'json')
     const { validation } = JSON.parse(out) as { validation: { time: number | null; first: string | null }[] }
     const open = validation.filter(({ time }) => time === null)
-    if (open.length > 0 || validation.length < withBuiltIn([]).length) throw new Error(out)
+    if (open.length > 0 || validation.length < withBuiltinValidations([]).length) throw new Error(out)
     // None was asked what it does not understand.
     return validation.every(({ first }) => !/argument|question/.test(first ?? ''))
   })

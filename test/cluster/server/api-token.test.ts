@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { laneOf } from '../../../src/model/queries/specs.ts'
+import { classifyQuery } from '../../../src/model/queries/specs.ts'
 import { getRestRoutes } from '../../../src/query/rest/routes.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { needed } from '../../support/needed.ts'
@@ -151,7 +151,7 @@ it('every question has the same answer over REST as the command has on the same 
       const typed = await cluster.netq(name, ...`${fixed} ${words} json`.split(/ +/))
       const { status, body } = await get(name, question + query, token)
       // Neither InfluxDB nor netq-history runs here.
-      if (laneOf({ question, args: {} }) === 'past' || question === 'interface-stats') {
+      if (classifyQuery({ question, args: {} }) === 'past' || question === 'interface-stats') {
         const [said, { code, detail }] = [JSON.parse(typed.out), JSON.parse(body)]
         return status === 503 && said.code === code && said.sentence === detail
       }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PinnedHttpsClient, readResponseBody } from '../../../src/http/pinned-client.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
-import { reportOnWire } from '../../../src/model/protocol/peer-report.ts'
+import { encodeServerReport } from '../../../src/model/protocol/peer-report.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
@@ -39,7 +39,7 @@ test('who takes the address of a lost server is never believed, whatever an oper
   await cluster.load()
   await lost.kill()
   const server = createServer({ key: rogue.key, cert: rogue.certificate }, (_, reply) =>
-    reply.end(JSON.stringify(reportOnWire(told(c, [a, b, c])))),
+    reply.end(JSON.stringify(encodeServerReport(told(c, [a, b, c])))),
   )
   await new Promise<void>((resolve) => server.listen(PEER_PORT, c, resolve))
   const knocks = new PinnedHttpsClient({

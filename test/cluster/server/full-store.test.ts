@@ -4,7 +4,7 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
@@ -63,7 +63,7 @@ class Rogue {
   async push(keys: 'others' | 'the same'): Promise<string> {
     const rows = Array.from({ length: 100 }, (_, i) => {
       const key = keys === 'others' ? `k${this.seq}-${i}` : `k${i}`
-      return lineOf.put('made-up', key, `{"a":"${String(this.seq).padEnd(5000, 'x')}"}`)
+      return batchLines.put('made-up', key, `{"a":"${String(this.seq).padEnd(5000, 'x')}"}`)
     })
     const args = [this.name, 'bb', this.seq, this.seq + 1, Date.now(), '', rows.join('\n')]
     const answer = await this.redis.call('FCALL', 'netq_push', 0, ...args).catch((error: Error) => error)

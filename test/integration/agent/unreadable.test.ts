@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Agent } from '../../../src/agent/agent.ts'
 import { Collector } from '../../../src/agent/collect/collector.ts'
-import { notes } from '../../../src/model/messages/warnings.ts'
+import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import { extractEvents } from '../../../src/notifier/dispatch/events.ts'
 import { ClusterObserver } from '../../../src/notifier/observer.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -124,7 +124,7 @@ function node() {
   /** As on a terminal: the notes, then the answer. */
   const text = async (table = 'bgp') => {
     const { notes: known, body } = await ask(table)
-    return `${known.map((note) => `${notes.words(note)}\n`).join('')}${body}`
+    return `${known.map((note) => `${queryWarnings.format(note)}\n`).join('')}${body}`
   }
   const json = async (table = 'bgp') => JSON.parse((await ask(table, { json: true })).body)
   return { host, vtysh, answers, start, text, json, events, metric }

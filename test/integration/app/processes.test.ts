@@ -32,13 +32,13 @@ test('what is not understood is told how it is typed, and nothing is done', asyn
 })
 
 test('a backup of what is no telemetry server is refused in a sentence, which is kept', async () => {
-  expect(await backUp([], paths)).toBe(EXIT.no)
+  expect(await backUp([], paths)).toBe(EXIT.negative)
   expect(said).toContain('no backup was made: this is no telemetry server: cts-auth has not run here yet')
   expect(readFileSync(paths.backupLog, 'utf8')).toContain('this is no telemetry server')
 })
 
 test('an archive for support is made where nothing runs', async () => {
-  expect(await support([], paths, undefined)).toBe(EXIT.done)
+  expect(await support([], paths, undefined)).toBe(EXIT.success)
   expect(existsSync(said.split('\n')[0]!)).toBe(true)
 })
 

@@ -5,8 +5,12 @@ import { createServer } from 'node:net'
 import { dirname } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import { EXIT } from '../../../src/model/messages/exit.ts'
-import { PROBLEM_TYPE, problemOf } from '../../../src/model/messages/problem.ts'
-import { EXIT_MARK, NEEDS_YES, NOTE_HEADER } from '../../../src/model/protocol/local-api.ts'
+import { createProblem, PROBLEM_CONTENT_TYPE } from '../../../src/model/messages/problem.ts'
+import {
+  EXIT_LINE_PREFIX,
+  EXIT_NEEDS_CONFIRMATION,
+  WARNING_HEADER,
+} from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { type Asked, Daemon } from '../../support/cli/daemon.ts'
@@ -95,8 +99,8 @@ describe('on a server', () => {
     await daemon(ctsAuth(), (_asked, response) => {
       response.write('step 1\n')
       goOn = () => {
-        response.write(`step 2\n${EXIT_MARK.slice(0, 3)}`)
-        response.end(`${EXIT_MARK.slice(3)}3\n`)
+        response.write(`step 2\n${EXIT_LINE_PREFIX.slice(0, 3)}`)
+        response.end(`${EXIT_LINE_PREFIX.slice(3)}3\n`)
       }
     })
     const child = spawn(`${program.folder}/bin/netq`, ['config', 'ts', 'show', 'server'], {
@@ -127,9 +131,9 @@ describe('on a server', () => {
   })
 
   it('a problem document is shown as its sentence', async () => {
-    const problem = problemOf(404, 'no-server', '10.0.0.9 is not a server of this cluster')
+    const problem = createProblem(404, 'no-server', '10.0.0.9 is not a server of this cluster')
     await daemon(ctsAuth(), (_asked, response) => {
-      response.writeHead(404, { 'content-type': PROBLEM_TYPE }).end(JSON.stringify(problem))
+      response.writeHead(404, { 'content-type': PROBLEM_CONTENT_TYPE }).end(JSON.stringify(problem))
     })
     expect(await program.run(['config', 'ts', 'show', 'server', '10.0.0.9'])).toEqual({
       status: 1,
@@ -154,7 +158,9 @@ describe('on a server', () => {
   })
 
   it('with `json` a refusal is a line like that of a step, with the exit status in it', async () => {
-    const problem = problemOf(404, 'no-server', '10.0.0.9 is not a server of this cluster', { server: 'x' })
+    const problem = createProblem(404, 'no-server', '10.0.0.9 is not a server of this cluster', {
+      server: 'x',
+    })
     const asked = ['config', 'ts', 'show', 'server', '10.0.0.9', 'json']
     const told = async () => {
       const { status, out, err } = await program.run(asked)
@@ -173,26 +179,26 @@ describe('on a server', () => {
         sentence: expect.stringMatching(/^cts-auth on this server does not answer/),
       },
     ])
-    let [type, body] = [PROBLEM_TYPE, JSON.stringify(problem)]
+    let [type, body] = [PROBLEM_CONTENT_TYPE, JSON.stringify(problem)]
     await daemon(ctsAuth(), (_asked, response) => {
       response.writeHead(404, { 'content-type': type }).end(body)
     })
     const sentence = '10.0.0.9 is not a server of this cluster.'
-    expect(await told()).toEqual([EXIT.no, { code: 'no-server', facts: { server: 'x' }, sentence }])
+    expect(await told()).toEqual([EXIT.negative, { code: 'no-server', facts: { server: 'x' }, sentence }])
     // A former version says the sentence alone.
     ;[type, body] = ['text/plain', sentence]
-    expect(await told()).toEqual([EXIT.no, { code: 'said', facts: {}, sentence }])
+    expect(await told()).toEqual([EXIT.negative, { code: 'said', facts: {}, sentence }])
   })
 
   it('with `json` nobody is asked whether to go on: a program adds `yes`', async () => {
-    await daemon(ctsAuth(), text(`{"code":"goes-on-alone"}\n${EXIT_MARK}${NEEDS_YES}\n`))
+    await daemon(ctsAuth(), text(`{"code":"goes-on-alone"}\n${EXIT_LINE_PREFIX}${EXIT_NEEDS_CONFIRMATION}\n`))
     const { status, out, err } = await program.run(['config', 'ts', 'del', 'server', 'json'])
-    expect({ status, err }).toEqual({ status: EXIT.no, err: '' })
+    expect({ status, err }).toEqual({ status: EXIT.negative, err: '' })
     const lines = out
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line))
-    expect(lines).toMatchObject([{ code: 'goes-on-alone' }, { code: 'not-confirmed', exit: EXIT.no }])
+    expect(lines).toMatchObject([{ code: 'goes-on-alone' }, { code: 'not-confirmed', exit: EXIT.negative }])
   })
 
   it('an error in JSON is shown as its message', async () => {
@@ -203,7 +209,7 @@ describe('on a server', () => {
   })
 
   it('takes the exit status of a check from cts-auth', async () => {
-    await daemon(ctsAuth(), text(`degraded: so\n${EXIT_MARK}1\n`))
+    await daemon(ctsAuth(), text(`degraded: so\n${EXIT_LINE_PREFIX}1\n`))
     expect(await program.run(['config', 'ts', 'check'])).toEqual({
       status: 1,
       out: 'degraded: so\n',
@@ -271,7 +277,7 @@ describe('on a server', () => {
   })
 
   it('takes an answer that ends with the connection, if the mark ends it', async () => {
-    await speaks(netqd(), `HTTP/1.0 200 OK\r\n\r\nleaf01\n${EXIT_MARK}0\n`)
+    await speaks(netqd(), `HTTP/1.0 200 OK\r\n\r\nleaf01\n${EXIT_LINE_PREFIX}0\n`)
     expect(await program.run(['show', 'agents'])).toEqual({ status: 0, out: 'leaf01\n', err: '' })
   })
 
@@ -290,7 +296,7 @@ describe('on a server', () => {
     const heads = ['Hostname', 'Interface', 'Type', 'State', 'VRF', 'Details', 'Last Changed']
     const screen = `Matching link records:\n${formatTable(heads, [cells])}`
     await daemon(netqd(), (_asked, response) => {
-      response.setHeader(NOTE_HEADER, encodeURIComponent(`STALE: ${'old '.repeat(30)}`)).end(screen)
+      response.setHeader(WARNING_HEADER, encodeURIComponent(`STALE: ${'old '.repeat(30)}`)).end(screen)
     })
     expect((await program.run(['show', 'interfaces'])).out).toBe(screen)
     const env = { ...process.env, NETQ_ROOT: program.root }
@@ -312,13 +318,19 @@ describe('on a server', () => {
       // In parts that end anywhere, as they may come.
       const plan = plans[Number(sure)]!
       response.write(plan.slice(0, 20))
-      setTimeout(() => response.end(`${plan.slice(20)}${EXIT_MARK}${sure ? EXIT.done : NEEDS_YES}\n`), 20)
+      setTimeout(
+        () =>
+          response.end(
+            `${plan.slice(20)}${EXIT_LINE_PREFIX}${sure ? EXIT.success : EXIT_NEEDS_CONFIRMATION}\n`,
+          ),
+        20,
+      )
     })
     const env = { ...process.env, NETQ_ROOT: program.root }
     const terminal = new Terminal(`"${program.folder}/bin/netq" config ts del server`, env)
     await until('it asks', () => terminal.shown.includes('Go on?'))
     terminal.type('y\n')
-    expect(await terminal.ended).toBe(EXIT.done)
+    expect(await terminal.ended).toBe(EXIT.success)
     expect(terminal.shown).toBe('A goes on alone.\nB becomes empty.\nGo on? [y/N] y\nC is away.\ndone\n')
     expect(server.asked.map(({ body }) => body)).toEqual([{}, { yes: true }])
   })

@@ -21,7 +21,7 @@ import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { AofCopy } from '../../../src/server/backup/aof.ts'
 import { Scratch } from '../../../src/server/backup/temp-redis.ts'
 import { linkToArchive, newPlace } from '../../../src/server/redis/archive.ts'
-import { collect } from '../../../src/support/collect.ts'
+import { collectSupportFiles } from '../../../src/support/collect.ts'
 import { skip } from '../../setup/skip.ts'
 
 /**
@@ -119,7 +119,7 @@ test('an archive for support has nothing that links lead to', async () => {
     theirs(dirname(file))
     symlinkSync(secret, file)
   }
-  const pieces = await collect({ paths, address: '127.0.0.1', secrets: undefined })
+  const pieces = await collectSupportFiles({ paths, address: '127.0.0.1', secrets: undefined })
   const wanted = pieces.filter(({ path }) => /redis_6379\.conf|cts-redis\.log/.test(path))
   expect(wanted.map(({ text }) => /ELOOP/.test(text))).toEqual([true, true])
   expect(pieces.filter(({ text }) => text.includes('secret'))).toEqual([])

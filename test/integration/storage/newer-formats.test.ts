@@ -24,7 +24,7 @@ import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
 import { readUpstreamServers } from '../../../src/query/relay/upstreams.ts'
 import { observe } from '../../../src/server/control/observe/probe.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
-import { ensurePassword } from '../../../src/stats/influx/credentials.ts'
+import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import {
@@ -90,7 +90,7 @@ test.each<[Exclude<keyof Paths, 'logs'>, (paths: Paths) => unknown]>([
   ['secretsCopy', (paths) => repairSecrets(paths, () => {})],
   ['serviceSecrets', readServiceSecrets],
   ['admin', readAdminPassword],
-  ['influxPassword', (paths) => ensurePassword(paths.influxPassword)],
+  ['influxPassword', (paths) => ensureInfluxPassword(paths.influxPassword)],
   ['knownServers', (paths) => new KnownServers(paths.knownServers, createLog()).verify('192.0.2.1', 'AB')],
 ])('the reader of %s refuses a newer version instead of repairing it', (file, read) => {
   const paths = createRootWith('cluster-state', 'secrets')

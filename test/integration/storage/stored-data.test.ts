@@ -17,7 +17,7 @@ import {
 import { applyIncrement } from '../../../src/history/backup/files.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { KnownServers } from '../../../src/http/known-servers.ts'
-import { storedIn } from '../../../src/model/protocol/batch.ts'
+import { parseStoredRowText } from '../../../src/model/protocol/batch.ts'
 import { PendingRecords } from '../../../src/notifier/dispatch/pending-records.ts'
 import { Notifier } from '../../../src/notifier/notifier.ts'
 import { readNotifierStatus } from '../../../src/notifier/status.ts'
@@ -32,7 +32,7 @@ import { Scratch } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensureDoorCertificate } from '../../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
-import { ensurePassword } from '../../../src/stats/influx/credentials.ts'
+import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { findNewestHistoryBackup, hashFile } from '../../../src/store/history-backup.ts'
 import {
@@ -110,7 +110,9 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const entries = await allEntriesOf(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {
       const stored = Object.entries(await redis.hgetall(keys.state('link', host)))
-      expect(Object.fromEntries(stored.map(([key, text]) => [key, storedIn(text).row]))).toEqual(rows)
+      expect(Object.fromEntries(stored.map(([key, text]) => [key, parseStoredRowText(text).row]))).toEqual(
+        rows,
+      )
       expect(entries.filter((entry) => entry.host === host)).toHaveLength(captured.marks[host]!)
     }
   },
@@ -170,7 +172,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expect(readAdminPassword(paths)).toBe('31fe5b68be220e06d0e5f5e507a7750cc8b6214f')
   },
   'influx-password'(paths) {
-    expect(ensurePassword(paths.influxPassword)).toBe('086b26d44d95ded04f54e8b6861ab8387957d729')
+    expect(ensureInfluxPassword(paths.influxPassword)).toBe('086b26d44d95ded04f54e8b6861ab8387957d729')
   },
   'notifier-agreed'(paths) {
     expect(decideSyncAction('{"notifier-filters":[]}', '{}', readText(paths.notifierAgreed))).toBe('adopt')

@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { seal } from '../../../src/history/ingest/compactor.ts'
 import { packed } from '../../../src/history/storage/chunk.ts'
 import type { HistoryFile } from '../../../src/history/storage/history-db.ts'
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 
 export const HOSTS = ['leaf01', 'leaf02']
 export const TABLES = ['link', 'route']
@@ -57,7 +57,7 @@ export function written(
       const row = `{"value":${value}}`
       if (value === undefined) truth.delete(`${host} ${table} ${key}`)
       else truth.set(`${host} ${table} ${key}`, row)
-      return value === undefined ? lineOf.gone(table, key) : lineOf.put(table, key, row)
+      return value === undefined ? batchLines.delete(table, key) : batchLines.put(table, key, row)
     }) ?? ['X\tdecommissioned']
     if (i >= away[0] && i < away[1]) {
       const lost = {
@@ -65,7 +65,7 @@ export function written(
         host,
         seq: n,
         changed: ms,
-        text: lineOf.put('link', 'a', '{"value":-1}'),
+        text: batchLines.put('link', 'a', '{"value":-1}'),
       }
       if (ms > known) file.append(lost)
       if (i < away[1] - 1) continue

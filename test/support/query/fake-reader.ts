@@ -1,19 +1,19 @@
-import { statuses } from '../../../src/model/messages/server-status.ts'
+import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView, ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type {
   AgentInfo,
   AgentRecord,
-  OnMissing,
+  MissingRowsCallback,
   StoreHealth,
   StoreReader,
 } from '../../../src/model/queries/store-reader.ts'
-import type { Asking } from '../../../src/model/settings/enrollment.ts'
+import type { PendingAgent } from '../../../src/model/settings/enrollment.ts'
 import type { Suppression } from '../../../src/model/settings/suppression.ts'
-import type { Scheduled } from '../../../src/model/settings/validation.ts'
+import type { ValidationStatus } from '../../../src/model/settings/validation.ts'
 import type { QueryResponse, QuerySources } from '../../../src/query/core/handler.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatRowKey, type Row, type StoredRow } from '../../../src/tables/core/table.ts'
 import { findTable } from '../../../src/tables/index.ts'
 
@@ -56,7 +56,7 @@ export function stored(hostname: string, row: Row, agentTime = NOW - HOUR, serve
 
 /** A telemetry server that is in order. */
 export const wellServer = (server: string, role = 'replica'): ClusterView['servers'][number] => ({
-  ...{ server, role, status: statuses.of('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
+  ...{ server, role, status: serverStatuses.create('ok'), clock: NOW, certificateEnd: NOW + 365 * 24 * HOUR },
   room: { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 },
   backups: { every: HOUR, since: NOW - 24 * HOUR, last: NOW - HOUR },
 })
@@ -69,11 +69,11 @@ const wellServers: ClusterView = {
 export class FakeReader implements StoreReader {
   readonly asked: string[] = []
   /** Who asks for names. */
-  askers: readonly Asking[] = []
+  askers: readonly PendingAgent[] = []
   /** The host of each text that is held as a row and is none. */
   none: readonly string[] = []
   /** The checks that the servers make by themselves. */
-  scheduled: readonly Scheduled[] = []
+  scheduled: readonly ValidationStatus[] = []
   /** Hosts with more rows than there is room for. */
   large: readonly string[] = []
   private readonly known: readonly AgentRecord[]
@@ -94,14 +94,14 @@ export class FakeReader implements StoreReader {
     return this.known.filter(({ hostname }) => fits(hostname))
   }
 
-  async asking(): Promise<readonly Asking[]> {
+  async asking(): Promise<readonly PendingAgent[]> {
     return this.askers
   }
 
   async rows(
     tables: readonly string[],
     hostnames: readonly string[],
-    onMissing?: OnMissing,
+    onMissing?: MissingRowsCallback,
     isWanted: (key: string) => boolean = () => true,
   ) {
     this.asked.push(...hostnames)
@@ -153,7 +153,7 @@ export function show(
       snapshots: async () => [{ name: 'before-upgrade', time: at, created: at, by: 'alice on ts01' }],
       blueprint: async () => undefined,
       customChecks: async () => [],
-      statistics: new Database({ socket: '/nowhere', passwordFile: '/nowhere' }),
+      statistics: new InfluxStore({ socket: '/nowhere', passwordFile: '/nowhere' }),
       ...said,
     },
     at,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { hostsOf } from '../../../src/history/ingest/agent-snapshots.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
-import { lineOf } from '../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../src/model/protocol/batch.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import type { QueryResponse } from '../../../src/query/core/handler.ts'
@@ -38,17 +38,22 @@ export class PastMade {
   add(at: number, host: string, rows: Readonly<Record<string, string | Row | readonly Row[]>>): void {
     const lines = Object.entries(rows).flatMap(([name, given]) =>
       typeof given === 'string'
-        ? lineOf.gone(name, given)
+        ? batchLines.delete(name, given)
         : [given]
             .flat()
-            .map((row) => lineOf.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))),
+            .map((row) => batchLines.put(name, formatRowKey(findTable(name)!, row), JSON.stringify(row))),
     )
     this.write(at, host, 1, lines.join('\n'))
   }
 
   /** What the servers see of an agent or of themselves. @param row undefined: it is gone */
   see(at: number, table: 'agent' | 'cluster', host: string, key: string, row: Row | undefined): void {
-    this.write(at, host, 0, row ? lineOf.put(table, key, JSON.stringify(row)) : lineOf.gone(table, key))
+    this.write(
+      at,
+      host,
+      0,
+      row ? batchLines.put(table, key, JSON.stringify(row)) : batchLines.delete(table, key),
+    )
   }
 
   /** An entry of the log. @param seq 0: the servers wrote it */

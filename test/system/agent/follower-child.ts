@@ -11,7 +11,7 @@ import { promisify } from 'node:util'
 import { Collector } from '../../../src/agent/collect/collector.ts'
 import { RowDiffer } from '../../../src/agent/collect/differ.ts'
 import { commandEnvironment } from '../../../src/agent/sources/exec.ts'
-import { changesIn } from '../../../src/model/protocol/batch.ts'
+import { parsePayload } from '../../../src/model/protocol/batch.ts'
 import { tables } from '../../../src/tables/index.ts'
 import { chance, changesOf, ready } from './follower-changes.ts'
 
@@ -23,7 +23,7 @@ const told = new Map<string, string>()
 let read = 0
 
 function take(payloads: readonly string[]): void {
-  for (const change of payloads.flatMap(changesIn)) {
+  for (const change of payloads.flatMap(parsePayload)) {
     if (change.op === 'B')
       for (const key of told.keys()) if (key.startsWith(`${change.table} `)) told.delete(key)
     if (change.op === 'P' || change.op === 'S') told.set(`${change.table} ${change.key}`, change.row)

@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { NAMES } from '../../../src/model/queries/specs.ts'
+import { COMPLETION_QUERY } from '../../../src/model/queries/specs.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
@@ -34,7 +34,7 @@ beforeAll(async () => {
   const { netqdSocket, ctsAuthSocket } = resolvePaths(program.root)
   daemons.push(
     await Daemon.listen(netqdSocket, async ({ body }, response) => {
-      expect(body).toMatchObject({ question: NAMES })
+      expect(body).toMatchObject({ question: COMPLETION_QUERY })
       response.end((await show(body as ShowRequest, reader, NOW)).body)
     }),
     await Daemon.listen(ctsAuthSocket, (_asked, response) => response.end(JSON.stringify(known))),

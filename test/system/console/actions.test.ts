@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { post } from '../../../src/cli/core/http-client.ts'
-import type { ConsoleSaid } from '../../../src/model/protocol/console.ts'
+import type { ConsoleOutput } from '../../../src/model/protocol/console.ts'
 import { COMMANDS, OF_SERVICES } from '../../../src/server/auth/authorize.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { needsBrowser, obstaclesOn } from '../../support/browser.ts'
@@ -33,7 +33,7 @@ async function command(page: Page, words: readonly unknown[], headers: Record<st
   const data = JSON.stringify({ words })
   const answer = await page.request.post('/console/command', { data, headers: { origin, ...headers } })
   const lines = (await answer.text()).trim().split('\n')
-  return { status: answer.status(), said: lines.map((line) => JSON.parse(line) as ConsoleSaid) }
+  return { status: answer.status(), said: lines.map((line) => JSON.parse(line) as ConsoleOutput) }
 }
 
 it('makes another server the master by a button, and shows it on all three consoles', async () => {

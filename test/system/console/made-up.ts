@@ -7,7 +7,11 @@ import { consoleListener } from '../../../src/console/handler.ts'
 import { Pages } from '../../../src/console/static-files.ts'
 import { CLUSTER } from '../../../src/history/ingest/agent-snapshots.ts'
 import { ResponseBudget } from '../../../src/http/response-budget.ts'
-import type { ConsoleChanges, ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/console.ts'
+import type {
+  ConsoleCluster,
+  ConsoleMasterChanges,
+  ConsoleServer,
+} from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -116,7 +120,7 @@ const CLUSTER_NOW: ConsoleCluster = {
   sentinels: { agree: 2, all: 3, needed: 2 },
 }
 
-const CHANGES_OF_MASTER: ConsoleChanges = {
+const CHANGES_OF_MASTER: ConsoleMasterChanges = {
   changes: [
     {
       ...{ time: IN_SECONDS - 4 * 3600, from: '10.0.0.7', to: '10.0.0.5', gapSeconds: 0.38, resent: 4 },

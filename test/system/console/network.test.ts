@@ -3,8 +3,8 @@ import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, visit } from '../../../lab/util/browser.ts'
-import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
@@ -212,8 +212,8 @@ it('draws what an interface counted, where the statistics are on', async () => {
   const influx = new TestInflux()
   onTestFinished(() => influx.remove())
   await influx.start()
-  const statistics = new Database(influx.place)
-  await statistics.ensure(3650)
+  const statistics = new InfluxStore(influx.place)
+  await statistics.ensureDatabase(3650)
   const lines = (i: number) => `swp1\t{"rx_bytes":${i * 15e6},"rx_drop":${i}}\nswp52\t{"tx_bytes":${i}}`
   const sample = (i: number) => ({
     id: '',
@@ -221,7 +221,7 @@ it('draws what an interface counted, where the statistics are on', async () => {
     time: `${NOW - (240 - i) * 15 * SECOND}`,
     lines: lines(i),
   })
-  await statistics.write(Array.from({ length: 241 }, (_, i) => pointsOf(sample(i))).flat())
+  await statistics.write(Array.from({ length: 241 }, (_, i) => entryToPoints(sample(i))).flat())
   console_.said = { statistics }
   const page = await look('/node?hostname=leaf01')
   await page.getByText('received, at most 8.0 Mbit/s').waitFor()

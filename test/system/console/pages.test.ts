@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
 import { openBrowser, visit } from '../../../lab/util/browser.ts'
-import { withBuiltIn } from '../../../src/model/settings/validation.ts'
+import { withBuiltinValidations } from '../../../src/model/settings/validation.ts'
 import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
 import { MadeUpConsole, MadeUpFabric, twoWays } from './made-up.ts'
@@ -40,7 +40,7 @@ beforeAll(async () => {
   fabric.cut(NOW - 20 * 60 * SECOND, 'leaf01', 'swp51')
   fabric.silence(NOW - 10 * 60 * SECOND, 'server04')
   for (let hour = 24; hour > 0; hour--)
-    for (const { name } of withBuiltIn([]).filter(({ name }) => name !== 'upkeep'))
+    for (const { name } of withBuiltinValidations([]).filter(({ name }) => name !== 'upkeep'))
       console_.past.see(NOW - hour * HOUR, 'cluster', 'cluster', `validation ${name}`, {
         ...{ check: name, every: HOUR, at: NOW - hour * HOUR, judged: 72, failed: 0, unknown: 0 },
         verdict: name === 'bgp' && [9, 8, 1].includes(hour) ? 'failed' : 'passed',

@@ -9,7 +9,7 @@ import { type Pair, probe, type ThereAndBack } from '../../../lab/fabric/probes.
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
 import { allEntriesOf } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { changesIn, isOfRow } from '../../../src/model/protocol/batch.ts'
+import { isRowChange, parsePayload } from '../../../src/model/protocol/batch.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
@@ -135,7 +135,7 @@ function story() {
       const told = ends.map(() => new Map<string, number>())
       await until(`${ends} have told of ${tables}`, async () => {
         for (const { id, host, text } of await allEntriesOf(redis, log, last![0]))
-          for (const { table } of changesIn(text).filter(isOfRow)) {
+          for (const { table } of parsePayload(text).filter(isRowChange)) {
             const of = told[ends.indexOf(host)]
             if (of && !of.has(table)) of.set(table, Number.parseInt(id, 10) - at)
           }

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Program } from '../../../src/model/cluster/connections.ts'
+import type { RedisProcess } from '../../../src/model/cluster/connections.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
@@ -17,7 +17,7 @@ const MEBIBYTE = 2 ** 20
 let address: string
 let policing: StorePolicing
 let logged: string[]
-let late: Program[]
+let late: RedisProcess[]
 const log = createLog('policing', 'info', (line) => logged.push(line))
 beforeEach(() => {
   logged = []

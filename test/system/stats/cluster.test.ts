@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
-import { influxOf } from '../../../src/stats/influx/credentials.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { toInfluxEndpoint } from '../../../src/stats/influx/credentials.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { Ground } from '../../support/ground.ts'
 import { hasInflux, needsInflux } from '../../support/influx.ts'
@@ -31,7 +31,10 @@ afterAll(async () => {
 /** Every sample that a server's InfluxDB holds, in the order of the text. */
 async function held({ paths }: LabServer): Promise<string[]> {
   const now = Date.now()
-  const points = await new Database(influxOf(paths)).points({ from: now - 3_600_000, to: now + 60_000 })
+  const points = await new InfluxStore(toInfluxEndpoint(paths)).readPoints({
+    from: now - 3_600_000,
+    to: now + 60_000,
+  })
   return points.sort()
 }
 
@@ -118,7 +121,7 @@ test('a server that was down for longer than the stream reaches takes it from th
 })
 
 test('a server whose database is lost, and with it how far it was, has everything again', async () => {
-  await new Database(influxOf(ground.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
+  await new InfluxStore(toInfluxEndpoint(ground.cluster.servers[1]!.paths)).query('DROP DATABASE "netq"')
   await more(100)
   await expectEqual()
 })

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Influx } from '../../../src/stats/influx/client.ts'
-import { DATABASE, STATE_POLICY } from '../../../src/stats/influx/constants.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { InfluxClient } from '../../../src/stats/influx/client.ts'
+import { INFLUX_DATABASE, STATE_POLICY } from '../../../src/stats/influx/constants.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { FIXTURES } from '../../support/format-fixtures.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 
@@ -14,19 +14,19 @@ test('the statistics state of version 1 is read; a newer one is refused and keep
   const server = new TestInflux()
   onTestFinished(() => server.remove())
   await server.start()
-  const [database, influx] = [new Database(server.place), new Influx(server.place)]
-  await database.ensure(30)
+  const [database, influx] = [new InfluxStore(server.place), new InfluxClient(server.place)]
+  await database.ensureDatabase(30)
   const fixture = readFileSync(join(FIXTURES, 'statistics/1/4e69027/state.line-protocol'), 'utf8')
-  await influx.write(DATABASE, STATE_POLICY, fixture.trimEnd().split('\n'))
-  expect(await database.progress()).toEqual({ id: `${TIME_MS}-4`, replid: 'a'.repeat(40) })
-  expect(await database.gaps()).toEqual([TIME_MS])
+  await influx.write(INFLUX_DATABASE, STATE_POLICY, fixture.trimEnd().split('\n'))
+  expect(await database.readCheckpoint()).toEqual({ id: `${TIME_MS}-4`, replid: 'a'.repeat(40) })
+  expect(await database.listGaps()).toEqual([TIME_MS])
 
-  await influx.write(DATABASE, STATE_POLICY, ['progress formatVersion=2i 0'])
-  const readPolicies = () => database.query(`SHOW RETENTION POLICIES ON "${DATABASE}"`)
+  await influx.write(INFLUX_DATABASE, STATE_POLICY, ['progress formatVersion=2i 0'])
+  const readPolicies = () => database.query(`SHOW RETENTION POLICIES ON "${INFLUX_DATABASE}"`)
   const before = await readPolicies()
   const refusal = 'the InfluxDB database netq has format version 2'
-  await expect(database.ensure(1)).rejects.toThrow(refusal)
-  await expect(database.progress()).rejects.toThrow(refusal)
-  await expect(database.gaps()).rejects.toThrow(refusal)
+  await expect(database.ensureDatabase(1)).rejects.toThrow(refusal)
+  await expect(database.readCheckpoint()).rejects.toThrow(refusal)
+  await expect(database.listGaps()).rejects.toThrow(refusal)
   expect(await readPolicies()).toEqual(before)
 })

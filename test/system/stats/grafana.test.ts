@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
-import { basic } from '../../../src/stats/influx/client.ts'
-import { COUNTERS, INFLUX_PORT } from '../../../src/stats/influx/constants.ts'
-import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
-import { Door } from '../../../src/stats/influx/read-proxy.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { formatBasicAuth } from '../../../src/stats/influx/client.ts'
+import { INFLUX_PROXY_PORT, INTERFACE_COUNTERS } from '../../../src/stats/influx/constants.ts'
+import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
 interface Dashboard {
@@ -20,20 +20,20 @@ const file = join(import.meta.dirname, '../../../docs/grafana/netq-interface-sta
 const dashboard = JSON.parse(readFileSync(file, 'utf8')) as Dashboard
 
 let influx: TestInflux
-let door: Door
+let door: InfluxReadProxy
 beforeEach(needsInflux)
 beforeAll(async () => {
   if (!hasInflux) return
   influx = new TestInflux()
   await influx.start()
-  const database = new Database(influx.place)
-  await database.ensure(30)
-  const counters = (n: number) => `{${COUNTERS.map((counter) => `"${counter}":${n}`).join(',')}}`
+  const database = new InfluxStore(influx.place)
+  await database.ensureDatabase(30)
+  const counters = (n: number) => `{${INTERFACE_COUNTERS.map((counter) => `"${counter}":${n}`).join(',')}}`
   const sample = (n: number) => ({ id: '', host: 'leaf01', time: String(Date.now() - n * 15_000) })
   const entries = [1, 2, 3, 4, 5, 6].map((n) => ({ ...sample(n), lines: `swp1\t${counters(100 - n)}` }))
-  await database.write(entries.flatMap(pointsOf))
-  door = new Door(influx.place)
-  await door.open(influx.address, INFLUX_PORT)
+  await database.write(entries.flatMap(entryToPoints))
+  door = new InfluxReadProxy(influx.place)
+  await door.open(influx.address, INFLUX_PROXY_PORT)
 })
 afterAll(async () => {
   await door?.close()
@@ -47,8 +47,10 @@ async function ask(query: string): Promise<{ values: unknown[][] }[]> {
     .replaceAll('$interface', 'swp1')
     .replaceAll('$timeFilter', 'time >= now() - 1h')
     .replaceAll('$__interval', '30s')
-  const url = `http://${influx.address}:${INFLUX_PORT}/query?${new URLSearchParams({ db: 'netq', q })}`
-  const answer = await fetch(url, { headers: { authorization: basic('grafana', influx.passwords()[1]) } })
+  const url = `http://${influx.address}:${INFLUX_PROXY_PORT}/query?${new URLSearchParams({ db: 'netq', q })}`
+  const answer = await fetch(url, {
+    headers: { authorization: formatBasicAuth('grafana', influx.passwords()[1]) },
+  })
   const { results } = (await answer.json()) as {
     results: { series?: { values: unknown[][] }[]; error?: string }[]
   }
@@ -71,5 +73,5 @@ it.each(dashboard.panels.flatMap(({ title, targets }) => targets.map(({ query })
 
 it('the dashboard shows every counter', () => {
   const text = JSON.stringify(dashboard)
-  expect(COUNTERS.filter((counter) => !text.includes(counter))).toEqual([])
+  expect(INTERFACE_COUNTERS.filter((counter) => !text.includes(counter))).toEqual([])
 })

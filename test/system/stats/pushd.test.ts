@@ -5,12 +5,12 @@ import { afterEach, beforeEach, describe, expect, it, test } from 'vitest'
 import { writeSecrets } from '../../../src/config/secrets.ts'
 import { BackgroundLoop } from '../../../src/platform/daemon/loop.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { rangesToFetch } from '../../../src/stats/backfill.ts'
-import { KnownInterfaces, MOST } from '../../../src/stats/cardinality-limit.ts'
-import { pointsOf, pointsOfCsv } from '../../../src/stats/influx/line-protocol.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { findRangesToFetch } from '../../../src/stats/backfill.ts'
+import { CardinalityLimiter, MAX_INTERFACES_PER_HOST } from '../../../src/stats/cardinality-limit.ts'
+import { csvToPoints, entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { StatsStream } from '../../../src/stats/stream.ts'
-import { Pushd } from '../../../src/stats/writer.ts'
+import { StatsWriter } from '../../../src/stats/writer.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 import { startStore } from '../../support/redis.ts'
@@ -18,7 +18,7 @@ import { until } from '../../support/until.ts'
 
 describe('points', () => {
   it('have every counter, digit for digit', () => {
-    const [point] = pointsOf({
+    const [point] = entryToPoints({
       id: '1-0',
       host: 'leaf01',
       time: '1795458337000',
@@ -32,7 +32,7 @@ describe('points', () => {
 
   it('have nothing that InfluxDB would refuse', () => {
     const lines = 'swp1\t{"rx_bytes":18446744073709551615,"rx_drop":"many","other":5}'
-    const [point] = pointsOf({ id: '1-0', host: 'leaf01', time: '1', lines })
+    const [point] = entryToPoints({ id: '1-0', host: 'leaf01', time: '1', lines })
     expect(point).toContain('rx_bytes=9223372036854775807i,')
     expect(point).toContain('rx_drop=0i,')
     expect(point).not.toContain('other')
@@ -41,12 +41,12 @@ describe('points', () => {
   it('come from CSV as they went in', () => {
     const csv =
       'name,tags,time,hostname,interface,...\ninterface_stats,,5,leaf01,swp1,9007199254740993,2,3,4,5,6,7,8,9,10,11,12\n'
-    expect(pointsOfCsv(csv)).toEqual([
+    expect(csvToPoints(csv)).toEqual([
       expect.stringMatching(
         /^interface_stats,hostname=leaf01,interface=swp1 rx_bytes=9007199254740993i,.*tx_carrier=12i 5$/,
       ),
     ])
-    expect(pointsOfCsv('')).toEqual([])
+    expect(csvToPoints('')).toEqual([])
   })
 })
 
@@ -58,22 +58,22 @@ test('minutes in which another server has another number of samples are fetched,
     [minute(5), 3],
     [minute(9), 5],
   ] as const
-  const ranges = rangesToFetch(mine, theirs, 8).map(({ from, to }) => `${from / 60_000}-${to / 60_000}`)
+  const ranges = findRangesToFetch(mine, theirs, 8).map(({ from, to }) => `${from / 60_000}-${to / 60_000}`)
   expect(ranges).toEqual(['2-4', '5-7', '9-10'])
-  expect(rangesToFetch([], theirs, 3)).toHaveLength(6)
+  expect(findRangesToFetch([], theirs, 3)).toHaveLength(6)
 })
 
 test('a host brings so many names of interfaces into InfluxDB, and is named; others go on', () => {
   const said: string[] = []
   const say = (sentence: string) => void said.push(sentence)
-  const interfaces = new KnownInterfaces({ debug: say, info: say, warning: say, error: say })
+  const interfaces = new CardinalityLimiter({ debug: say, info: say, warning: say, error: say })
   const sampled = (host: string, ...names: string[]) => {
     const lines = names.map((name) => `${name}\t{"rx_bytes":1}`).join('\n')
-    const points = pointsOf(interfaces.within({ id: '1-0', host, time: '1', lines }))
+    const points = entryToPoints(interfaces.limit({ id: '1-0', host, time: '1', lines }))
     return points.map((point) => /interface=(\S+)/.exec(point)![1])
   }
-  const madeUp = Array.from({ length: MOST + 100 }, (_, i) => `swp${i}`)
-  expect(sampled('rogue', ...madeUp)).toEqual(madeUp.slice(0, MOST))
+  const madeUp = Array.from({ length: MAX_INTERFACES_PER_HOST + 100 }, (_, i) => `swp${i}`)
+  expect(sampled('rogue', ...madeUp)).toEqual(madeUp.slice(0, MAX_INTERFACES_PER_HOST))
   expect(sampled('rogue', 'eth0', 'eth1')).toEqual([])
   expect(sampled('rogue', 'swp1', 'eth0')).toEqual(['swp1'])
   expect(sampled('leaf01', 'eth0')).toEqual(['eth0'])
@@ -83,7 +83,7 @@ test('a host brings so many names of interfaces into InfluxDB, and is named; oth
 describe('netq-stats-pushd', () => {
   let store: Awaited<ReturnType<typeof startStore>>
   let influx: TestInflux
-  let database: Database
+  let database: InfluxStore
   let stream: StatsStream
   let root: string
   const said: string[] = []
@@ -100,7 +100,7 @@ describe('netq-stats-pushd', () => {
     mkdirSync(join(root, 'etc/cts'), { recursive: true })
     writeSecrets(paths, store.secrets.key)
     stream = new StatsStream(paths)
-    database = new Database(influx.place)
+    database = new InfluxStore(influx.place)
   })
   afterEach(async () => {
     if (!hasInflux) return
@@ -111,7 +111,7 @@ describe('netq-stats-pushd', () => {
   })
 
   const pushd = () =>
-    new Pushd({
+    new StatsWriter({
       stream,
       database,
       passwords: () => influx.passwords(),
@@ -123,7 +123,7 @@ describe('netq-stats-pushd', () => {
   const add = (id: string, time: number, port = 'swp1') =>
     store.admin.xadd(key(), id, 'h', 'leaf01', 't', String(time), 'd', `${port}\t{"rx_bytes":${time}}`)
   const times = async () => {
-    const points = await database.points({ from: 0, to: Date.now() + 3_600_000 })
+    const points = await database.readPoints({ from: 0, to: Date.now() + 3_600_000 })
     return points.map((point) => Number(point.split(' ').at(-1))).sort()
   }
 
@@ -132,7 +132,7 @@ describe('netq-stats-pushd', () => {
     const now = Date.now() - 100_000
     await add(`${now}-0`, now)
     await pushd().step()
-    expect(await database.progress()).toMatchObject({ id: `${now}-0` })
+    expect(await database.readCheckpoint()).toMatchObject({ id: `${now}-0` })
     // The next master never had that entry, and its clock is 5 s behind.
     await store.admin.call('REPLICAOF', '127.0.0.1', '1')
     await store.admin.call('REPLICAOF', 'NO', 'ONE')
@@ -141,8 +141,8 @@ describe('netq-stats-pushd', () => {
     await add(`${now - 4000}-0`, now)
     await pushd().step()
     expect(await times()).toEqual([now - 4000, now])
-    expect(await database.progress()).toMatchObject({ id: `${now - 4000}-0` })
-    expect(await database.gaps()).toEqual([])
+    expect(await database.readCheckpoint()).toMatchObject({ id: `${now - 4000}-0` })
+    expect(await database.listGaps()).toEqual([])
   })
 
   it('takes the largest batches that the store takes, though together they are more than InfluxDB takes at once', async () => {
@@ -156,8 +156,8 @@ describe('netq-stats-pushd', () => {
     for (let i = 0; i < 50; i++)
       await store.admin.xadd(key(), `${now + i}-0`, 'h', 'h'.repeat(200), 't', now + i, 'd', lines)
     await pushd().step()
-    expect(await database.progress()).toMatchObject({ id: `${now + 49}-0` })
-    expect(await database.counts({ from: now - 60_000, to: now + 60_000 })).toHaveLength(1)
+    expect(await database.readCheckpoint()).toMatchObject({ id: `${now + 49}-0` })
+    expect(await database.countByMinute({ from: now - 60_000, to: now + 60_000 })).toHaveLength(1)
     expect(said).toEqual([])
   })
 
@@ -166,15 +166,15 @@ describe('netq-stats-pushd', () => {
     const now = Date.now() - 100_000
     for (let i = 0; i < 3; i++) await add(`${now + i}-0`, now + i)
     await pushd().step()
-    expect(await database.gaps()).toEqual([])
+    expect(await database.listGaps()).toEqual([])
     for (let i = 10; i < 20; i++) await add(`${now + i}-0`, now + i)
     await store.admin.xtrim(key(), 'MAXLEN', 2)
     await pushd().step()
-    expect(await database.gaps()).toEqual([now + 18])
+    expect(await database.listGaps()).toEqual([now + 18])
     expect((await times()).slice(3)).toEqual([now + 18, now + 19])
-    await database.close(now + 18)
+    await database.closeGap(now + 18)
     await pushd().step()
-    expect(await database.gaps()).toEqual([])
+    expect(await database.listGaps()).toEqual([])
   })
 
   it('leaves out what is older than what is kept, says so once, and writes the rest', async () => {

@@ -1,21 +1,21 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
-import { notes } from '../../../src/model/messages/warnings.ts'
+import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import { LocalHistory } from '../../../src/query/core/time-range.ts'
 import { executeQuery } from '../../../src/query/service/registry.ts'
-import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
+import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { needsInflux, TestInflux } from '../../support/influx.ts'
 import { agent, FakeReader, stored } from '../../support/query/fake-reader.ts'
 
 const now = Date.now()
 let influx: TestInflux
-let database: Database
+let database: InfluxStore
 
 beforeAll(async () => {
   influx = new TestInflux()
   await influx.start()
-  database = new Database(influx.place)
+  database = new InfluxStore(influx.place)
 })
 afterAll(() => influx?.remove())
 
@@ -43,7 +43,7 @@ async function shown(args: Record<string, string | true>, hostname?: string, end
     },
     now,
   )
-  return [...(args.json ? [] : known.map((note) => `${notes.words(note)}\n`)), body].join('')
+  return [...(args.json ? [] : known.map((note) => `${queryWarnings.format(note)}\n`)), body].join('')
 }
 
 describe('show interface-stats', () => {
@@ -56,9 +56,9 @@ describe('show interface-stats', () => {
   })
 
   it('shows rates and totals, host by host, in natural order', async () => {
-    await database.ensure(30)
+    await database.ensureDatabase(30)
     const sample = (host: string, port: string, secondsAgo: number, counters: string) =>
-      pointsOf({ id: '', host, time: String(now - secondsAgo * 1000), lines: `${port}\t{${counters}}` })
+      entryToPoints({ id: '', host, time: String(now - secondsAgo * 1000), lines: `${port}\t{${counters}}` })
     await database.write([
       // In another of InfluxDB's shards, in which an interface must not be counted once more.
       ...sample('leaf01', 'swp10', 25 * 3600, '"rx_bytes":0'),
@@ -146,7 +146,7 @@ spine01     swp1         0 bit/s     20 bit/s   0           75          0       
     expect(await shown({ interface: 'swp11' })).toBe(empty)
     // Of hosts that have told nothing yet, nothing is known to be missing.
     expect(await shown({ interface: 'swp99' }, 'spine01')).not.toContain('UNKNOWN')
-    await database.note({ id: `${now - 3_600_000}-0`, replid: 'x' })
+    await database.saveCheckpoint({ id: `${now - 3_600_000}-0`, replid: 'x' })
     expect(await shown({}, undefined, now)).toMatch(
       /^BEHIND: samples of the last 1h:0m:0s are not in this server's InfluxDB yet; its netq-stats-pushd writes them\./,
     )

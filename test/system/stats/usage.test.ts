@@ -1,17 +1,25 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from 'vitest'
-import { COUNTERS, type Counter } from '../../../src/stats/influx/constants.ts'
-import { pointsOf } from '../../../src/stats/influx/line-protocol.ts'
-import { Database } from '../../../src/stats/influx/store.ts'
-import { type Counters, increase, type Sample, totalOf, usageIn } from '../../../src/stats/rates.ts'
+import { INTERFACE_COUNTERS, type InterfaceCounter } from '../../../src/stats/influx/constants.ts'
+import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
+import { InfluxStore } from '../../../src/stats/influx/store.ts'
+import {
+  type CounterSample,
+  type CounterValues,
+  computeCounterIncrease,
+  sumCounterIncreases,
+  usageIn,
+} from '../../../src/stats/rates.ts'
 import { hasInflux, needsInflux, TestInflux } from '../../support/influx.ts'
 
-const counters = (some: Partial<Record<Counter, number>>): Counters =>
-  ({ ...Object.fromEntries(COUNTERS.map((counter) => [counter, 0])), ...some }) as Counters
+const counters = (some: Partial<Record<InterfaceCounter, number>>): CounterValues =>
+  ({ ...Object.fromEntries(INTERFACE_COUNTERS.map((counter) => [counter, 0])), ...some }) as CounterValues
 
 /** Only those that grew. */
-const grown = (before: Partial<Counters>, after: Partial<Counters>) =>
-  Object.fromEntries(Object.entries(increase(counters(before), counters(after))).filter(([, by]) => by !== 0))
+const grown = (before: Partial<CounterValues>, after: Partial<CounterValues>) =>
+  Object.fromEntries(
+    Object.entries(computeCounterIncrease(counters(before), counters(after))).filter(([, by]) => by !== 0),
+  )
 
 describe('the increase from one sample to the next', () => {
   it('is the difference', () => {
@@ -61,7 +69,9 @@ test('the total is what was counted, whatever turns over and restarts', () => {
       const turn = bits === 32 ? 2 ** 32 : Number.POSITIVE_INFINITY
       let bytes = 3_000_000_000
       let packets = 10_000_000
-      const samples: Sample[] = [{ time: 0, counters: counters({ rx_bytes: bytes, rx_packets: packets }) }]
+      const samples: CounterSample[] = [
+        { time: 0, counters: counters({ rx_bytes: bytes, rx_packets: packets }) },
+      ]
       let truth = 0
       for (const [i, step] of steps.entries()) {
         // A restart shows when the packets went down, which they do unless hardly any had been counted
@@ -72,21 +82,21 @@ test('the total is what was counted, whatever turns over and restarts', () => {
         truth += step.bytes
         samples.push({ time: i + 1, counters: counters({ rx_bytes: bytes, rx_packets: packets }) })
       }
-      expect(totalOf(samples).rx_bytes).toBe(truth)
+      expect(sumCounterIncreases(samples).rx_bytes).toBe(truth)
     }),
   )
 })
 
 describe('what InfluxDB says of a range', () => {
   let influx: TestInflux
-  let database: Database
+  let database: InfluxStore
   beforeEach(needsInflux)
   beforeAll(async () => {
     if (!hasInflux) return
     influx = new TestInflux()
     await influx.start()
-    database = new Database(influx.place)
-    await database.ensure(30)
+    database = new InfluxStore(influx.place)
+    await database.ensureDatabase(30)
   })
   afterAll(() => influx?.remove())
 
@@ -105,7 +115,7 @@ describe('what InfluxDB says of a range', () => {
         lines: `${name}\t{"rx_bytes":${value},"rx_packets":${value}}`,
       })),
     )
-    await database.write(entries.flatMap(pointsOf))
+    await database.write(entries.flatMap(entryToPoints))
     // Every sample, and one in each step.
     for (const exact of [undefined, 0]) {
       const usages = await usageIn(database, { from: start - 1, to: Date.now() }, {}, exact)

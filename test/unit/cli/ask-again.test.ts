@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { ASK_AGAIN, EXIT_MARK } from '../../../src/model/protocol/local-api.ts'
+import { EXIT_LINE_PREFIX, HTTP_RETRY_STATUS } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { Daemon } from '../../support/cli/daemon.ts'
 import { Program } from '../../support/cli/program.ts'
@@ -15,12 +15,14 @@ it('a cts-auth that restarts with what it was told is asked again when it is bac
   const socket = resolvePaths(program.root).ctsAuthSocket
   let next: Daemon | undefined
   const first: Daemon = await Daemon.listen(socket, (_asked, response) => {
-    response.writeHead(ASK_AGAIN, { 'content-type': 'text/plain' }).end('cts-auth restarts\n')
+    response.writeHead(HTTP_RETRY_STATUS, { 'content-type': 'text/plain' }).end('cts-auth restarts\n')
     response.once('close', async () => {
       await first.close()
       rmSync(socket, { force: true })
       next = await Daemon.listen(socket, (_again, reply) => {
-        reply.setHeader('content-type', 'text/plain').end(`1 of 3 servers are configured.\n${EXIT_MARK}0\n`)
+        reply
+          .setHeader('content-type', 'text/plain')
+          .end(`1 of 3 servers are configured.\n${EXIT_LINE_PREFIX}0\n`)
       })
     })
   })
@@ -35,7 +37,9 @@ it('who may change things is not refused by a cts-auth that opens the socket for
   let opened: Daemon | undefined
   const everyones = await Daemon.listen(ctsAuthSocket, async (_asked, response) => {
     opened = await Daemon.listen(ctsAdminSocket, (_again, reply) => {
-      reply.setHeader('content-type', 'text/plain').end(`1 of 3 servers are configured.\n${EXIT_MARK}0\n`)
+      reply
+        .setHeader('content-type', 'text/plain')
+        .end(`1 of 3 servers are configured.\n${EXIT_LINE_PREFIX}0\n`)
     })
     response.writeHead(403, { 'content-type': 'text/plain' }).end('that needs root\n')
   })

@@ -2,37 +2,37 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { z } from 'zod'
-import { obstacles } from '../../../src/model/messages/blockers.ts'
-import { reasons } from '../../../src/model/messages/controller-reasons.ts'
-import { exitOf } from '../../../src/model/messages/error-http.ts'
-import { refusals, statusOf } from '../../../src/model/messages/errors.ts'
-import { findings } from '../../../src/model/messages/health-reasons.ts'
-import { problemOf } from '../../../src/model/messages/problem.ts'
-import { steps } from '../../../src/model/messages/progress.ts'
-import { limitations } from '../../../src/model/messages/quota-reasons.ts'
-import { done } from '../../../src/model/messages/results.ts'
-import { statuses } from '../../../src/model/messages/server-status.ts'
-import { unreachable } from '../../../src/model/messages/unreachable.ts'
-import { waits } from '../../../src/model/messages/wait-reasons.ts'
-import { notes } from '../../../src/model/messages/warnings.ts'
+import { changeBlockers } from '../../../src/model/messages/blockers.ts'
+import { controllerReasons } from '../../../src/model/messages/controller-reasons.ts'
+import { problemToExitStatus } from '../../../src/model/messages/error-http.ts'
+import { apiErrors, errorCodeToHttpStatus } from '../../../src/model/messages/errors.ts'
+import { healthReasons } from '../../../src/model/messages/health-reasons.ts'
+import { createProblem } from '../../../src/model/messages/problem.ts'
+import { progressSteps } from '../../../src/model/messages/progress.ts'
+import { quotaReasons } from '../../../src/model/messages/quota-reasons.ts'
+import { commandResults } from '../../../src/model/messages/results.ts'
+import { serverStatuses } from '../../../src/model/messages/server-status.ts'
+import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
+import { waitReasons } from '../../../src/model/messages/wait-reasons.ts'
+import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import { drops, gaps, remarks } from '../../../src/query/trace/dispositions.ts'
 
 /** The keys are the names in contract.txt. */
 const CATALOGS = {
-  done,
-  error: refusals,
-  finding: findings,
-  limitation: limitations,
-  note: notes,
-  obstacle: obstacles,
-  reason: reasons,
-  status: statuses,
-  step: steps,
+  done: commandResults,
+  error: apiErrors,
+  finding: healthReasons,
+  limitation: quotaReasons,
+  note: queryWarnings,
+  obstacle: changeBlockers,
+  reason: controllerReasons,
+  status: serverStatuses,
+  step: progressSteps,
   'trace-drop': drops,
   'trace-gap': gaps,
   'trace-remark': remarks,
-  unreachable,
-  wait: waits,
+  unreachable: unreachableReasons,
+  wait: waitReasons,
 }
 
 /** Lists every code with the types of its `facts`, and the HTTP and exit statuses of the error codes. */
@@ -45,10 +45,10 @@ export function listCodeFacts(): string[] {
   const listenerCodes = [...source.matchAll(/\b([45]\d\d),\s+'([a-z-]+)',/g)]
   return [
     ...Object.entries(CATALOGS).flatMap(([name, { schema }]) => describeCatalog(name, schema)),
-    ...refusals.codes.flatMap((code) => {
-      const exit = exitOf(problemOf(statusOf(code), code, ''))
+    ...apiErrors.codes.flatMap((code) => {
+      const exit = problemToExitStatus(createProblem(errorCodeToHttpStatus(code), code, ''))
       return [
-        `http-status ${code}: ${statusOf(code)}`,
+        `http-status ${code}: ${errorCodeToHttpStatus(code)}`,
         ...(exit === undefined ? [] : [`exit ${code}: ${exit}`]),
       ]
     }),

@@ -3,7 +3,7 @@ import { commandsFor } from '../../../src/cli/commands/index.ts'
 import { grammarOf } from '../../../src/cli/core/command.ts'
 import { readOptions } from '../../../src/cli/parse/options.ts'
 import type { Node } from '../../../src/grammar/grammar.ts'
-import { CHECK_STATES } from '../../../src/model/cluster/health.ts'
+import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
 
@@ -15,7 +15,7 @@ export function listCommandFacts(): string[] {
     ...[...commandsFor(tables), demoCommand].flatMap((command) => describeCommand(grammarOf(command).root)),
     ...FLAGS.filter((flag) => readOptions(flag.split(' ')).rest.length === 0).map((flag) => `flag ${flag}`),
     ...Object.entries(EXIT).map(([meaning, status]) => `exit ${meaning}: ${status}`),
-    ...CHECK_STATES.map((state, index) => `state config ts check: ${index} ${state}`),
+    ...CLUSTER_HEALTH_STATES.map((state, index) => `state config ts check: ${index} ${state}`),
   ]
 }
 

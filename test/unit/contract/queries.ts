@@ -1,4 +1,4 @@
-import { EPOCH_SECONDS } from '../../../src/model/protocol/console.ts'
+import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { checks } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
@@ -58,7 +58,7 @@ function describeOperation(path: string, { parameters, responses }: Operation): 
 
 function describeSchema(path: string, schema: Schema): string[] {
   const types = [schema.$ref?.split('/').at(-1) ?? schema.type].flat()
-  const unit = schema.description?.includes(EPOCH_SECONDS) ? ', epoch seconds' : ''
+  const unit = schema.description?.includes(EPOCH_SECONDS_DESCRIPTION) ? ', epoch seconds' : ''
   // A field of a table has every type in OpenAPI. Its `sql` fact has the exact one.
   if (types.length > 3) return [`${path}: field`]
   return [

@@ -6,7 +6,7 @@ import type { FastifyInstance } from 'fastify'
 import { consoleListener } from '../../../src/console/handler.ts'
 import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
-import { DAMAGED, FIGURES } from '../../../src/model/protocol/history-stats.ts'
+import { CORRUPT_CHUNK_PATH, HISTORY_STATS_PATH } from '../../../src/model/protocol/history-stats.ts'
 import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -15,8 +15,8 @@ import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
 import { healthServer } from '../../../src/server/health/http.ts'
 import { peerServer } from '../../../src/server/peers/server.ts'
-import { INFLUX_PORT } from '../../../src/stats/influx/constants.ts'
-import { Door } from '../../../src/stats/influx/read-proxy.ts'
+import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
+import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import { createSampleApi } from './sample-server.ts'
 
@@ -26,7 +26,7 @@ const PORTS = {
   peer: PEER_PORT,
   netqd: SHOW_PORT,
   health: HEALTH_PORT,
-  influxdb: INFLUX_PORT,
+  influxdb: INFLUX_PROXY_PORT,
   console: CONSOLE_PORT,
   'console-redirect': CONSOLE_PLAIN_PORT,
 }
@@ -47,13 +47,13 @@ export async function listRouteFacts(): Promise<string[]> {
     pages: { of: () => undefined },
     accounts: { personOf: async () => ({ user: 'alice' }) },
   } as never
-  const influxProxy = new Door(deps) as unknown as { answer: RequestListener }
+  const influxProxy = new InfluxReadProxy(deps) as unknown as { answer: RequestListener }
   return [
     ...Object.entries(PORTS).map(([name, port]) => `port ${name}: ${port}`),
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
     ...(await listFastifyRoutes('peer', () => peerServer(deps, deps, deps))),
     ...(await listFastifyRoutes('health', () => healthServer(deps))),
-    ...[FIGURES, DAMAGED].map((path) => `route history POST ${path}`),
+    ...[HISTORY_STATS_PATH, CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
     ...(await probeRoutes('influxdb', influxProxy.answer.bind(influxProxy), ['GET /ping', 'GET /query'])),

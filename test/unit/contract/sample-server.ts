@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
-import type { Seen, ServerReport } from '../../../src/model/cluster/report.ts'
-import { reasons } from '../../../src/model/messages/controller-reasons.ts'
-import { CAUSES } from '../../../src/model/messages/failover-causes.ts'
-import { unreachable } from '../../../src/model/messages/unreachable.ts'
+import type { PeerObservation, ServerReport } from '../../../src/model/cluster/report.ts'
+import { controllerReasons } from '../../../src/model/messages/controller-reasons.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../src/model/messages/failover-causes.ts'
+import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { registerNotifierRoutes } from '../../../src/notifier/api.ts'
 import type { NotifierStatus } from '../../../src/notifier/status.ts'
@@ -50,7 +50,7 @@ const MISTAKES = ['netq.yml, line 3: unknown key']
 /** Returns the API that cts-auth serves on its Unix socket. */
 export function createSampleApi(paths: Paths): FastifyInstance {
   const now = Date.now()
-  const peers = new Map<string, Seen>([
+  const peers = new Map<string, PeerObservation>([
     [
       B,
       {
@@ -59,7 +59,13 @@ export function createSampleApi(paths: Paths): FastifyInstance {
         }),
       },
     ],
-    [C, { unreachable: unreachable.of('not-asked'), newer: { clusterId: 'c', generation: 2, order: ORDER } }],
+    [
+      C,
+      {
+        unreachable: unreachableReasons.create('not-asked'),
+        newer: { clusterId: 'c', generation: 2, order: ORDER },
+      },
+    ],
   ])
   const store = createSampleStore(now)
   const parts = {
@@ -151,7 +157,7 @@ function createMasterReport(now: number): ServerReport {
     ...{ redisProblem: 'slow', sentinelProblem: 'slow', notifierSilentSeconds: DURATION_SECONDS },
     sentinel: sentinel(A, { noQuorumMs: SAMPLE_DURATION_MS, ownPriority: 1, slow: false, onlyTls: false }),
     proposal: { id: 'p', order: ORDER, base: 1, at: now, restore: 'backup.gz', cancelled: B },
-    refusal: { id: 'q', reason: reasons.of('idle') },
+    refusal: { id: 'q', reason: controllerReasons.create('idle') },
     aside: { id: 'r', done: false, problem: 'disk full' },
     stepsDown: { to: B },
     left: { clusterId: 'c', generation: 1, order: [A] },
@@ -198,9 +204,9 @@ function createSampleStore(now: number): object {
     smembers: async () => ['leaf01'],
     pipeline: () => ({ hgetall: () => {}, exec: async () => [[null, { size: '1' }]] }),
     xrevrange: async () => [
-      change(CAUSES.failover, lastWrite),
-      change(CAUSES.election, lastWrite),
-      change(CAUSES.failover, ''),
+      change(MASTER_CHANGE_CAUSES.failover, lastWrite),
+      change(MASTER_CHANGE_CAUSES.election, lastWrite),
+      change(MASTER_CHANGE_CAUSES.failover, ''),
     ],
     xrange: async () => [],
     call: async () => `id=1 addr=${D}:40000 laddr=${A}:6379 flags=N user=default`,

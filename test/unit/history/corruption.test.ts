@@ -6,7 +6,7 @@ import { damagedAt, PastReader } from '../../../src/history/read/snapshot-reader
 import { packed } from '../../../src/history/storage/chunk.ts'
 import { HistoryFile } from '../../../src/history/storage/history-db.ts'
 import { MOST_DAMAGES, OPEN } from '../../../src/history/storage/metadata.ts'
-import { notesText } from '../../../src/model/messages/warnings.ts'
+import { formatWarnings } from '../../../src/model/messages/warnings.ts'
 import { changesOf, filled, rowsAt, spoil } from '../../support/history/copies.ts'
 import { HOSTS, steps, written } from '../../support/history/random.ts'
 import { HOUR, NOW } from '../../support/query/fake-reader.ts'
@@ -128,7 +128,7 @@ test('every answer over a damaged while says so, and has the other hosts', async
     NOW - 2.5 * HOUR,
   )
   expect(JSON.parse(body).link).toMatchObject([{ mtu: 1499, current: false }, { mtu: 1999 }])
-  expect(notesText(notes)).toContain(
+  expect(formatWarnings(notes)).toContain(
     'UNREADABLE: link of leaf01 (for 29m:59s): its past is damaged on this server',
   )
 
@@ -136,7 +136,7 @@ test('every answer over a damaged while says so, and has the other hosts', async
   const diff = await past.ask({ question: 'diff', args: { ...over, json: true } })
   expect(JSON.parse(diff.body)).toMatchObject({ complete: false, differences: [{ hostname: 'leaf02' }] })
   for (const question of ['changes', 'past'])
-    expect(notesText((await past.ask({ question, args: over })).notes)).toContain(
+    expect(formatWarnings((await past.ask({ question, args: over })).notes)).toContain(
       'is not known on this server, as what it kept of the table link of leaf01 was damaged',
     )
 })

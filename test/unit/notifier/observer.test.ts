@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { statusIn } from '../../../src/model/messages/server-status.ts'
+import { decodeStatus } from '../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../src/model/protocol/local-api.ts'
 import { ClusterObserver, type ObserverSnapshot } from '../../../src/notifier/observer.ts'
 import { getWriteOutageReason, WriteOutageAlarm } from '../../../src/notifier/write-outage.ts'
@@ -11,7 +11,7 @@ const room = { memoryUsed: 10, memoryMax: 100, diskFree: 50, diskTotal: 100 }
 const server = (ip: string, role: string, status = 'ok', more = {}) => ({
   server: ip,
   role,
-  status: statusIn({ status }),
+  status: decodeStatus({ status }),
   room: { ...room, ...more },
 })
 const view = (...servers: ClusterView['servers']): ClusterView => ({

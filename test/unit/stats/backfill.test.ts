@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest'
-import { Filler } from '../../../src/stats/backfill.ts'
-import type { Database } from '../../../src/stats/influx/store.ts'
+import { StatsBackfill } from '../../../src/stats/backfill.ts'
+import type { InfluxStore } from '../../../src/stats/influx/store.ts'
 
 /*
  * Whom the filler asks for a gap, with a database and servers that are made up: that all of it works with
@@ -16,12 +16,12 @@ let gaps: number[]
 let points: string[]
 /** Happens while a server is asked for its points. */
 let meanwhile: () => void
-let filler: Filler
+let filler: StatsBackfill
 beforeEach(() => {
   gaps = [GAP]
   points = []
   meanwhile = () => {}
-  filler = new Filler({
+  filler = new StatsBackfill({
     database: {
       gaps: async () => gaps,
       counts: async () => (points.length > 0 ? [[MINUTE, points.length]] : []),
@@ -29,14 +29,14 @@ beforeEach(() => {
       close: async (gap: number) => {
         gaps = gaps.filter((one) => one !== gap)
       },
-    } as unknown as Database,
+    } as unknown as InfluxStore,
     others: {
-      servers: async () => ['10.0.0.5', '10.0.0.7'],
-      holding: async (server) => ({
+      list: async () => ['10.0.0.5', '10.0.0.7'],
+      fetchInventory: async (server) => ({
         counts: server === '10.0.0.5' ? [[MINUTE, 2]] : [],
         upTo: Date.now(),
       }),
-      points: async () => {
+      fetchPoints: async () => {
         meanwhile()
         return ['a', 'b']
       },
@@ -48,7 +48,7 @@ beforeEach(() => {
 
 /** The database is lost, and Pushd makes another: the stream begins where it began before. */
 function lost(): void {
-  filler.begin()
+  filler.reset()
   points = []
   gaps = [GAP]
 }

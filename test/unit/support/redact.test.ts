@@ -3,6 +3,6 @@ import { Redactor } from '../../../src/support/redact.ts'
 
 test.each(['token', 'api'])('a log of nothing but "%s" does not hold up cts-support for days', (word) => {
   const noise = word.repeat(200_000)
-  const clean = new Redactor(undefined).clean(`${noise}\n"api_access_key": hush\n`)
+  const clean = new Redactor(undefined).redact(`${noise}\n"api_access_key": hush\n`)
   expect(clean.slice(noise.length)).toMatch(/^\n"api_access_key": (?!hush)/)
 })

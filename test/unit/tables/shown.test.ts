@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { commandsFor } from '../../../src/cli/commands/index.ts'
 import { find } from '../../../src/cli/parse/match.ts'
-import { notes } from '../../../src/model/messages/warnings.ts'
+import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -20,7 +20,9 @@ async function screenOf(typed: string, outputs: ReadonlyMap<string, string>): Pr
   const held = tables.map((table) => [table.name, rowsOf(table, outputs).map((row) => stored(NODE, row))])
   const reader = new FakeReader([agent(NODE)], Object.fromEntries(held))
   const answer = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
-  return answer.type === 'json' ? answer.body : [...answer.notes.map(notes.words), answer.body].join('\n')
+  return answer.type === 'json'
+    ? answer.body
+    : [...answer.notes.map(queryWarnings.format), answer.body].join('\n')
 }
 
 describe.each(shownFiles.map((file) => [basename(file), file] as const))('%s', (_, file) => {

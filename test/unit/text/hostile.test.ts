@@ -1,7 +1,7 @@
 import { afterEach, expect, test, vi } from 'vitest'
 import { complete } from '../../../src/cli/parse/completion.ts'
-import { checkOutput } from '../../../src/model/cluster/health.ts'
-import { reasons } from '../../../src/model/messages/controller-reasons.ts'
+import { formatClusterHealth } from '../../../src/model/cluster/health.ts'
+import { controllerReasons } from '../../../src/model/messages/controller-reasons.ts'
 import { toPagerDutyEvent } from '../../../src/notifier/channels/pagerduty/incident.ts'
 import { formatSlackMessage } from '../../../src/notifier/channels/slack/text.ts'
 import { formatLogFileLine } from '../../../src/notifier/channels/syslog/line.ts'
@@ -52,8 +52,13 @@ test.each([
   ['a text on a narrow one', wrapText(`${HOSTILE}\n`, 10)],
   ['JSON of an older server on a terminal', wrapText(JSON.stringify({ [HOSTILE]: HOSTILE }), 80)],
   ['JSON', toSafeJson({ [HOSTILE]: HOSTILE }, 2)],
-  ['the check as JSON', checkOutput(checked, true)],
-  ['a reason', reasons.words(reasons.schema.parse(reasons.of('replica', { server: HOSTILE })))],
+  ['the check as JSON', formatClusterHealth(checked, true)],
+  [
+    'a reason',
+    controllerReasons.format(
+      controllerReasons.schema.parse(controllerReasons.create('replica', { server: HOSTILE })),
+    ),
+  ],
   [
     'a metric',
     exposition([{ name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] }]),

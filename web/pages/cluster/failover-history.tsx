@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { ConsoleChanges } from '../../../src/model/protocol/console.ts'
+import type { ConsoleMasterChanges } from '../../../src/model/protocol/console.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plural.ts'
 import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
@@ -20,7 +20,7 @@ interface ChangesProps {
 export function Changes({ now, until = now, master }: ChangesProps) {
   const [told, setTold] = useState<string>()
   const everyMs = master === undefined || told === master ? CHANGES_MS : SOON_MS
-  const { answer, refusal } = useLive<ConsoleChanges>('/console/changes', everyMs, CHANGES_MS)
+  const { answer, refusal } = useLive<ConsoleMasterChanges>('/console/changes', everyMs, CHANGES_MS)
   useEffect(() => setTold(answer?.changes[0]?.to), [answer])
   if (refusal && !answer) return <Notes notes={[refusal.message]} grade="bad" />
   const changes = answer?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
@@ -58,7 +58,7 @@ export function Changes({ now, until = now, master }: ChangesProps) {
 
 /** Of the past of the servers themselves only the changes of master are kept. */
 export function Then({ around }: { readonly around: string }) {
-  const { answer } = useAnswer<ConsoleChanges>('/console/changes')
+  const { answer } = useAnswer<ConsoleMasterChanges>('/console/changes')
   const now = Date.now()
   const until = parseTime(around, now)
   const last = until === undefined ? undefined : answer?.changes.find(({ time }) => time * 1000 <= until)

@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { FieldValue, StoredRow } from '../../../tables/core/table.ts'
 import { clagTable } from '../../../tables/l2/clag.ts'
 import { addressTable as table } from '../../../tables/l3/address.ts'
@@ -86,7 +86,7 @@ function test(name: string, isOfVersion: (address: string) => boolean): Test {
 }
 
 export const addresses: Check = {
-  line: checkLines.addresses,
+  line: checkSpecs.addresses,
   reads: [table, linkTable, clagTable],
   columns: [
     ['Address', 'address'],

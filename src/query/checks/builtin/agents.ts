@@ -1,9 +1,9 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Check } from '../engine/types.ts'
 
 /** `Rotten` has failed; of who is `Waiting` nobody knows: the servers could not hear it. */
 export const agents: Check = {
-  line: checkLines.agents,
+  line: checkSpecs.agents,
   reads: [],
   columns: [['Status', 'status']],
   summary: [

@@ -1,9 +1,9 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { bfdTable as table } from '../../../tables/routing/bfd.ts'
 import { type Check, judgeRows, SESSIONS_COUNTED } from '../engine/types.ts'
 
 export const bfd: Check = {
-  line: checkLines.bfd,
+  line: checkSpecs.bfd,
   reads: [table],
   columns: [
     ['VRF', 'vrf'],

@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { FieldValue, Row, StoredRow, Table } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
@@ -98,7 +98,7 @@ function mtuOf({ hostname, row }: StoredRow, evidence: Evidence): FieldValue | u
 const LOOKED_THROUGH = 500
 
 export const bgp: Check = {
-  line: checkLines.bgp,
+  line: checkSpecs.bgp,
   reads: [table, bgpDetailsTable],
   columns: [
     ['VRF', 'vrf'],

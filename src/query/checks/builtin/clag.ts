@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { FieldValue, Row, Table } from '../../../tables/core/table.ts'
 import { osTable } from '../../../tables/host/inventory.ts'
 import { clagTable as table } from '../../../tables/l2/clag.ts'
@@ -105,7 +105,7 @@ function treeOf({ pair, called, of }: Switch): Row | undefined {
 }
 
 export const clag: Check = {
-  line: checkLines.clag,
+  line: checkSpecs.clag,
   reads: [table, linkTable, stpTable, osTable],
   columns: [
     ['Peer', 'peer'],

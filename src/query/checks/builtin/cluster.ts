@@ -1,7 +1,7 @@
-import { freeIn, LOW_ROOM } from '../../../model/cluster/view.ts'
-import { isSilent, statuses } from '../../../model/messages/server-status.ts'
+import { computeFreeFractions, LOW_FREE_FRACTION } from '../../../model/cluster/view.ts'
+import { isRedisUnresponsive, serverStatuses } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatIsoSeconds } from '../../../text/parse/time.ts'
 import type { Check, Test } from '../engine/types.ts'
@@ -22,7 +22,7 @@ const BACKUP_MS = 15 * 60_000
  * is not judged: what is wrong with it nobody can say.
  */
 export const cluster: Check = {
-  line: checkLines.cluster,
+  line: checkSpecs.cluster,
   of: 'servers',
   reads: [],
   columns: [],
@@ -33,12 +33,12 @@ export const cluster: Check = {
   ],
   tests: [
     ofEach('Writes, Copy, Quorum', ({ status }) =>
-      status.code === 'ok' ? [] : [{ failed: statuses.words(status) }],
+      status.code === 'ok' ? [] : [{ failed: serverStatuses.format(status) }],
     ),
     ofEach('Memory and Disk', ({ room }) => {
       if (!room) return [{ unknown: 'its Redis does not say how much room it has' }]
-      return Object.entries(freeIn(room)).flatMap(([what, free]) =>
-        free < LOW_ROOM ? [{ failed: `${percent(free)} of the ${what} is free` }] : [],
+      return Object.entries(computeFreeFractions(room)).flatMap(([what, free]) =>
+        free < LOW_FREE_FRACTION ? [{ failed: `${percent(free)} of the ${what} is free` }] : [],
       )
     }),
     ofEach('Certificate', ({ certificateEnd: end }, _, at) => {
@@ -114,8 +114,8 @@ function ofEach(
       ({ servers: view, at }) =>
       (address) => {
         const server = view!.servers.find((one) => one.server === address)!
-        const wrong = isSilent(server.status)
-          ? [{ unknown: `it does not answer: ${statuses.words(server.status)}` }]
+        const wrong = isRedisUnresponsive(server.status)
+          ? [{ unknown: `it does not answer: ${serverStatuses.format(server.status)}` }]
           : judge(server, view!, at)
         const findings = wrong.map((one) =>
           'failed' in one

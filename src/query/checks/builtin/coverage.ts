@@ -1,11 +1,11 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 /** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
 export const coverage: Check = {
-  line: checkLines.coverage,
+  line: checkSpecs.coverage,
   reads: [lldpTable],
   columns: [
     ['Interface', 'interface'],

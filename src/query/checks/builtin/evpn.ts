@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { formatRowKey, type Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { bgpTable } from '../../../tables/routing/bgp.ts'
@@ -23,7 +23,7 @@ function hasSession(evidence: Evidence, hostname: string): boolean {
 }
 
 export const evpn: Check = {
-  line: checkLines.evpn,
+  line: checkSpecs.evpn,
   reads: [table, linkTable, bgpTable, bgpDetailsTable],
   columns: [['VNI', 'vni']],
   summary: [

@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
@@ -45,7 +45,7 @@ const lacp: Test = {
 }
 
 export const interfaces: Check = {
-  line: checkLines.interfaces,
+  line: checkSpecs.interfaces,
   reads: [lldpTable, linkTable, portTable],
   columns: ENDS,
   summary: [

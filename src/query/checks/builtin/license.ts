@@ -1,10 +1,10 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { licenseTable as table } from '../../../tables/host/inventory.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 /** A switch without a chip, as a virtual one, needs no license, and is not judged. */
 export const license: Check = {
-  line: checkLines.license,
+  line: checkSpecs.license,
   reads: [table],
   columns: [['Name', 'name']],
   summary: [

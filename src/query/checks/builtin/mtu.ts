@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row, StoredRow } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
@@ -12,7 +12,7 @@ const below = (evidence: Evidence, { hostname, row }: StoredRow) =>
   evidence.rowsWith(linkTable, hostname, 'interface', row.parent)[0]?.row
 
 export const mtu: Check = {
-  line: checkLines.mtu,
+  line: checkSpecs.mtu,
   reads: [lldpTable, linkTable],
   columns: ENDS,
   summary: LINKS_COUNTED,

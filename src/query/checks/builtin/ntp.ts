@@ -1,9 +1,9 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { ntpTable as table } from '../../../tables/host/ntp.ts'
 import { type Check, judgeRows } from '../engine/types.ts'
 
 export const ntp: Check = {
-  line: checkLines.ntp,
+  line: checkSpecs.ntp,
   reads: [table],
   columns: [['NTP App', 'ntpApp']],
   summary: [

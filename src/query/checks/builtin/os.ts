@@ -1,11 +1,11 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { inventoryBriefTable, osTable as table } from '../../../tables/host/inventory.ts'
 import { mostOften } from '../engine/consistency.ts'
 import type { Check, Finding } from '../engine/types.ts'
 
 /** Servers have releases of their own: only switches are compared, with those of the same system. */
 export const os: Check = {
-  line: checkLines.os,
+  line: checkSpecs.os,
   reads: [table, inventoryBriefTable],
   columns: [['OS', 'os']],
   summary: [

@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
@@ -26,7 +26,7 @@ function same(name: string, field: string): Test {
 }
 
 export const ospf: Check = {
-  line: checkLines.ospf,
+  line: checkSpecs.ospf,
   reads: [table, lldpTable, linkTable],
   columns: ENDS,
   summary: [

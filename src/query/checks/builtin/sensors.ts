@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
 import { type Check, judgeRows, type Test } from '../engine/types.ts'
 
@@ -20,7 +20,7 @@ function test(name: string, type: string): Test {
 }
 
 export const sensors: Check = {
-  line: checkLines.sensors,
+  line: checkSpecs.sensors,
   reads: [table],
   columns: [['Sensor', 'sensor']],
   summary: [

@@ -1,5 +1,5 @@
-import { notes } from '../../../model/messages/warnings.ts'
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { queryWarnings } from '../../../model/messages/warnings.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { StoredRow } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
@@ -11,7 +11,7 @@ import type { Check, Finding, Test } from '../engine/types.ts'
 
 /** Whether the cables are where the blueprint of the operators has them, by what LLDP hears. */
 export const topology: Check = {
-  line: checkLines.topology,
+  line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
   columns: ENDS,
   summary: LINKS_COUNTED,
@@ -22,7 +22,7 @@ export const topology: Check = {
       ...topology,
       tests: [cabling(cables ?? [])],
       nodes: (hasAgent) => cables?.flatMap((cable) => nodesUnseen(cable, hasAgent)) ?? [],
-      ...(cables ? {} : { lacks: notes.of('no-blueprint') }),
+      ...(cables ? {} : { lacks: queryWarnings.create('no-blueprint') }),
     }
   },
 }

@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row } from '../../../tables/core/table.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
@@ -10,7 +10,7 @@ import type { Check } from '../engine/types.ts'
 const vlansOf = (row: Row) => (Array.isArray(row.vlans) ? row.vlans.map(String) : [])
 
 export const vlan: Check = {
-  line: checkLines.vlan,
+  line: checkSpecs.vlan,
   reads: [lldpTable, linkTable, addressTable],
   columns: ENDS,
   summary: LINKS_COUNTED,

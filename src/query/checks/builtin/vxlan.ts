@@ -1,4 +1,4 @@
-import { checkLines } from '../../../model/queries/check-specs.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import type { Row, StoredRow } from '../../../tables/core/table.ts'
 import { vxlanTable as table } from '../../../tables/l2/vxlan.ts'
 import { addressTable } from '../../../tables/l3/address.ts'
@@ -68,7 +68,7 @@ const sameVlan: Test = {
 }
 
 export const vxlan: Check = {
-  line: checkLines.vxlan,
+  line: checkSpecs.vxlan,
   reads: [table, evpnTable, linkTable, addressTable],
   columns: [
     ['VNI', 'vni'],

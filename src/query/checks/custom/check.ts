@@ -1,6 +1,6 @@
-import { notes } from '../../../model/messages/warnings.ts'
-import { checkLines } from '../../../model/queries/check-specs.ts'
-import type { TableCheck } from '../../../model/settings/custom-check.ts'
+import { queryWarnings } from '../../../model/messages/warnings.ts'
+import { checkSpecs } from '../../../model/queries/check-specs.ts'
+import type { CustomTableCheck } from '../../../model/settings/custom-check.ts'
 import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
@@ -10,7 +10,7 @@ import { queryTest } from './sql-check.ts'
 
 /** The checks that operators have written: each is a test of this one. */
 export const own: Check = {
-  line: checkLines.own,
+  line: checkSpecs.own,
   reads: [],
   columns: [['What', 'what']],
   summary: [
@@ -31,12 +31,12 @@ export const own: Check = {
       ...own,
       reads: known.flatMap(({ reads }) => reads),
       tests: known.map(({ test }) => test),
-      ...(known.length > 0 ? {} : { lacks: notes.of('no-own-checks') }),
+      ...(known.length > 0 ? {} : { lacks: queryWarnings.create('no-own-checks') }),
     }
   },
 }
 
-function testOf({ name, hosts, where, must, atLeast, message }: TableCheck, table: Table): Test {
+function testOf({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table): Test {
   const isHost = createHostMatcher(hosts)
   const [fits, holds] = [fitting(where), fitting(must)]
   return {
@@ -84,7 +84,7 @@ interface Judged {
 }
 
 /** One column is right where one of its conditions holds. */
-function fitting(conditions: TableCheck['where']): (row: Row) => Judged {
+function fitting(conditions: CustomTableCheck['where']): (row: Row) => Judged {
   const columns = Object.entries(conditions).map(([field, all]) => ({
     field,
     all: all.map(compileCondition),

@@ -9,8 +9,8 @@ import {
   sectionSchema,
   toConfigIssues,
 } from '../../../config/yml-file.ts'
-import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
-import type { OwnCheck } from '../../../model/settings/custom-check.ts'
+import { TOKEN_NAME_PATTERN } from '../../../model/settings/api-token.ts'
+import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import { readFileIfExists } from '../../../platform/files.ts'
 import { findTable, tables } from '../../../tables/index.ts'
 import { formatConditionValue, validateCondition } from '../../../text/parse/condition.ts'
@@ -28,14 +28,14 @@ const LETTERS = 4000
  */
 export class ChecksFolder {
   private readonly folder: string
-  private last: { readonly stamp: string; readonly checks: Promise<OwnCheck[]> } | undefined
+  private last: { readonly stamp: string; readonly checks: Promise<CustomCheck[]> } | undefined
 
   constructor(folder: string) {
     this.folder = folder
   }
 
   /** Rejects with ConfigMistakes, the mistakes of all files together. */
-  async checks(): Promise<OwnCheck[]> {
+  async checks(): Promise<CustomCheck[]> {
     const paths = filesIn(this.folder)
     const texts = paths.slice(0, MOST).map((path) => readFileIfExists(path) ?? '')
     const stamp = JSON.stringify([paths, texts])
@@ -48,8 +48,8 @@ async function checksIn(
   folder: string,
   paths: readonly string[],
   texts: readonly string[],
-): Promise<OwnCheck[]> {
-  const checks: OwnCheck[] = []
+): Promise<CustomCheck[]> {
+  const checks: CustomCheck[] = []
   const mistakes: ConfigIssue[] = []
   if (paths.length > MOST) mistakes.push({ path: folder, message: `has more than ${MOST} checks` })
   for (const [i, text] of texts.entries()) {
@@ -74,13 +74,13 @@ function filesIn(folder: string): string[] {
   }
 }
 
-async function ownCheckIn(path: string, text: string): Promise<OwnCheck> {
+async function ownCheckIn(path: string, text: string): Promise<CustomCheck> {
   const name = basename(path).replace(/\.ya?ml$/, '')
   const file = await parseYamlFile(path, text)
   const isQuery = Object.hasOwn(file.value, 'query')
   const read = (await schemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
   const mistakes = [
-    ...(TOKEN_NAME.test(name)
+    ...(TOKEN_NAME_PATTERN.test(name)
       ? []
       : [{ path, what: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
     ...(read.success ? [] : read.error.issues.flatMap((issue) => toConfigIssues(issue, file))),

@@ -1,5 +1,5 @@
-import { type Note, notes } from '../../../model/messages/warnings.ts'
-import type { QueryCheck } from '../../../model/settings/custom-check.ts'
+import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import type { CustomSqlCheck } from '../../../model/settings/custom-check.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import type { Table } from '../../../tables/core/table.ts'
 import { truncatePrintable } from '../../../text/format/table.ts'
@@ -17,7 +17,7 @@ const LIMITS = { seconds: 20, memory: 512 }
 const LONGEST = 200
 
 /** A test that fails for each row of an operator's query, on the host that the row names. */
-export function queryTest({ name, query, message }: QueryCheck): Test {
+export function queryTest({ name, query, message }: CustomSqlCheck): Test {
   return {
     name,
     query,
@@ -60,7 +60,7 @@ export async function selectedBy(
 const notSelected = (why: string): Selected => ({ tables: [], rows: new Map(), why })
 
 /** That changes are missing. */
-const LACKING: readonly Note['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+const LACKING: readonly Warning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
 
 async function selectedOnce(
   sql: string,
@@ -78,12 +78,12 @@ async function selectedOnce(
   if (found.isCut || about.isCut) return notSelected('its query has more rows than there is room for')
   const lacking = about.notes.find(({ code }) => LACKING.includes(code))
   const unknown = evidence.hostnames.find((one) => tables.some((table) => !evidence.rows(table, one)))
-  if (found.compares && lacking) return notSelected(notes.words(lacking))
+  if (found.compares && lacking) return notSelected(queryWarnings.format(lacking))
   if (found.compares && unknown)
     return notSelected(`its query compares rows, and those of ${unknown} are not known`)
   const rows = rowsByHost(found)
   const [stranger] = subtractList([...rows.keys()], about.hosts)
-  if (stranger === undefined) return { tables, rows, why: lacking && notes.words(lacking) }
+  if (stranger === undefined) return { tables, rows, why: lacking && queryWarnings.format(lacking) }
   return { tables, rows, why: `its query names ${truncatePrintable(stranger, LONGEST)}, which has no agent` }
 }
 

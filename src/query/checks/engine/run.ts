@@ -1,5 +1,5 @@
-import { type Note, notes } from '../../../model/messages/warnings.ts'
-import { checkNameOf } from '../../../model/queries/check-specs.ts'
+import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import { toCheckName } from '../../../model/queries/check-specs.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
 import { createNameFilter, stringArgument } from '../../../tables/core/filters.ts'
 import { linkTable } from '../../../tables/link/link.ts'
@@ -23,7 +23,7 @@ import type { Check } from './types.ts'
 export interface Judgement {
   readonly results: readonly Result[]
   readonly evidence: Evidence
-  readonly notes: readonly Note[]
+  readonly notes: readonly Warning[]
 }
 
 /**
@@ -38,7 +38,7 @@ export async function judgement(
 ): Promise<Judgement> {
   const { store, suppressions, servers, history } = from
   const ofServers = checks.some(isOfServers)
-  const unknown: Note[] = []
+  const unknown: Warning[] = []
   const [agents, health, suppressed, view] = await Promise.all([
     store.agents(),
     store.health(),
@@ -46,7 +46,7 @@ export async function judgement(
     suppressions().catch(() => []),
     ofServers
       ? servers().catch((error: unknown) => {
-          unknown.push(notes.of('servers-unknown', { why: (error as Error).message }))
+          unknown.push(queryWarnings.create('servers-unknown', { why: (error as Error).message }))
         })
       : undefined,
   ])
@@ -79,7 +79,7 @@ export async function judgement(
   const nodes = [...hostnames, ...strangers]
   const addresses = (view?.servers ?? []).map(({ server }) => server).filter(fits)
   const here = agents.filter(({ hostname }) => fits(hostname))
-  const suppressing = checks.map(({ line }) => new Suppressing(suppressed, checkNameOf(line), at))
+  const suppressing = checks.map(({ line }) => new Suppressing(suppressed, toCheckName(line), at))
   const results = checks.map((check, i) =>
     judge(
       check,

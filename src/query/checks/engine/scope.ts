@@ -1,5 +1,5 @@
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { type Note, notes } from '../../../model/messages/warnings.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
 import type { AgentRecord } from '../../../model/queries/store-reader.ts'
 import { stringArgument } from '../../../tables/core/filters.ts'
 import { naturalCompare } from '../../../text/format/natural-sort.ts'
@@ -32,8 +32,8 @@ export function testsAsked({ tests }: Check, { args }: QueryParams): AsksTest {
     tests.some((_, number) => isInRanges([range], number))
   const missing = ranges.find((range) => !isThere(range))
   if (missing !== undefined)
-    throw new Declined(refusals.of('no-test', { test: truncatePrintable(missing), ...known }))
-  if (!tests.some((_, number) => asks(number))) throw new Declined(refusals.of('no-test-left', known))
+    throw new ApiError(apiErrors.create('no-test', { test: truncatePrintable(missing), ...known }))
+  if (!tests.some((_, number) => asks(number))) throw new ApiError(apiErrors.create('no-test-left', known))
   return asks
 }
 
@@ -54,6 +54,8 @@ export function hostsAsked(
 }
 
 /** Of hosts that were not asked about nothing is said: neither that they are right, nor that they are not. */
-export function notAskedNotes(judged: number, hosts: number): Note[] {
-  return judged === 0 || judged === hosts ? [] : [notes.of('not-asked', { hosts: hosts - judged, of: hosts })]
+export function notAskedNotes(judged: number, hosts: number): Warning[] {
+  return judged === 0 || judged === hosts
+    ? []
+    : [queryWarnings.create('not-asked', { hosts: hosts - judged, of: hosts })]
 }

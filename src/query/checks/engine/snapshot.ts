@@ -1,5 +1,10 @@
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
-import type { AgentRecord, OnMissing, StoreHealth, StoreReader } from '../../../model/queries/store-reader.ts'
+import type {
+  AgentRecord,
+  MissingRowsCallback,
+  StoreHealth,
+  StoreReader,
+} from '../../../model/queries/store-reader.ts'
 import { type FieldValue, formatRowKey, type StoredRow, type Table } from '../../../tables/core/table.ts'
 import { getTableTitle } from '../../../tables/index.ts'
 import { macTable } from '../../../tables/l2/mac.ts'
@@ -96,7 +101,7 @@ export class Evidence {
     const { fits } = this.known
     const names = [...new Set(tables.map(({ name }) => name))]
     const large = new Set(this.known.large)
-    const onMissing: OnMissing = (hostname, why) => {
+    const onMissing: MissingRowsCallback = (hostname, why) => {
       if (why === 'no-room') large.add(hostname)
     }
     const all = await store.rows(names, hostnames, onMissing, isWanted)

@@ -1,5 +1,5 @@
-import { type Note, notes } from '../../../model/messages/warnings.ts'
-import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
+import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts'
+import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
 import type { Finding } from './types.ts'
@@ -46,7 +46,7 @@ export class Suppressing {
    * it was made for.
    * @param result undefined: not everything was asked for
    */
-  notes(result: Outcome | undefined): Note[] {
+  notes(result: Outcome | undefined): Warning[] {
     const isOpen = ({ hostname = '*', tests }: Suppression) =>
       result === undefined ||
       result.open.some((one) => createHostMatcher(hostname)(one.hostname)) ||
@@ -54,13 +54,16 @@ export class Suppressing {
     const ended = this.rules.filter(
       (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isOpen(rule),
     )
-    return [...this.touched(), ...ended.map(({ name }) => notes.of('suppression-ended', { name }))]
+    return [
+      ...this.touched(),
+      ...ended.map(({ name }) => queryWarnings.create('suppression-ended', { name })),
+    ]
   }
 
-  private touched(): Note[] {
+  private touched(): Warning[] {
     return [...this.counts].flatMap(([name, { held, over }]) => [
-      ...(held > 0 ? [notes.of('suppressed', { name, failures: held })] : []),
-      ...(over > 0 ? [notes.of('suppression-over', { name, failures: over })] : []),
+      ...(held > 0 ? [queryWarnings.create('suppressed', { name, failures: held })] : []),
+      ...(over > 0 ? [queryWarnings.create('suppression-over', { name, failures: over })] : []),
     ])
   }
 }
@@ -72,7 +75,7 @@ type Fits = (failed: At, test: number) => boolean
 
 function fitting({ tests, hostname, about }: Suppression): Fits {
   const isHost = hostname === undefined ? () => true : createHostMatcher(hostname)
-  const isAbout = about === undefined ? () => true : aboutMatcher(about)
+  const isAbout = about === undefined ? () => true : compileFailureMatcher(about)
   return (failed, test) =>
     isOfTest(tests, test) && isHost(failed.hostname) && isAbout({ ...failed.about, reason: failed.reason })
 }

@@ -1,4 +1,4 @@
-import type { Note } from '../../../model/messages/warnings.ts'
+import type { Warning } from '../../../model/messages/warnings.ts'
 import type { QuerySpec, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { QuerySources } from '../../core/handler.ts'
 import type { Evidence } from './snapshot.ts'
@@ -74,7 +74,7 @@ export interface Check {
   /** Whether it judges by what operators have said: the same with that. */
   prepared?(from: QuerySources): Promise<Check>
   /** Why it has nothing to judge by. */
-  readonly lacks?: Note
+  readonly lacks?: Warning
   /** What is to be judged besides the nodes that have an agent. */
   nodes?(hasAgent: (name: string) => boolean): readonly string[]
 }

@@ -1,7 +1,7 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import type { Reason } from '../../../model/messages/controller-reasons.ts'
+import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { listToldTo, masterOf } from '../../control/decide/cluster-facts.ts'
 import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import {
@@ -41,7 +41,7 @@ export type ServerListChange =
 export async function applyServerList(
   parts: CommandDeps,
   taken: ServerListChange,
-  tell: Say,
+  tell: EmitProgress,
   stays: ClientConnectedCheck,
 ): Promise<number> {
   const telling = new ProgressReporter(tell)
@@ -50,19 +50,21 @@ export async function applyServerList(
   const { reports, peers } = await pollCluster(parts)
   const master = masterOf(reports)?.ip
   if (taken.kind === 'same') {
-    emit(steps.of('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }))
-    return sayNotBelieved(peers, emit) ? EXIT.no : EXIT.done
+    emit(
+      progressSteps.create('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }),
+    )
+    return sayNotBelieved(peers, emit) ? EXIT.negative : EXIT.success
   }
   if (taken.kind === 'plan') {
     for (const step of planOf(parts.state.desired?.order, taken.order, reports)) emit(step)
     const able = await dryRunServerList(parts, taken.order, emit)
-    emit(steps.of('dry-run'))
-    return able ? EXIT.done : EXIT.no
+    emit(progressSteps.create('dry-run'))
+    return able ? EXIT.success : EXIT.negative
   }
   const proposed = await proposeChange(parts, taken.request, stays)
   if ('obstacle' in proposed) {
-    emit(steps.of('refused', { why: proposed.blocker }))
-    return EXIT.no
+    emit(progressSteps.create('refused', { why: proposed.blocker }))
+    return EXIT.negative
   }
   for (const step of planOf(taken.from, taken.request.order, proposed.reports)) emit(step)
   return followChange(parts, proposed.proposal, telling)
@@ -73,17 +75,17 @@ function planOf(
   from: readonly string[] | undefined,
   to: readonly string[],
   reports: readonly ServerReport[],
-): Step[] {
+): ProgressStep[] {
   const [first = '', ...others] = to
-  if (!from) return [steps.of('ha-to-be-on', { master: first, replicas: others })]
-  const plan: Step[] = []
+  if (!from) return [progressSteps.create('ha-to-be-on', { master: first, replicas: others })]
+  const plan: ProgressStep[] = []
   const master = masterOf(reports)?.ip
   const added = to.find((ip) => !from.includes(ip))
   const removed = from.find((ip) => !to.includes(ip))
   if (master !== first) {
     const lag = reports.find((r) => r.ip === master)?.redis?.replicas.find((r) => r.ip === first)?.lag
     plan.push(
-      steps.of('master-to-be', {
+      progressSteps.create('master-to-be', {
         ...(master === undefined ? {} : { from: master }),
         to: first,
         ...(lag === undefined || lag < 2 ? {} : { lagSeconds: lag }),
@@ -91,10 +93,10 @@ function planOf(
     )
   }
   if (added !== undefined && removed !== undefined)
-    plan.push(steps.of('takes-place', { server: added, of: removed }))
+    plan.push(progressSteps.create('takes-place', { server: added, of: removed }))
   const holds = reports.find((r) => r.ip === added)?.redis?.applied ?? 0
-  if (added !== undefined && holds > 0) plan.push(steps.of('keeps-data', { server: added }))
-  return plan.length > 0 ? plan : [steps.of('order-only', { master: first })]
+  if (added !== undefined && holds > 0) plan.push(progressSteps.create('keeps-data', { server: added }))
+  return plan.length > 0 ? plan : [progressSteps.create('order-only', { master: first })]
 }
 
 async function followChange(
@@ -107,7 +109,7 @@ async function followChange(
   const { emit } = telling
   const newcomer = order.find((ip) => !state.desired?.order.includes(ip))
   let absentSince = new Map<string, number>()
-  let lack: Reason | undefined
+  let lack: ControllerReason | undefined
   let untold: number | undefined
   const exit = await awaitChangeOutcome({
     controller,
@@ -118,8 +120,8 @@ async function followChange(
       const { reports } = looked
       const now = performance.now()
       if (!state.desired?.formed) {
-        emit(steps.of('change-lost'))
-        return EXIT.no
+        emit(progressSteps.create('change-lost'))
+        return EXIT.negative
       }
       if (made) {
         const absent = listAbsentServers(order, reports)
@@ -128,27 +130,29 @@ async function followChange(
         lack = findConvergenceGap(reports, order, absent)
         if ([...absentSince.values()].every((since) => now - since > ABSENT_MS) && !lack) {
           emit(buildConvergedStep(reports, order, absent))
-          return EXIT.done
+          return EXIT.success
         }
       }
       const missing = lack
       if (missing)
-        telling.remindIfQuiet((so) => steps.of('doing', { server: parts.self, reason: missing, ...so }))
+        telling.remindIfQuiet((so) =>
+          progressSteps.create('doing', { server: parts.self, reason: missing, ...so }),
+        )
       const waits = !made && newcomer !== undefined && isAwaitingServerList(newcomer, order, looked)
       untold = waits ? (untold ?? now) : undefined
       if (untold !== undefined && newcomer !== undefined && now - untold > UNTOLD_MS) {
-        emit(steps.of('run-there', { server: newcomer, order }))
-        emit(steps.of('made-later'))
-        return EXIT.done
+        emit(progressSteps.create('run-there', { server: newcomer, order }))
+        emit(progressSteps.create('made-later'))
+        return EXIT.success
       }
       if (!made && !waits) telling.reportMasterActivity(reports)
       return undefined
     },
   })
   if (exit !== undefined) return exit
-  emit(steps.of('incomplete', { reason: lack ?? controller.doing }))
-  emit(steps.of('goes-on-or-back'))
-  return EXIT.unjudged
+  emit(progressSteps.create('incomplete', { reason: lack ?? controller.doing }))
+  emit(progressSteps.create('goes-on-or-back'))
+  return EXIT.indeterminate
 }
 
 async function followFormation(
@@ -167,16 +171,18 @@ async function followFormation(
       // A server that is late may well have the list: the operator would be sent there for nothing.
       const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, emit)
       if (ended === undefined)
-        telling.remindIfQuiet((so) => steps.of('doing', { server: self, reason: controller.doing, ...so }))
+        telling.remindIfQuiet((so) =>
+          progressSteps.create('doing', { server: self, reason: controller.doing, ...so }),
+        )
       return ended
     },
   })
   if (exit !== undefined) return exit
   const { reports } = await pollCluster(parts)
   const lack = parts.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
-  emit(steps.of('cluster-incomplete', { reason: lack ?? controller.doing }))
-  emit(steps.of('goes-on'))
-  return EXIT.unjudged
+  emit(progressSteps.create('cluster-incomplete', { reason: lack ?? controller.doing }))
+  emit(progressSteps.create('goes-on'))
+  return EXIT.indeterminate
 }
 
 const isOneLate = ({ peers }: ClusterPoll) =>
@@ -187,7 +193,7 @@ function tellFormation(
   { self, state }: CommandDeps,
   order: readonly string[],
   looked: ClusterPoll,
-  say: Say,
+  say: EmitProgress,
 ): number | undefined {
   const { mine, reports } = looked
   const missing = order.filter(
@@ -195,23 +201,23 @@ function tellFormation(
       ip !== self && !reports.some((r) => r.ip === ip && listToldTo(r, state.left)?.join() === order.join()),
   )
   const replacing = reports.some((r) => r.desired?.formed && r.proposal?.order.join() === order.join())
-  if (replacing && !state.desired?.formed) say(steps.of('cluster-told'))
+  if (replacing && !state.desired?.formed) say(progressSteps.create('cluster-told'))
   else if (missing.length > 0 && !state.desired?.formed) return tellMissing(order, missing, looked, say)
   if (!findConvergenceGap(reports, order) && mine.desired?.formed) {
     const master = masterOf(reports)?.ip ?? ''
-    say(steps.of('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
-    return EXIT.done
+    say(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
+    return EXIT.success
   }
   const first = reports.find((r) => r.ip === order[0])?.doing
   if (first?.code === 'data-elsewhere') {
-    say(steps.of('unformable', { reason: first }))
-    return EXIT.no
+    say(progressSteps.create('unformable', { reason: first }))
+    return EXIT.negative
   }
-  if (!replacing) say(steps.of('forming', { servers: order.length }))
+  if (!replacing) say(progressSteps.create('forming', { servers: order.length }))
   for (const { ip, redis, desired } of reports) {
     if (desired?.formed && redis?.linkUp && redis.follows !== undefined)
-      say(steps.of('follows', { server: ip, master: redis.follows }))
-    if (redis?.syncing !== undefined) say(steps.of('copies', { server: ip }))
+      say(progressSteps.create('follows', { server: ip, master: redis.follows }))
+    if (redis?.syncing !== undefined) say(progressSteps.create('copies', { server: ip }))
   }
   return undefined
 }
@@ -221,29 +227,31 @@ function tellMissing(
   order: readonly string[],
   missing: readonly string[],
   { peers, reports }: ClusterPoll,
-  say: Say,
+  say: EmitProgress,
 ): number {
-  say(steps.of('configured', { told: order.length - missing.length, servers: order.length }))
+  say(progressSteps.create('configured', { told: order.length - missing.length, servers: order.length }))
   const other = reports.find((r) => r.desired && r.desired.order.join() !== order.join())
   if (other) {
     const { formed, order: theirs } = other.desired!
-    say(steps.of(formed ? 'in-another-cluster' : 'other-list', { server: other.ip, order: theirs }))
-    return formed ? EXIT.done : EXIT.no
+    say(
+      progressSteps.create(formed ? 'in-another-cluster' : 'other-list', { server: other.ip, order: theirs }),
+    )
+    return formed ? EXIT.success : EXIT.negative
   }
-  if (sayNotBelieved(peers, say)) return EXIT.no
-  say(steps.of('run-on-others', { servers: missing }))
-  return EXIT.done
+  if (sayNotBelieved(peers, say)) return EXIT.negative
+  say(progressSteps.create('run-on-others', { servers: missing }))
+  return EXIT.success
 }
 
 /**
  * Says what servers do not believe each other by their certificates: this server one of them, or one of them
  * this server. @returns whether there are any
  */
-function sayNotBelieved(peers: ClusterPoll['peers'], say: Say): boolean {
+function sayNotBelieved(peers: ClusterPoll['peers'], say: EmitProgress): boolean {
   let any = false
   for (const [server, seen] of peers) {
     if (!('unreachable' in seen) || seen.unreachable.code !== 'other-certificate') continue
-    say(steps.of('not-believed', { server, why: seen.unreachable }))
+    say(progressSteps.create('not-believed', { server, why: seen.unreachable }))
     any = true
   }
   return any

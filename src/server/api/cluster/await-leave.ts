@@ -1,4 +1,4 @@
-import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { createDeadlineCheck, pollClusterWhile } from '../core/poll.ts'
 
@@ -20,5 +20,5 @@ export async function waitForPendingLeave(parts: CommandDeps): Promise<void> {
     if (!isOut || !state.desired?.formed) return
     controller.hurry()
   }
-  throw new Declined(refusals.of('still-leaving'))
+  throw new ApiError(apiErrors.create('still-leaving'))
 }

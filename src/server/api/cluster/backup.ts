@@ -1,5 +1,5 @@
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
 import { backupsOf } from '../../backup/files.ts'
@@ -10,25 +10,34 @@ import { ProgressReporter } from '../core/progress.ts'
 const LOOK_MS = 1000
 
 /** One more backup of the store of this server. @returns the exit status of the command */
-export async function runBackupCommand({ paths }: { readonly paths: Paths }, say: Say): Promise<number> {
+export async function runBackupCommand(
+  { paths }: { readonly paths: Paths },
+  say: EmitProgress,
+): Promise<number> {
   const before = backupsOf(paths)[0]?.name
   const startedMs = Date.now()
   const telling = new ProgressReporter(say)
-  telling.reportWaiting((so) => steps.of('backing-up', so))
-  const looking = setInterval(() => telling.remindIfQuiet((so) => steps.of('backing-up', so)), LOOK_MS)
+  telling.reportWaiting((so) => progressSteps.create('backing-up', so))
+  const looking = setInterval(
+    () => telling.remindIfQuiet((so) => progressSteps.create('backing-up', so)),
+    LOOK_MS,
+  )
   const isWell = await backUpNow(paths).finally(() => clearInterval(looking))
   const [made] = backupsOf(paths)
   if (!made || made.name === before) {
-    say(steps.of('no-backup', { log: paths.backupLog }))
-    return EXIT.no
+    say(progressSteps.create('no-backup', { log: paths.backupLog }))
+    return EXIT.negative
   }
   const history = findNewestHistoryBackup(paths.historyBackups)
   if (history && history.manifest.createdMs >= startedMs)
     say(
-      steps.of('history-backed-up', { path: history.directory, bytes: sumFileSizes(history.manifest.files) }),
+      progressSteps.create('history-backed-up', {
+        path: history.directory,
+        bytes: sumFileSizes(history.manifest.files),
+      }),
     )
-  say(steps.of('backed-up', { path: made.path, bytes: made.bytes }))
-  if (isWell) return EXIT.done
-  say(steps.of('history-not-backed-up', { log: paths.backupLog }))
-  return EXIT.no
+  say(progressSteps.create('backed-up', { path: made.path, bytes: made.bytes }))
+  if (isWell) return EXIT.success
+  say(progressSteps.create('history-not-backed-up', { log: paths.backupLog }))
+  return EXIT.negative
 }

@@ -1,6 +1,6 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 import { isRestored } from '../../control/decide/restore.ts'
@@ -18,7 +18,7 @@ const FOLLOW_MS = 20_000
  * written it down already.
  * @returns the exit status of the command
  */
-export async function cancelPendingChanges(parts: CommandDeps, tell: Say): Promise<number> {
+export async function cancelPendingChanges(parts: CommandDeps, tell: EmitProgress): Promise<number> {
   const telling = new ProgressReporter(tell)
   const { emit } = telling
   const { mine, peers, reports } = await pollCluster(parts)
@@ -30,10 +30,10 @@ export async function cancelPendingChanges(parts: CommandDeps, tell: Say): Promi
   const pending = listPendingChanges(reports)
   if (pending.length === 0) {
     const { desired } = mine
-    if (desired && !desired.formed) emit(steps.of('waiting-for-others'))
-    else emit(steps.of('nothing-waits'))
-    if (silent.length > 0) emit(steps.of('asked-there-unknown', { servers: silent }))
-    return silent.length > 0 ? EXIT.unjudged : EXIT.done
+    if (desired && !desired.formed) emit(progressSteps.create('waiting-for-others'))
+    else emit(progressSteps.create('nothing-waits'))
+    if (silent.length > 0) emit(progressSteps.create('asked-there-unknown', { servers: silent }))
+    return silent.length > 0 ? EXIT.indeterminate : EXIT.success
   }
   const results: number[] = []
   for (const one of pending) results.push(await cancel(parts, one, telling))
@@ -53,12 +53,12 @@ async function cancel(
   } catch (error) {
     const problem = errorMessage(error)
     if (origin === self) {
-      emit(steps.of('not-taken-back', { problem }))
-      return EXIT.no
+      emit(progressSteps.create('not-taken-back', { problem }))
+      return EXIT.negative
     }
     // An answer that is lost, or late, is none that says no.
-    emit(steps.of('taking-back-unconfirmed', { server: origin, problem }))
-    return EXIT.unjudged
+    emit(progressSteps.create('taking-back-unconfirmed', { server: origin, problem }))
+    return EXIT.indeterminate
   }
   for await (const { mine, reports } of pollClusterWhile(parts, createDeadlineCheck(FOLLOW_MS))) {
     const there = reports.find((r) => r.ip === origin)
@@ -68,20 +68,23 @@ async function cancel(
         ? isRestored(proposal.id, reports, there.desired?.formed === true)
         : list === proposal.order.join() || (proposal.order.length === 1 && !there.desired?.formed)
       if (made) {
-        emit(steps.of('made-already', { change: formatProposalCommand(proposal) }))
-        return EXIT.no
+        emit(progressSteps.create('made-already', { change: formatProposalCommand(proposal) }))
+        return EXIT.negative
       }
-      emit(steps.of('taken-back', { change: formatProposalCommand(proposal) }))
+      emit(progressSteps.create('taken-back', { change: formatProposalCommand(proposal) }))
       const master = masterOf(reports)
-      if (master && handedOver(master, proposal)) emit(steps.of('master-changed', { server: master.ip }))
-      return EXIT.done
+      if (master && handedOver(master, proposal))
+        emit(progressSteps.create('master-changed', { server: master.ip }))
+      return EXIT.success
     }
     telling.remindIfQuiet((so) =>
-      there ? steps.of('waiting-for-refusal', so) : steps.of('waiting-for-origin', { server: origin, ...so }),
+      there
+        ? progressSteps.create('waiting-for-refusal', so)
+        : progressSteps.create('waiting-for-origin', { server: origin, ...so }),
     )
   }
-  emit(steps.of('taken-back-unconfirmed'))
-  return EXIT.unjudged
+  emit(progressSteps.create('taken-back-unconfirmed'))
+  return EXIT.indeterminate
 }
 
 /** Whether the master was changed for it, which is the first half of a change, and undone by nobody. */

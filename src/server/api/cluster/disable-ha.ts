@@ -1,6 +1,6 @@
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
-import { NEEDS_YES } from '../../../model/protocol/local-api.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import { listAbsentServers } from '../core/convergence.ts'
@@ -19,7 +19,7 @@ const FOLLOW_MS = 60_000
 export async function disableHa(
   parts: CommandDeps,
   really: boolean,
-  tell: Say,
+  tell: EmitProgress,
   stays: ClientConnectedCheck,
 ): Promise<number> {
   const { controller, state } = parts
@@ -29,28 +29,30 @@ export async function disableHa(
   if (!desired?.formed) {
     const waited = desired !== undefined && really
     if (waited) state.leave()
-    emit(steps.of('ha-off-before', { waited }))
-    return EXIT.done
+    emit(progressSteps.create('ha-off-before', { waited }))
+    return EXIT.success
   }
   const { reports } = await pollCluster(parts)
   const master = masterOf(reports)?.ip
   if (master === undefined) {
-    emit(steps.of('none-to-go-on'))
-    return EXIT.no
+    emit(progressSteps.create('none-to-go-on'))
+    return EXIT.negative
   }
   const plan = [
-    steps.of('goes-on-alone', { server: master }),
-    steps.of('become-single', { servers: desired.order.filter((ip) => ip !== master) }),
-    ...listAbsentServers(desired.order, reports).map((server) => steps.of('learns-later', { server })),
+    progressSteps.create('goes-on-alone', { server: master }),
+    progressSteps.create('become-single', { servers: desired.order.filter((ip) => ip !== master) }),
+    ...listAbsentServers(desired.order, reports).map((server) =>
+      progressSteps.create('learns-later', { server }),
+    ),
   ]
   if (!really) {
     for (const step of plan) emit(step)
-    return NEEDS_YES
+    return EXIT_NEEDS_CONFIRMATION
   }
   const proposed = await proposeChange(parts, { order: [master], base: desired.generation }, stays)
   if ('obstacle' in proposed) {
-    emit(steps.of('refused', { why: proposed.blocker }))
-    return EXIT.no
+    emit(progressSteps.create('refused', { why: proposed.blocker }))
+    return EXIT.negative
   }
   for (const step of plan) emit(step)
   const exit = await awaitChangeOutcome({
@@ -60,15 +62,15 @@ export async function disableHa(
     shouldContinue: () => telling.msSinceLastStep < FOLLOW_MS,
     onPoll(looked) {
       if (!state.desired?.formed) {
-        emit(steps.of('ha-off'))
-        return EXIT.done
+        emit(progressSteps.create('ha-off'))
+        return EXIT.success
       }
       telling.reportMasterActivity(looked.reports)
       return undefined
     },
   })
   if (exit !== undefined) return exit
-  emit(steps.of('not-done-yet', { reason: controller.doing }))
-  emit(steps.of('goes-on-or-back'))
-  return EXIT.unjudged
+  emit(progressSteps.create('not-done-yet', { reason: controller.doing }))
+  emit(progressSteps.create('goes-on-or-back'))
+  return EXIT.indeterminate
 }

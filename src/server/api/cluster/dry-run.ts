@@ -1,5 +1,5 @@
-import type { Seen } from '../../../model/cluster/report.ts'
-import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import type { PeerObservation } from '../../../model/cluster/report.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 import { findChangeBlocker, findConflictingChange } from './propose.ts'
@@ -8,14 +8,14 @@ import { findChangeBlocker, findConflictingChange } from './propose.ts'
 export async function dryRunServerList(
   parts: CommandDeps,
   order: readonly string[],
-  say: Say,
+  say: EmitProgress,
 ): Promise<boolean> {
   const looked = await pollCluster(parts)
   const { desired } = parts.state
   const obstacle = desired?.formed
     ? (findConflictingChange(order, looked.reports) ?? findChangeBlocker(order, looked))
     : undefined
-  if (obstacle !== undefined) say(steps.of('obstacle', { why: obstacle }))
+  if (obstacle !== undefined) say(progressSteps.create('obstacle', { why: obstacle }))
   const members = desired?.formed ? desired.order : [parts.self]
   const others = order.filter((ip) => ip !== parts.self)
   const seen = await Promise.all(
@@ -33,21 +33,24 @@ export async function dryRunServerList(
 /** Whether a server is there, and was told of the list where that is needed. */
 function isReady(
   server: string,
-  seen: Seen | undefined,
+  seen: PeerObservation | undefined,
   { order, member }: { order: readonly string[]; member: boolean },
-): { step: Step; ready: boolean } {
-  if (!seen) return { step: steps.of('not-askable', { server }), ready: false }
+): { step: ProgressStep; ready: boolean } {
+  if (!seen) return { step: progressSteps.create('not-askable', { server }), ready: false }
   if ('unreachable' in seen) {
     const untold = seen.stranger === true && !member
-    if (untold) return { step: steps.of('reachable-stranger', { server, order }), ready: false }
+    if (untold) return { step: progressSteps.create('reachable-stranger', { server, order }), ready: false }
     // Of the members only the next master is needed.
     const needed = !member || server === order[0]
-    const step = steps.of(needed ? 'unreachable' : 'member-away', { server, why: seen.unreachable })
+    const step = progressSteps.create(needed ? 'unreachable' : 'member-away', {
+      server,
+      why: seen.unreachable,
+    })
     return { step, ready: !needed }
   }
   const { version, desired } = seen.report
-  if (member) return { step: steps.of('reachable', { server, version }), ready: true }
+  if (member) return { step: progressSteps.create('reachable', { server, version }), ready: true }
   if (desired?.order.join() === order.join())
-    return { step: steps.of('reachable-told', { server, version }), ready: true }
-  return { step: steps.of('reachable-untold', { server, version, order }), ready: false }
+    return { step: progressSteps.create('reachable-told', { server, version }), ready: true }
+  return { step: progressSteps.create('reachable-untold', { server, version, order }), ready: false }
 }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
-import type { Proposal, Seen } from '../../../model/cluster/report.ts'
-import { type Obstacle, obstacles } from '../../../model/messages/blockers.ts'
+import type { PeerObservation, Proposal } from '../../../model/cluster/report.ts'
+import { type ChangeBlocker, changeBlockers } from '../../../model/messages/blockers.ts'
 import { lacksQuorum, masterOf } from '../../control/decide/cluster-facts.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
@@ -30,10 +30,10 @@ export async function proposeChange(
   parts: CommandDeps,
   asked: ProposalRequest,
   stays: ClientConnectedCheck,
-): Promise<Proposed | { readonly blocker: Obstacle }> {
+): Promise<Proposed | { readonly blocker: ChangeBlocker }> {
   const { self, controller, state } = parts
   let reports: ClusterPoll['reports'] = []
-  let obstacle: Obstacle | undefined
+  let obstacle: ChangeBlocker | undefined
   for await (const looked of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
     reports = looked.reports
     const before = findConflictingChange(asked.order, reports)
@@ -42,7 +42,7 @@ export async function proposeChange(
     if (obstacle === undefined) break
   }
   if (obstacle !== undefined) return { blocker: obstacle }
-  if (!stays()) return { blocker: obstacles.of('asker-left') }
+  if (!stays()) return { blocker: changeBlockers.create('asker-left') }
   const { proposal: before } = state
   // The command was typed again: it follows what it asked for the first time.
   if (before && before.base === asked.base && before.order.join() === asked.order.join() && !before.cancelled)
@@ -57,31 +57,35 @@ export async function proposeChange(
 export function findConflictingChange(
   order: readonly string[],
   reports: ClusterPoll['reports'],
-): Obstacle | undefined {
+): ChangeBlocker | undefined {
   const other = listPendingChanges(reports).find(({ proposal }) => proposal.order.join() !== order.join())
   if (!other) return undefined
   const { proposal, origin, waitsFor } = other
-  return obstacles.of('change-before', { change: formatProposalCommand(proposal), server: origin, waitsFor })
+  return changeBlockers.create('change-before', {
+    change: formatProposalCommand(proposal),
+    server: origin,
+    waitsFor,
+  })
 }
 
 /** What keeps a change from beginning now; a change that has begun only waits for the same. */
 export function findChangeBlocker(
   order: readonly string[],
   { reports, peers }: Pick<ClusterPoll, 'reports' | 'peers'>,
-): Obstacle | undefined {
+): ChangeBlocker | undefined {
   const master = masterOf(reports)
   const [first = ''] = order
-  if (master?.redis?.role !== 'master') return obstacles.of('no-master')
+  if (master?.redis?.role !== 'master') return changeBlockers.create('no-master')
   if (master.ip === first || order.length === 1) return undefined
   if (!reports.some((r) => r.ip === first)) return whyNot(first, peers.get(first))
   if (!master.redis.replicas.some(({ ip }) => ip === first))
-    return obstacles.of('not-online', { server: first })
+    return changeBlockers.create('not-online', { server: first })
   if (reports.filter((r) => r.sentinel && !lacksQuorum(r.sentinel)).length < 2)
-    return obstacles.of('no-quorum')
+    return changeBlockers.create('no-quorum')
   return undefined
 }
 
-const whyNot = (server: string, seen: Seen | undefined) =>
+const whyNot = (server: string, seen: PeerObservation | undefined) =>
   seen && 'unreachable' in seen
-    ? obstacles.of('no-report', { server, why: seen.unreachable })
-    : obstacles.of('never-asked', { server })
+    ? changeBlockers.create('no-report', { server, why: seen.unreachable })
+    : changeBlockers.create('never-asked', { server })

@@ -1,5 +1,5 @@
-import type { StageQuestion } from '../../../model/protocol/peer.ts'
-import type { Stage, StageStep, StageWrite } from '../../../model/protocol/stage.ts'
+import type { StagePeerRequest } from '../../../model/protocol/peer.ts'
+import type { RestoreStage, StageStep, StageWrite } from '../../../model/protocol/stage.ts'
 import { REPLICA_MS, StoreStage } from '../../backup/stage.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { LocalConnections } from '../../redis/admin-connections.ts'
@@ -21,7 +21,7 @@ interface Waiting {
  * The stage of a master that is another server: its cts-auth is asked. One request at a time, so that its
  * loop goes on.
  */
-export class RemoteRestoreStage implements Stage {
+export class RemoteRestoreStage implements RestoreStage {
   private readonly peers: PeerClient
   private readonly ip: string
   private readonly waiting: Waiting[] = []
@@ -71,14 +71,14 @@ export class RemoteRestoreStage implements Stage {
     this.sending = false
   }
 
-  private ask(question: StageQuestion): Promise<void> {
+  private ask(question: StagePeerRequest): Promise<void> {
     return this.peers.stage(this.ip, question, ANSWER_MS)
   }
 }
 
 /** The part of the master: does what another member's PeerStage asks. Rejects with a sentence. */
 export async function handleStageRequest(
-  question: StageQuestion,
+  question: StagePeerRequest,
   local: LocalConnections,
   prefix: string,
 ): Promise<void> {

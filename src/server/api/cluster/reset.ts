@@ -1,7 +1,7 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
-import { NEEDS_YES } from '../../../model/protocol/local-api.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import {
   highestEpoch,
   mastersAmong,
@@ -25,11 +25,11 @@ const KNOW_MS = 15_000
  * @param really false: only say what would be done
  * @returns the exit status of the command
  */
-export async function resetCluster(parts: Parts, really: boolean, say: Say): Promise<number> {
+export async function resetCluster(parts: Parts, really: boolean, say: EmitProgress): Promise<number> {
   const { desired } = parts.state
   if (!desired?.formed) {
-    say(steps.of('no-cluster'))
-    return EXIT.no
+    say(progressSteps.create('no-cluster'))
+    return EXIT.negative
   }
   const members = membersOf(await pollCluster(parts))
   const masters = mastersAmong(members)
@@ -39,14 +39,18 @@ export async function resetCluster(parts: Parts, really: boolean, say: Say): Pro
   for (const ip of desired.order)
     for (const finding of findings(ip, members.get(ip), desired.order, master)) say(finding)
   if (master === undefined) {
-    say(masters.length > 1 ? steps.of('several-masters', { servers: masters }) : steps.of('leaderless'))
-    return EXIT.no
+    say(
+      masters.length > 1
+        ? progressSteps.create('several-masters', { servers: masters })
+        : progressSteps.create('leaderless'),
+    )
+    return EXIT.negative
   }
   const epoch = highestEpoch(members) + 1
   const present = desired.order.filter((ip) => members.has(ip))
-  say(steps.of('master-stays', { server: master }))
-  say(steps.of('renewing', { servers: present, planned: !really, epoch }))
-  if (!really) return NEEDS_YES
+  say(progressSteps.create('master-stays', { server: master }))
+  say(progressSteps.create('renewing', { servers: present, planned: !really, epoch }))
+  if (!really) return EXIT_NEEDS_CONFIRMATION
   for (const ip of present) {
     if (ip === parts.self) await parts.renewSentinel(master, epoch)
     else await parts.peers!.renewSentinel(ip, master, epoch)
@@ -57,13 +61,13 @@ export async function resetCluster(parts: Parts, really: boolean, say: Say): Pro
       if (knows) break
     }
     if (!knows) {
-      say(steps.of('others-not-known', { server: ip, seconds: KNOW_MS / 1000 }))
-      return EXIT.unjudged
+      say(progressSteps.create('others-not-known', { server: ip, seconds: KNOW_MS / 1000 }))
+      return EXIT.indeterminate
     }
-    say(steps.of('renewed', { server: ip, master }))
+    say(progressSteps.create('renewed', { server: ip, master }))
   }
-  say(steps.of('reset'))
-  return EXIT.done
+  say(progressSteps.create('reset'))
+  return EXIT.success
 }
 
 /** What is not as it should be on a server. */
@@ -72,22 +76,22 @@ function findings(
   report: ServerReport | undefined,
   order: readonly string[],
   master: string | undefined,
-): Step[] {
-  if (!report) return [steps.of('left-out', { server })]
-  const found: Step[] = []
+): ProgressStep[] {
+  if (!report) return [progressSteps.create('left-out', { server })]
+  const found: ProgressStep[] = []
   const { redis, sentinel, redisProblem, sentinelProblem } = report
   const ill = (code: 'redis' | 'sentinel', problem: string | undefined) =>
     problem === undefined
-      ? steps.of(`${code}-stopped`, { server })
-      : steps.of(`${code}-ill`, { server, problem })
+      ? progressSteps.create(`${code}-stopped`, { server })
+      : progressSteps.create(`${code}-ill`, { server, problem })
   if (!redis) found.push(ill('redis', redisProblem))
   if (!sentinel) found.push(ill('sentinel', sentinelProblem))
   const strangers = sentinel?.knows.filter((known) => !order.includes(known)) ?? []
-  if (strangers.length > 0) found.push(steps.of('knows-strangers', { server, strangers }))
+  if (strangers.length > 0) found.push(progressSteps.create('knows-strangers', { server, strangers }))
   if (sentinel && master !== undefined && sentinel.master !== master)
-    found.push(steps.of('watches-another', { server, watches: sentinel.master }))
-  if (sentinel && !sentinel.quorum) found.push(steps.of('sentinel-alone', { server }))
+    found.push(progressSteps.create('watches-another', { server, watches: sentinel.master }))
+  if (sentinel && !sentinel.quorum) found.push(progressSteps.create('sentinel-alone', { server }))
   if (redis?.role === 'master' && master !== undefined && server !== master)
-    found.push(steps.of('rival-master', { server }))
+    found.push(progressSteps.create('rival-master', { server }))
   return found
 }

@@ -1,8 +1,12 @@
 import { dirname } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
-import { FIGURES, type PastFigures, pastFigures } from '../../../model/protocol/history-stats.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import {
+  HISTORY_STATS_PATH,
+  type HistoryStats,
+  historyStatsSchema,
+} from '../../../model/protocol/history-stats.ts'
 import { callDaemon } from '../../../platform/net/rpc-client.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { type HistoryBackup, isImportPending } from '../../../store/history-backup.ts'
@@ -16,10 +20,10 @@ const IMPORT_POLL_MS = 100
 export class HistoryRestore {
   private readonly paths: Paths
   private readonly restoreId: string
-  private readonly say: Say
+  private readonly say: EmitProgress
   private backups: readonly HistoryBackup[] = []
 
-  constructor(paths: Paths, restoreId: string, say: Say) {
+  constructor(paths: Paths, restoreId: string, say: EmitProgress) {
     this.paths = paths
     this.restoreId = restoreId
     this.say = say
@@ -28,14 +32,15 @@ export class HistoryRestore {
   /** Finds the history that belongs to a store backup, and reports the result. */
   async plan(backupPath: string, keyPrefix: string): Promise<void> {
     const { backups, problems } = findHistoryBackups(this.paths, backupPath, keyPrefix)
-    for (const problem of problems) this.say(steps.of('history-skipped', { problem }))
-    if (backups.length === 0) this.say(steps.of('history-not-found', { path: this.paths.historyBackups }))
+    for (const problem of problems) this.say(progressSteps.create('history-skipped', { problem }))
+    if (backups.length === 0)
+      this.say(progressSteps.create('history-not-found', { path: this.paths.historyBackups }))
     const local = await this.fetchFigures()
     this.backups = backups.filter((backup) => !isBackupInLocalHistory(local, backup))
-    if (backups.length > 0 && this.backups.length === 0) this.say(steps.of('history-present'))
+    if (backups.length > 0 && this.backups.length === 0) this.say(progressSteps.create('history-present'))
     for (const { directory, manifest } of this.backups) {
       const [from, until] = [manifest.beginMs / 1000, manifest.untilMs / 1000]
-      this.say(steps.of('history-found', { path: directory, from, until }))
+      this.say(progressSteps.create('history-found', { path: directory, from, until }))
     }
   }
 
@@ -50,33 +55,33 @@ export class HistoryRestore {
   /** Waits for a small history, so that `around` works when the command returns. @returns the exit status */
   async awaitImport(server: string): Promise<number> {
     const [newest] = this.backups
-    if (!newest) return EXIT.done
+    if (!newest) return EXIT.success
     for (
       const deadlineMs = performance.now() + IMPORT_WAIT_MS;
       isImportPending(dirname(this.paths.history), this.restoreId);
     ) {
       if (performance.now() > deadlineMs) {
-        this.say(steps.of('history-importing', { server }))
-        return EXIT.done
+        this.say(progressSteps.create('history-importing', { server }))
+        return EXIT.success
       }
       await delay(IMPORT_POLL_MS)
     }
     const isImported = ((await this.fetchFigures())?.restoredUntil ?? 0) >= newest.manifest.untilMs
-    this.say(steps.of(isImported ? 'history-imported' : 'history-not-imported', { server }))
-    return isImported ? EXIT.done : EXIT.no
+    this.say(progressSteps.create(isImported ? 'history-imported' : 'history-not-imported', { server }))
+    return isImported ? EXIT.success : EXIT.negative
   }
 
   /** Resolves to undefined if netq-history is not running or has no history yet. */
-  private fetchFigures(): Promise<PastFigures | undefined> {
-    return callDaemon(this.paths.historySocket, FIGURES, {}, undefined, { schema: pastFigures }).catch(
-      () => undefined,
-    )
+  private fetchFigures(): Promise<HistoryStats | undefined> {
+    return callDaemon(this.paths.historySocket, HISTORY_STATS_PATH, {}, undefined, {
+      schema: historyStatsSchema,
+    }).catch(() => undefined)
   }
 }
 
 /** Whether a backup, which may have gigabytes, is of the local database, and that has lost nothing since. */
 export function isBackupInLocalHistory(
-  local: PastFigures | undefined,
+  local: HistoryStats | undefined,
   { databaseId, manifest }: HistoryBackup,
 ): boolean {
   if (local?.id !== databaseId || local.hasCorruption) return false

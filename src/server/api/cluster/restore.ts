@@ -2,13 +2,13 @@ import { randomUUID } from 'node:crypto'
 import { basename } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { obstacles } from '../../../model/messages/blockers.ts'
-import { RESTORE_STEPS } from '../../../model/messages/controller-reasons.ts'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { changeBlockers } from '../../../model/messages/blockers.ts'
+import { RESTORE_REASON_CODES } from '../../../model/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
-import { NEEDS_YES, type RestoreRequest } from '../../../model/protocol/local-api.ts'
-import type { Stage } from '../../../model/protocol/stage.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
+import { EXIT_NEEDS_CONFIRMATION, type RestoreRequest } from '../../../model/protocol/local-api.ts'
+import type { RestoreStage } from '../../../model/protocol/stage.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
@@ -50,13 +50,13 @@ interface RestoreParts extends CommandDeps {
 export async function restoreBackup(
   parts: RestoreParts,
   request: RestoreRequest,
-  say: Say,
+  say: EmitProgress,
   stays: ClientConnectedCheck,
 ): Promise<number> {
   const path = pathOf(parts.paths, request.file)
-  if (path === undefined) throw new Declined(refusals.of('no-backup', { file: request.file }))
+  if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
   const name = basename(path)
-  say(steps.of('reading', { path }))
+  say(progressSteps.create('reading', { path }))
   const master = await masterNow(parts)
   const scratch = Scratch.make(parts.paths)
   const id = `${parts.self}-${randomUUID()}`
@@ -66,13 +66,13 @@ export async function restoreBackup(
     const contents = await contentsOfBackup(backup, path)
     for (const step of planOf(parts, contents, master)) say(step)
     await history.plan(path, contents.prefix)
-    if (!request.yes) return NEEDS_YES
+    if (!request.yes) return EXIT_NEEDS_CONFIRMATION
     await history.stage()
     await bring(parts, { backup, contents, master, id, name }, say, stays)
   } catch (error) {
     history.discard()
     const problem = error instanceof Error ? error.message : String(error)
-    throw new Declined(refusals.of('not-restored', { problem }))
+    throw new ApiError(apiErrors.create('not-restored', { problem }))
   } finally {
     await scratch.close()
   }
@@ -82,15 +82,15 @@ export async function restoreBackup(
 /** The server that takes writes now. */
 async function masterNow(parts: RestoreParts): Promise<ServerReport> {
   const looked = await pollCluster(parts)
-  if (parts.state.proposal) throw new Declined(refusals.of('change-under-way'))
+  if (parts.state.proposal) throw new ApiError(apiErrors.create('change-under-way'))
   const master = findWritableServer(looked)
   if (master?.redis?.role !== 'master') {
-    throw new Declined(refusals.of('no-master'))
+    throw new ApiError(apiErrors.create('no-master'))
   }
   const { staged } = master.redis
   const asked = looked.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
   if (staged && (asked || clockOfMarks(master, master, Date.now()) - staged.at < READING_MS))
-    throw new Declined(refusals.of('restore-under-way'))
+    throw new ApiError(apiErrors.create('restore-under-way'))
   return master
 }
 
@@ -111,21 +111,21 @@ function planOf(
   { state }: RestoreParts,
   { clusterId, marks, markerTime, applied }: Contents,
   { ip, redis }: ServerReport,
-): Step[] {
+): ProgressStep[] {
   const { desired } = state
   const ours = desired?.formed ? desired.clusterId : redis!.clusterId
   const servers = desired?.formed ? desired.order : [ip]
   const of = clusterId === '' ? 'a single server' : 'another cluster'
   return [
-    steps.of('whole', {
+    progressSteps.create('whole', {
       ageSeconds: Math.floor((Date.now() - markerTime) / 1000),
       agents: marks.size,
       batches: applied,
       ...(clusterId === ours ? {} : { of }),
     }),
-    steps.of('replaces', { batches: redis!.applied, servers }),
-    steps.of('agents-wait'),
-    steps.of('rest-stays'),
+    progressSteps.create('replaces', { batches: redis!.applied, servers }),
+    progressSteps.create('agents-wait'),
+    progressSteps.create('rest-stays'),
   ]
 }
 
@@ -141,17 +141,17 @@ interface Bringing {
 async function bring(
   parts: RestoreParts,
   bringing: Bringing,
-  say: Say,
+  say: EmitProgress,
   stays: ClientConnectedCheck,
 ): Promise<void> {
   const { backup, contents, master, id, name } = bringing
   const { controller, state } = parts
   expectMemory(await memoryUsedBy(backup), master)
   const keys = await stage({ from: backup, prefix: contents.prefix, to: await stageOf(parts, master), id })
-  say(steps.of('brought', { keys, server: master.ip }))
+  say(progressSteps.create('brought', { keys, server: master.ip }))
   // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
   // later.
-  if (!stays()) throw new Error(obstacles.words(obstacles.of('asker-left')))
+  if (!stays()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
   controller.hurry()
@@ -161,7 +161,7 @@ async function bring(
 async function stageOf(
   { self, local, peers, state, controller }: RestoreParts,
   { ip, protocol }: ServerReport,
-): Promise<Stage> {
+): Promise<RestoreStage> {
   if (ip === self) {
     const { prefix } = controller.secrets
     return new StoreStage(await local.patientRedis(), prefix, state.desired?.formed === true)
@@ -191,7 +191,7 @@ async function followRestore(
   id: string,
   name: string,
   history: HistoryRestore,
-  say: Say,
+  say: EmitProgress,
 ): Promise<number> {
   const { controller } = parts
   const telling = new ProgressReporter(say)
@@ -201,27 +201,27 @@ async function followRestore(
     progress: telling,
     shouldContinue: createDeadlineCheck(FOLLOW_MS),
     onPoll({ reports }, made) {
-      if (made) return EXIT.done
+      if (made) return EXIT.success
       const master = reports.find(({ redis }) => redis?.role === 'master')
-      if (master && RESTORE_STEPS.has(master.doing.code))
-        telling.emit(steps.of('doing', { server: master.ip, reason: master.doing }))
+      if (master && RESTORE_REASON_CODES.has(master.doing.code))
+        telling.emit(progressSteps.create('doing', { server: master.ip, reason: master.doing }))
       return undefined
     },
   })
-  if (exit === EXIT.done) {
+  if (exit === EXIT.success) {
     const importExit = await history.awaitImport(parts.self)
     await arrived(parts, id, name, say)
     return importExit
   }
-  if (exit === EXIT.no) history.discard()
+  if (exit === EXIT.negative) history.discard()
   if (exit !== undefined) return exit
-  say(steps.of('not-done-yet', { reason: controller.doing }))
-  say(steps.of('look-at-backups'))
-  return EXIT.unjudged
+  say(progressSteps.create('not-done-yet', { reason: controller.doing }))
+  say(progressSteps.create('look-at-backups'))
+  return EXIT.indeterminate
 }
 
 /** Waits until every server that answers has it, and says who has not. */
-async function arrived(parts: RestoreParts, id: string, name: string, say: Say): Promise<void> {
+async function arrived(parts: RestoreParts, id: string, name: string, say: EmitProgress): Promise<void> {
   const order = parts.state.desired?.formed ? parts.state.desired.order : [parts.self]
   let missing: readonly string[] = order
   for await (const { reports } of pollClusterWhile(parts, createDeadlineCheck(ARRIVE_MS))) {
@@ -229,6 +229,6 @@ async function arrived(parts: RestoreParts, id: string, name: string, say: Say):
     if (missing.length === 0) break
   }
   const have = order.filter((ip) => !missing.includes(ip))
-  if (have.length > 0) say(steps.of('restored', { name, servers: have }))
-  if (missing.length > 0) say(steps.of('restored-later', { servers: missing }))
+  if (have.length > 0) say(progressSteps.create('restored', { name, servers: have }))
+  if (missing.length > 0) say(progressSteps.create('restored-later', { servers: missing }))
 }

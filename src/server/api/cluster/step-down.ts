@@ -1,6 +1,6 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import { LAG_S } from '../../control/decide/reconfigure.ts'
 import { findConvergenceGap, listAbsentServers } from '../core/convergence.ts'
@@ -25,31 +25,31 @@ const AVOIDED_MS = 30_000
  * HAND_OVER_MS, whatever the others do.
  * @returns the exit status of the command: `EXIT.done` if this server is not the master (any more)
  */
-export async function stepDown(parts: CommandDeps, say: Say): Promise<number> {
+export async function stepDown(parts: CommandDeps, say: EmitProgress): Promise<number> {
   const { self, controller, state, peers } = parts
   if (!state.desired?.formed) {
-    say(steps.of('nobody-to-hand-over-to'))
-    return EXIT.no
+    say(progressSteps.create('nobody-to-hand-over-to'))
+    return EXIT.negative
   }
   const { order } = state.desired
   controller.stepsDown = { until: performance.now() + AVOIDED_MS }
   const { mine, reports } = await pollCluster(parts)
   if (mine.redis?.role !== 'master') {
-    say(steps.of('not-the-master', { server: self }))
-    return EXIT.done
+    say(progressSteps.create('not-the-master', { server: self }))
+    return EXIT.success
   }
   const able = order.filter((ip) => ip !== self && isInStep(ip, mine, reports))
   // Where several servers are stopped at once, rather one that stays; but better any than none.
   const to = able.find((ip) => !reports.some((r) => r.ip === ip && r.stepsDown)) ?? able[0]
   if (to === undefined) {
-    say(steps.of('none-in-step'))
-    return EXIT.no
+    say(progressSteps.create('none-in-step'))
+    return EXIT.negative
   }
   if (!mine.sentinel || lacksQuorum(mine.sentinel)) {
-    say(steps.of('no-quorum'))
-    return EXIT.no
+    say(progressSteps.create('no-quorum'))
+    return EXIT.negative
   }
-  say(steps.of('hands-over', { server: self, to }))
+  say(progressSteps.create('hands-over', { server: self, to }))
   const end = performance.now() + HAND_OVER_MS
   controller.stepsDown = { to, until: end }
   controller.hurry()
@@ -61,7 +61,12 @@ export async function stepDown(parts: CommandDeps, say: Say): Promise<number> {
   }
 }
 
-async function followHandOver(parts: CommandDeps, to: string, end: number, say: Say): Promise<number> {
+async function followHandOver(
+  parts: CommandDeps,
+  to: string,
+  end: number,
+  say: EmitProgress,
+): Promise<number> {
   const { self, controller, state } = parts
   let gave = false
   for await (const { mine, reports } of pollClusterWhile(parts, () => performance.now() <= end)) {
@@ -70,15 +75,15 @@ async function followHandOver(parts: CommandDeps, to: string, end: number, say: 
     gave = successor && mine.redis?.role !== 'master'
     const absent = listAbsentServers(order, reports)
     if (gave && !findConvergenceGap(reports, order, absent)) {
-      say(steps.of('handed-over', { server: self, to }))
-      return EXIT.done
+      say(progressSteps.create('handed-over', { server: self, to }))
+      return EXIT.success
     }
     controller.hurry()
   }
   const late = { to, seconds: HAND_OVER_MS / 1000 }
-  if (gave) say(steps.of('not-all-agree', late))
-  else say(steps.of('not-taken-over', { ...late, reason: controller.doing }))
-  return gave ? EXIT.done : EXIT.unjudged
+  if (gave) say(progressSteps.create('not-all-agree', late))
+  else say(progressSteps.create('not-taken-over', { ...late, reason: controller.doing }))
+  return gave ? EXIT.success : EXIT.indeterminate
 }
 
 /** Whether a server could take over at once. */

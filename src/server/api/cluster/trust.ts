@@ -1,7 +1,7 @@
-import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
-import { unreachable } from '../../../model/messages/unreachable.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import type { TrustRequest } from '../../../model/protocol/local-api.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
@@ -24,10 +24,10 @@ export function parseTrustRequest(
   const { server, fingerprint } = { ...request }
   const told = [...(state.desired?.order ?? []), ...controller.candidates()]
   if (!peers || server === self || !told.includes(server))
-    throw new Declined(refusals.of('not-to-be-trusted', { server: String(server) }))
+    throw new ApiError(apiErrors.create('not-to-be-trusted', { server: String(server) }))
   const typed = parseFingerprintPrefix(String(fingerprint))
   if (typed === undefined)
-    throw new Declined(refusals.of('bad-fingerprint', { fingerprint: String(fingerprint) }))
+    throw new ApiError(apiErrors.create('bad-fingerprint', { fingerprint: String(fingerprint) }))
   return { server, typed, peers }
 }
 
@@ -36,26 +36,31 @@ export function parseTrustRequest(
  * operator names, and has the other members believe it.
  * @returns the exit status of the command
  */
-export async function trustServer(parts: CommandDeps, asked: Asked, say: Say): Promise<number> {
+export async function trustServer(parts: CommandDeps, asked: Asked, say: EmitProgress): Promise<number> {
   const { self, controller, state } = parts
   const { server, typed, peers } = asked
   let shown: string
   try {
     shown = await peers.fingerprint(server)
   } catch (error) {
-    const problem = unreachable.of('failed', { problem: errorMessage(error) })
-    say(steps.of('certificate-unseen', { server, why: error instanceof NoReport ? error.reason : problem }))
-    return EXIT.no
+    const problem = unreachableReasons.create('failed', { problem: errorMessage(error) })
+    say(
+      progressSteps.create('certificate-unseen', {
+        server,
+        why: error instanceof NoReport ? error.reason : problem,
+      }),
+    )
+    return EXIT.negative
   }
   if (!shown.startsWith(typed)) {
-    say(steps.of('certificate-differs', { server, shown, typed }))
-    return EXIT.no
+    say(progressSteps.create('certificate-differs', { server, shown, typed }))
+    return EXIT.negative
   }
-  if (state.pin(server) === shown) say(steps.of('certificate-known', { server }))
+  if (state.pin(server) === shown) say(progressSteps.create('certificate-known', { server }))
   else {
     state.setPin(server, shown)
     controller.hurry()
-    say(steps.of('certificate-believed', { server }))
+    say(progressSteps.create('certificate-believed', { server }))
   }
   // Also where it was known here: the last time one of them may have been down.
   const others = (state.desired?.formed ? state.desired.order : []).filter(
@@ -67,9 +72,9 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: Say): P
       await peers.trust(on, server, shown)
       told.push(on)
     } catch (error) {
-      say(steps.of('untold-there', { on, problem: errorMessage(error) }))
+      say(progressSteps.create('untold-there', { on, problem: errorMessage(error) }))
     }
   }
-  if (told.length > 0) say(steps.of('believed-there', { server, on: told }))
-  return told.length === others.length ? EXIT.done : EXIT.unjudged
+  if (told.length > 0) say(progressSteps.create('believed-there', { server, on: told }))
+  return told.length === others.length ? EXIT.success : EXIT.indeterminate
 }

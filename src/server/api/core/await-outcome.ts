@@ -1,5 +1,5 @@
 import { EXIT } from '../../../model/messages/exit.ts'
-import { steps } from '../../../model/messages/progress.ts'
+import { progressSteps } from '../../../model/messages/progress.ts'
 import type { Controller } from '../../control/controller.ts'
 import { type ClusterPoll, pollClusterWhile } from './poll.ts'
 import type { ProgressReporter } from './progress.ts'
@@ -34,8 +34,8 @@ export async function awaitChangeOutcome({
   for await (const looked of pollClusterWhile({ controller }, shouldContinue)) {
     const outcome = proposalId === undefined ? undefined : controller.outcome(proposalId)
     if (outcome !== undefined && outcome !== 'made') {
-      progress.emit(steps.of('not-made', { reason: outcome }))
-      return EXIT.no
+      progress.emit(progressSteps.create('not-made', { reason: outcome }))
+      return EXIT.negative
     }
     const exit = onPoll(looked, outcome === 'made')
     if (exit !== undefined) return exit

@@ -1,6 +1,6 @@
-import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
-import { type Step, steps } from '../../../model/messages/progress.ts'
+import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 
 /** The servers of the list that did not answer. */
 export function listAbsentServers(order: readonly string[], reports: readonly ServerReport[]): string[] {
@@ -15,13 +15,13 @@ export function findConvergenceGap(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[] = [],
-): Reason | undefined {
+): ControllerReason | undefined {
   const members = order.flatMap((ip) => reports.filter((r) => r.ip === ip && r.desired?.formed))
   const missing = order.find((ip) => !absent.includes(ip) && !members.some((r) => r.ip === ip))
-  if (missing !== undefined) return reasons.of('not-here-yet', { server: missing })
+  if (missing !== undefined) return controllerReasons.create('not-here-yet', { server: missing })
   const master = members.find((r) => r.redis?.role === 'master')
-  if (!master) return reasons.of('no-master-yet')
-  if (master.redis?.minReplicas !== 1) return reasons.of('not-settled', { server: master.ip })
+  if (!master) return controllerReasons.create('no-master-yet')
+  if (master.redis?.minReplicas !== 1) return controllerReasons.create('not-settled', { server: master.ip })
   for (const report of members) {
     const lack = lackOf(report, master.ip, order, absent)
     if (lack) return lack
@@ -34,17 +34,18 @@ function lackOf(
   master: string,
   order: readonly string[],
   absent: readonly string[],
-): Reason | undefined {
-  if (desired?.order.join() !== order.join()) return reasons.of('list-not-everywhere', { server })
+): ControllerReason | undefined {
+  if (desired?.order.join() !== order.join())
+    return controllerReasons.create('list-not-everywhere', { server })
   if (redis?.role !== 'master' && !(redis?.follows === master && redis.linkUp))
-    return reasons.of('not-following', { server, master })
-  if (!sentinel) return reasons.of('no-sentinel', { server })
+    return controllerReasons.create('not-following', { server, master })
+  if (!sentinel) return controllerReasons.create('no-sentinel', { server })
   const { master: watches, others: sentinels, replicas } = sentinel
-  if (watches !== master) return reasons.of('sentinel-elsewhere', { server, watches })
+  if (watches !== master) return controllerReasons.create('sentinel-elsewhere', { server, watches })
   const strangers = sentinel.knows.filter((ip) => !order.includes(ip))
   if (strangers.length > 0 || sentinels !== order.length - 1 || replicas < order.length - 1 - absent.length)
-    return reasons.of('sentinel-knows', { server, sentinels, replicas, strangers })
-  return sentinel.quorum ? undefined : reasons.of('sentinel-quorum', { server })
+    return controllerReasons.create('sentinel-knows', { server, sentinels, replicas, strangers })
+  return sentinel.quorum ? undefined : controllerReasons.create('sentinel-quorum', { server })
 }
 
 /**
@@ -55,12 +56,12 @@ export function buildConvergedStep(
   reports: readonly ServerReport[],
   order: readonly string[],
   absent: readonly string[],
-): Step {
+): ProgressStep {
   const master = reports.find((r) => r.redis?.role === 'master' && order.includes(r.ip))?.ip ?? 'nobody'
   const replicas = order.filter((ip) => ip !== master && !absent.includes(ip))
   return absent.length === 0
-    ? steps.of('agreed', { master, replicas })
-    : steps.of('agreed-but', { master, replicas, absent })
+    ? progressSteps.create('agreed', { master, replicas })
+    : progressSteps.create('agreed-but', { master, replicas, absent })
 }
 
 /**
@@ -70,7 +71,7 @@ export function buildConvergedStep(
 export function isAwaitingServerList(
   newcomer: string,
   order: readonly string[],
-  { peers, reports }: { peers: ReadonlyMap<string, Seen>; reports: readonly ServerReport[] },
+  { peers, reports }: { peers: ReadonlyMap<string, PeerObservation>; reports: readonly ServerReport[] },
 ): boolean {
   const seen = peers.get(newcomer)
   if (!seen || reports.some((r) => r.greets.includes(newcomer))) return false

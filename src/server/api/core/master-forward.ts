@@ -1,7 +1,7 @@
 import type { FastifyReply } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { notes, notesText } from '../../../model/messages/warnings.ts'
-import { type ClusterView, type JsonRequest, NOTE_HEADER } from '../../../model/protocol/local-api.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { formatWarnings, queryWarnings } from '../../../model/messages/warnings.ts'
+import { type ClusterView, type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import type { StoreHandle } from '../../../store/client/local-connection.ts'
 import { buildReplicaWarnings } from '../../../store/read/staleness.ts'
@@ -38,7 +38,7 @@ export async function runOnMaster<T>(
 ): Promise<T> {
   const { self, formed, servers } = await parts.view()
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
-  if (master === undefined) throw new Declined(refusals.of('nobody-to-keep-it'))
+  if (master === undefined) throw new ApiError(apiErrors.create('nobody-to-keep-it'))
   return runOnServer(parts, master, here, there)
 }
 
@@ -62,7 +62,7 @@ export async function replyFromLocalStore(
 ): Promise<object> {
   const { redis } = await controller.report()
   const known = redis ? buildReplicaWarnings({ ...redis, isMaster: redis.role === 'master' }, Date.now()) : []
-  if (asked?.json) return { ...shown.json(), notes: known.map(notes.json) }
-  if (known.length > 0) reply.header(NOTE_HEADER, encodeURIComponent(notesText(known)))
+  if (asked?.json) return { ...shown.json(), notes: known.map(queryWarnings.toMessage) }
+  if (known.length > 0) reply.header(WARNING_HEADER, encodeURIComponent(formatWarnings(known)))
   return reply.type('text/plain').send(shown.text())
 }

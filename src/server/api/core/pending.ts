@@ -1,5 +1,5 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import { type Wait, waits } from '../../../model/messages/wait-reasons.ts'
+import { type WaitReason, waitReasons } from '../../../model/messages/wait-reasons.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
@@ -11,7 +11,7 @@ export interface PendingChange {
   readonly origin: string
   /** What the clock there says, ms since the epoch; undefined: build f0105f5. */
   readonly clock: number | undefined
-  readonly waitsFor: Wait
+  readonly waitsFor: WaitReason
 }
 
 /**
@@ -27,17 +27,22 @@ export function listPendingChanges(reports: readonly ServerReport[]): PendingCha
         : [],
     )
     .sort((a, b) => a.proposal.at - b.proposal.at || (a.proposal.id < b.proposal.id ? -1 : 1))
-  return asked.map((one, i) => ({ ...one, waitsFor: i === 0 ? doneNow(reports) : waits.of('change-before') }))
+  return asked.map((one, i) => ({
+    ...one,
+    waitsFor: i === 0 ? doneNow(reports) : waitReasons.create('change-before'),
+  }))
 }
 
 const isList = (order: readonly string[] | undefined, proposal: Proposal) =>
   order?.join() === proposal.order.join()
 
-function doneNow(reports: readonly ServerReport[]): Wait {
+function doneNow(reports: readonly ServerReport[]): WaitReason {
   const master = masterOf(reports) ?? reports.find(({ proposal, desired }) => proposal && !desired?.formed)
-  if (!master) return waits.of('no-master')
+  if (!master) return waitReasons.create('no-master')
   const { ip: server, doing: reason } = master
-  return reason.code === 'idle' ? waits.of('not-looked', { server }) : waits.of('doing', { server, reason })
+  return reason.code === 'idle'
+    ? waitReasons.create('not-looked', { server })
+    : waitReasons.create('doing', { server, reason })
 }
 
 /** What a change asks for, as the operator typed it. */
@@ -52,7 +57,7 @@ export function formatPendingChanges(pending: readonly PendingChange[], now: num
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
     const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
     const what = proposal.cancelled === undefined ? 'Asked for' : `Taken back on ${proposal.cancelled}`
-    return `${what}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waits.words(waitsFor)}.\n`
+    return `${what}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waitReasons.format(waitsFor)}.\n`
   })
   return `\n${lines.join('')}To take it back: netq config ts cancel\n`
 }
@@ -67,7 +72,7 @@ export function toPendingChangesJson(pending: readonly PendingChange[]): object[
     ...(proposal.restore === undefined ? {} : { restore: proposal.restore }),
     askedOn: origin,
     askedAt: proposal.at / 1000,
-    waitsFor: waits.words(waitsFor),
+    waitsFor: waitReasons.format(waitsFor),
     waits: waitsFor,
     cancelled: proposal.cancelled !== undefined,
   }))

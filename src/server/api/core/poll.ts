@@ -1,4 +1,4 @@
-import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
 import type { Controller } from '../../control/controller.ts'
 import { masterOf, reportsOf } from '../../control/decide/cluster-facts.ts'
 
@@ -7,7 +7,7 @@ import { masterOf, reportsOf } from '../../control/decide/cluster-facts.ts'
  */
 export interface ClusterPoll {
   readonly mine: ServerReport
-  readonly peers: Map<string, Seen>
+  readonly peers: Map<string, PeerObservation>
   readonly reports: ServerReport[]
 }
 

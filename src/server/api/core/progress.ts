@@ -1,30 +1,30 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { type Say, type Step, steps } from '../../../model/messages/progress.ts'
+import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { masterOf } from '../../control/decide/cluster-facts.ts'
 
 /** How long a command that waits may be silent, in milliseconds. */
 const SILENT_MS = 10_000
 
 /** A step of waiting: the seconds that it has lasted are left out where it begins. */
-type Waiting = (so: { readonly seconds?: number }) => Step
+type Waiting = (so: { readonly seconds?: number }) => ProgressStep
 
 /**
  * What a command that follows a change says: each step once, and where it waits, every 10 s that it still
  * does.
  */
 export class ProgressReporter {
-  private readonly tell: Say
+  private readonly tell: EmitProgress
   private readonly told = new Set<string>()
   private readonly began = performance.now()
   private spoke = this.began
   private news = this.began
 
-  constructor(tell: Say) {
+  constructor(tell: EmitProgress) {
     this.tell = tell
   }
 
-  readonly emit: Say = (step) => {
-    const sentence = steps.words(step)
+  readonly emit: EmitProgress = (step) => {
+    const sentence = progressSteps.format(step)
     if (this.told.has(sentence)) return
     this.told.add(sentence)
     this.spoke = performance.now()
@@ -57,8 +57,10 @@ export class ProgressReporter {
   /** What the master, which makes the changes, says that it does or waits for. */
   reportMasterActivity(reports: readonly ServerReport[]): void {
     const master = masterOf(reports)
-    if (!master) this.reportWaiting((so) => steps.of('waiting-for-master', so))
+    if (!master) this.reportWaiting((so) => progressSteps.create('waiting-for-master', so))
     else if (master.doing.code !== 'idle')
-      this.reportWaiting((so) => steps.of('doing', { server: master.ip, reason: master.doing, ...so }))
+      this.reportWaiting((so) =>
+        progressSteps.create('doing', { server: master.ip, reason: master.doing, ...so }),
+      )
   }
 }

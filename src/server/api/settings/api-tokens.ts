@@ -1,11 +1,11 @@
 import type { IncomingMessage } from 'node:http'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
-import { type JsonRequest, NOTE_HEADER } from '../../../model/protocol/local-api.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
+import { type JsonRequest, WARNING_HEADER } from '../../../model/protocol/local-api.ts'
 import {
   type ApiToken,
-  TOKEN_NAME,
+  TOKEN_NAME_PATTERN,
   type TokenEdit,
   type TokenOutcome,
 } from '../../../model/settings/api-token.ts'
@@ -44,8 +44,8 @@ export function registerApiTokenRoutes(server: FastifyInstance, parts: SettingsD
     const { name } = token
     const text = generateApiToken()
     const outcome = await writeSetting(parts, { do: 'add', digest: hashApiToken(text), token })
-    if (outcome === 'TAKEN') throw new Declined(refusals.of('token-taken', { name }))
-    if (outcome === 'FULL') throw new Declined(refusals.of('many-tokens'))
+    if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('token-taken', { name }))
+    if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-tokens'))
     return replyWithToken(reply, call.body, 'api-token-made', { name, token: text })
   })
   registerDeleteRoute(server, parts, '/v1/tokens/delete', ['del', 'no-token', 'api-token-deleted'])
@@ -70,8 +70,10 @@ export function registerDeleteRoute(
   server.post<NamedSettingRoute>(path, async (call, reply) => {
     const name = requireSettingName(call.body)
     const outcome = await writeSetting(parts, { do: step, name })
-    if (outcome === 'UNKNOWN') throw new Declined(refusals.of(unknown, { name }))
-    return reply.type('text/plain').send(doneText(call.body, [done.of(deleted, { name })]))
+    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create(unknown, { name }))
+    return reply
+      .type('text/plain')
+      .send(formatCommandResults(call.body, [commandResults.create(deleted, { name })]))
   })
 }
 
@@ -82,10 +84,10 @@ export function replyWithToken(
   code: 'api-token-made' | 'enrolment-token-made',
   made: { readonly name: string; readonly token: string },
 ): FastifyReply {
-  const said = done.of(code, made)
+  const said = commandResults.create(code, made)
   reply.type('text/plain')
-  if (asked.json) return reply.send(doneText(asked, [said]))
-  return reply.header(NOTE_HEADER, encodeURIComponent(done.words(said))).send(`${made.token}\n`)
+  if (asked.json) return reply.send(formatCommandResults(asked, [said]))
+  return reply.header(WARNING_HEADER, encodeURIComponent(commandResults.format(said))).send(`${made.token}\n`)
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
@@ -117,12 +119,13 @@ export function parseTokenRequest(
   { body, raw }: FastifyRequest<NamedSettingRoute>,
 ): ApiToken {
   const name = requireSettingName(body)
-  if (!TOKEN_NAME.test(name)) throw new Declined(refusals.of('bad-token-name'))
+  if (!TOKEN_NAME_PATTERN.test(name)) throw new ApiError(apiErrors.create('bad-token-name'))
   return { name, created: Date.now(), by: describeRequester(parts, raw) }
 }
 
 export function requireSettingName(body: { name?: unknown } | undefined): string {
-  if (typeof body?.name !== 'string' || body.name === '') throw new Declined(refusals.of('token-missing'))
+  if (typeof body?.name !== 'string' || body.name === '')
+    throw new ApiError(apiErrors.create('token-missing'))
   return body.name
 }
 

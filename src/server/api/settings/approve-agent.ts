@@ -1,9 +1,9 @@
-import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
-import { type AcceptRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
-import { HOSTS_AT_ONCE } from '../../../model/protocol/peer.ts'
-import type { EnrolmentOutcome } from '../../../model/settings/enrollment.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { type AcceptAgentRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import { MAX_HOSTS_PER_REQUEST } from '../../../model/protocol/peer.ts'
+import type { EnrollmentOutcome } from '../../../model/settings/enrollment.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { formatAgentFingerprint, parseAgentFingerprint } from '../../../text/net/agent-fingerprint.ts'
 import { createHostMatcher, normalizeHostname } from '../../../text/net/hostname.ts'
@@ -24,13 +24,13 @@ interface Asked {
 }
 
 /** What an operator asks for. Throws Declined if it makes no sense; then nothing has changed. */
-export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptRequest): Asked {
-  if (typeof hostname !== 'string' || hostname === '') throw new Declined(refusals.of('host-missing'))
+export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptAgentRequest): Asked {
+  if (typeof hostname !== 'string' || hostname === '') throw new ApiError(apiErrors.create('host-missing'))
   if (fingerprint === undefined) return { hostname, yes: yes === true }
   const digest = parseAgentFingerprint(String(fingerprint))
   if (digest === undefined)
-    throw new Declined(refusals.of('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
-  if (isGlobPattern(hostname)) throw new Declined(refusals.of('fingerprint-of-several', { hostname }))
+    throw new ApiError(apiErrors.create('bad-agent-fingerprint', { fingerprint: String(fingerprint) }))
+  if (isGlobPattern(hostname)) throw new ApiError(apiErrors.create('fingerprint-of-several', { hostname }))
   return { hostname: normalizeHostname(hostname), digest, yes: yes === true }
 }
 
@@ -38,12 +38,12 @@ export function parseAcceptRequest({ hostname, fingerprint, yes }: AcceptRequest
  * `netq config ts accept agent`: gives host names to the agents that ask for them.
  * @returns the exit status of the command
  */
-export async function acceptAgents(parts: CommandDeps, asked: Asked, say: Say): Promise<number> {
+export async function acceptAgents(parts: CommandDeps, asked: Asked, say: EmitProgress): Promise<number> {
   const { hostname, digest, yes } = asked
   const master = findWritableServer(await pollCluster(parts))?.ip
   if (master === undefined) {
-    say(steps.of('none-to-accept-at'))
-    return EXIT.unjudged
+    say(progressSteps.create('none-to-accept-at'))
+    return EXIT.indeterminate
   }
   const { pending } = await readEnrollmentStatus(parts, Date.now())
   const fits = createHostMatcher(hostname)
@@ -55,13 +55,13 @@ export async function acceptAgents(parts: CommandDeps, asked: Asked, say: Say): 
   const named = digest !== undefined && agents.length === 0 ? digest : undefined
   if (named !== undefined) agents.push({ host: hostname, digest: named })
   if (agents.length === 0) {
-    say(steps.of('nobody-asks', { hostname }))
-    return EXIT.no
+    say(progressSteps.create('nobody-asks', { hostname }))
+    return EXIT.negative
   }
   if (!yes) {
     for (const one of fitting.filter(({ known }) => known).slice(0, SHOWN))
       say(
-        steps.of('name-to-go', {
+        progressSteps.create('name-to-go', {
           hostname: one.hostname,
           ...(one.digest === undefined ? {} : { fingerprint: formatAgentFingerprint(one.digest) }),
           ...(one.address === undefined ? {} : { address: one.address }),
@@ -69,19 +69,23 @@ export async function acceptAgents(parts: CommandDeps, asked: Asked, say: Say): 
       )
     if (named !== undefined) {
       const facts = { hostname, fingerprint: formatAgentFingerprint(named) }
-      say((await isKnown(parts, hostname)) ? steps.of('name-to-go', facts) : steps.of('host-to-come', facts))
+      say(
+        (await isKnown(parts, hostname))
+          ? progressSteps.create('name-to-go', facts)
+          : progressSteps.create('host-to-come', facts),
+      )
     }
     const fresh = fitting.filter(({ known }) => !known).map((one) => one.hostname)
-    if (fresh.length > 0) say(steps.of('hosts-to-come', truncateHostList(fresh)))
-    return NEEDS_YES
+    if (fresh.length > 0) say(progressSteps.create('hosts-to-come', truncateHostList(fresh)))
+    return EXIT_NEEDS_CONFIRMATION
   }
   const changed: string[] = []
-  for (let i = 0; i < agents.length; i += HOSTS_AT_ONCE)
-    changed.push(...(await acceptAt(parts, master, agents.slice(i, i + HOSTS_AT_ONCE))).changed)
+  for (let i = 0; i < agents.length; i += MAX_HOSTS_PER_REQUEST)
+    changed.push(...(await acceptAt(parts, master, agents.slice(i, i + MAX_HOSTS_PER_REQUEST))).changed)
   const accepted = agents.map(({ host }) => host).filter((host) => !changed.includes(host))
-  if (changed.length > 0) say(steps.of('asker-changed', truncateHostList(changed)))
-  if (accepted.length > 0) say(steps.of('agents-accepted', truncateHostList(accepted)))
-  return changed.length > 0 ? EXIT.no : EXIT.done
+  if (changed.length > 0) say(progressSteps.create('asker-changed', truncateHostList(changed)))
+  if (accepted.length > 0) say(progressSteps.create('agents-accepted', truncateHostList(accepted)))
+  return changed.length > 0 ? EXIT.negative : EXIT.success
 }
 
 /** Of so many a plan says what becomes of their names. */
@@ -91,7 +95,7 @@ function acceptAt(
   parts: CommandDeps,
   master: string,
   agents: readonly { readonly host: string; readonly digest: string }[],
-): Promise<EnrolmentOutcome> {
+): Promise<EnrollmentOutcome> {
   const edit = { do: 'accept', agents } as const
   return runOnServer(
     parts,

@@ -1,11 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import { parseBlueprint } from '../../../config/blueprint.ts'
 import { ConfigError } from '../../../config/yml-file.ts'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { BlueprintRequest, JsonRequest } from '../../../model/protocol/local-api.ts'
-import { MOST_TEXT } from '../../../model/protocol/peer.ts'
-import type { OwnCheck } from '../../../model/settings/custom-check.ts'
+import { MAX_CHECK_INPUT_CHARS } from '../../../model/protocol/peer.ts'
+import type { CustomCheck } from '../../../model/settings/custom-check.ts'
 import type { Log } from '../../../platform/log.ts'
 import {
   BLUEPRINT_FIELD,
@@ -29,19 +29,21 @@ export function registerCheckInputRoutes(
 ): void {
   server.post<{ Body: BlueprintRequest }>(
     '/v1/blueprint/add',
-    { bodyLimit: 2 * MOST_TEXT },
+    { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS },
     async (call, reply) => {
       const cables = await cablesOf(call.body)
       const text = JSON.stringify(cables)
-      if (text.length > MOST_TEXT) throw new Declined(refusals.of('large-blueprint'))
+      if (text.length > MAX_CHECK_INPUT_CHARS) throw new ApiError(apiErrors.create('large-blueprint'))
       await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text })
-      const said = done.of('blueprint-added', { cables: cables.length })
-      return reply.type('text/plain').send(doneText(call.body, [said]))
+      const said = commandResults.create('blueprint-added', { cables: cables.length })
+      return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/blueprint/delete', async (call, reply) => {
     await writeSetting(parts, { do: 'set-basis', name: BLUEPRINT_FIELD, text: '' })
-    return reply.type('text/plain').send(doneText(call.body, [done.of('blueprint-deleted')]))
+    return reply
+      .type('text/plain')
+      .send(formatCommandResults(call.body, [commandResults.create('blueprint-deleted')]))
   })
   server.post<{ Body: JsonRequest }>('/v1/blueprint/show', async (call, reply) => {
     const cables = (await readBlueprint(await openLocalStore(parts))) ?? []
@@ -65,13 +67,13 @@ export function registerCheckInputRoutes(
 /** Keeps the checks in this server's folder in the store, from where all servers have them. */
 export class CustomCheckPublisher {
   private readonly parts: MasterForwardDeps
-  private readonly read: () => Promise<readonly OwnCheck[]>
+  private readonly read: () => Promise<readonly CustomCheck[]>
   private readonly log: Log
   /** What is wrong in the folder, a line each: what was there before stays in force. */
   mistakes: readonly string[] = []
 
   /** @param read rejects with ConfigMistakes if they make no sense */
-  constructor(parts: MasterForwardDeps, read: () => Promise<readonly OwnCheck[]>, log: Log) {
+  constructor(parts: MasterForwardDeps, read: () => Promise<readonly CustomCheck[]>, log: Log) {
     this.parts = parts
     this.read = read
     this.log = log
@@ -90,7 +92,7 @@ export class CustomCheckPublisher {
     return LOOK_MS
   }
 
-  private async right(): Promise<readonly OwnCheck[] | undefined> {
+  private async right(): Promise<readonly CustomCheck[] | undefined> {
     let mistakes: readonly string[] = []
     try {
       return await this.read()
@@ -106,12 +108,12 @@ export class CustomCheckPublisher {
 }
 
 async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable[]> {
-  if (typeof text !== 'string') throw new Declined(refusals.of('file-missing'))
+  if (typeof text !== 'string') throw new ApiError(apiErrors.create('file-missing'))
   try {
     return await parseBlueprint(typeof file === 'string' ? file : 'the blueprint', text)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    throw new Declined(refusals.of('mistakes', { mistakes: error.lines }))
+    throw new ApiError(apiErrors.create('mistakes', { mistakes: error.lines }))
   }
 }
 
@@ -125,7 +127,7 @@ function blueprintText(cables: readonly ExpectedCable[]): string {
   )
 }
 
-function checksText(checks: readonly OwnCheck[]): string {
+function checksText(checks: readonly CustomCheck[]): string {
   if (checks.length === 0) return 'No operator has written a check: they are files in /etc/netq/checks.d.\n'
   return formatTable(
     ['Name', 'Table', 'Hosts', 'Message'],

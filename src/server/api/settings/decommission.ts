@@ -1,9 +1,13 @@
 import type { Redis } from 'ioredis'
 import { EXIT } from '../../../model/messages/exit.ts'
-import { type Say, steps } from '../../../model/messages/progress.ts'
-import { silentAfter } from '../../../model/protocol/heartbeat.ts'
-import { type DecommissionRequest, NEEDS_YES } from '../../../model/protocol/local-api.ts'
-import { HOSTS_AT_ONCE, type Removal, type RemovedHosts } from '../../../model/protocol/peer.ts'
+import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
+import { computeHeartbeatTimeoutMs } from '../../../model/protocol/heartbeat.ts'
+import { type DecommissionRequest, EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
+import {
+  type DecommissionPeerRequest,
+  type DecommissionPeerResponse,
+  MAX_HOSTS_PER_REQUEST,
+} from '../../../model/protocol/peer.ts'
 import type { AgentInfo, AgentRecord } from '../../../model/queries/store-reader.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { LocalStoreReader } from '../../../store/read/reader.ts'
@@ -29,58 +33,62 @@ type Known = Pick<AgentRecord, 'hostname' | 'seen'> & { readonly info: Pick<Agen
 export async function decommissionHosts(
   parts: CommandDeps,
   asked: DecommissionRequest,
-  say: Say,
+  say: EmitProgress,
 ): Promise<number> {
   const { hostname, yes } = asked
   const { ip: master, redis } = findWritableServer(await pollCluster(parts)) ?? {}
   if (master === undefined) {
-    say(steps.of('none-to-remove-at'))
-    return EXIT.unjudged
+    say(progressSteps.create('none-to-remove-at'))
+    return EXIT.indeterminate
   }
   const known = await knownHosts(parts, hostname)
   if (known.length === 0) {
-    say(steps.of('no-such-host', { hostname }))
-    return EXIT.no
+    say(progressSteps.create('no-such-host', { hostname }))
+    return EXIT.negative
   }
   const now = Date.now()
-  const isHeard = ({ seen, info }: Known) => now - seen < silentAfter(info.heartbeatMs)
+  const isHeard = ({ seen, info }: Known) => now - seen < computeHeartbeatTimeoutMs(info.heartbeatMs)
   const thoughHeard = redis?.memoryFull === true && !isGlobPattern(hostname) && known.some(isHeard)
-  if (thoughHeard) say(steps.of('heard-and-full', { hostname }))
+  if (thoughHeard) say(progressSteps.create('heard-and-full', { hostname }))
   const silent = known.filter((one) => thoughHeard || !isHeard(one))
   const heard = known.filter((one) => !silent.includes(one)).map((one) => one.hostname)
-  if (heard.length > 0) say(steps.of('hosts-heard', truncateHostList(heard)))
-  if (silent.length === 0) return EXIT.no
+  if (heard.length > 0) say(progressSteps.create('hosts-heard', truncateHostList(heard)))
+  if (silent.length === 0) return EXIT.negative
   const hosts = silent.map((one) => one.hostname)
   if (!yes) {
-    say(steps.of('hosts-to-go', truncateHostList(hosts)))
-    return NEEDS_YES
+    say(progressSteps.create('hosts-to-go', truncateHostList(hosts)))
+    return EXIT_NEEDS_CONFIRMATION
   }
   const gone: string[] = []
   const late: string[] = []
-  for (let i = 0; i < hosts.length; i += HOSTS_AT_ONCE) {
+  for (let i = 0; i < hosts.length; i += MAX_HOSTS_PER_REQUEST) {
     const removed = await removeAt(parts, master, {
-      hosts: hosts.slice(i, i + HOSTS_AT_ONCE),
+      hosts: hosts.slice(i, i + MAX_HOSTS_PER_REQUEST),
       ...(thoughHeard && { thoughHeard }),
     })
     gone.push(...removed.gone)
     late.push(...removed.heard)
   }
-  if (late.length > 0) say(steps.of('hosts-heard', truncateHostList(late)))
-  if (gone.length > 0) say(steps.of('hosts-gone', truncateHostList(gone)))
-  return late.length > 0 || heard.length > 0 ? EXIT.no : EXIT.done
+  if (late.length > 0) say(progressSteps.create('hosts-heard', truncateHostList(late)))
+  if (gone.length > 0) say(progressSteps.create('hosts-gone', truncateHostList(gone)))
+  return late.length > 0 || heard.length > 0 ? EXIT.negative : EXIT.success
 }
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function removeHostsLocally(
   { local, controller }: Pick<CommandDeps, 'local' | 'controller'>,
-  { hosts, thoughHeard = false }: Removal,
-): Promise<RemovedHosts> {
+  { hosts, thoughHeard = false }: DecommissionPeerRequest,
+): Promise<DecommissionPeerResponse> {
   const { desired } = await controller.report()
   const servers = desired?.formed ? desired.order.length : 1
   return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
 }
 
-function removeAt(parts: CommandDeps, master: string, removal: Removal): Promise<RemovedHosts> {
+function removeAt(
+  parts: CommandDeps,
+  master: string,
+  removal: DecommissionPeerRequest,
+): Promise<DecommissionPeerResponse> {
   return runOnServer(
     parts,
     master,

@@ -1,15 +1,15 @@
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import {
-  type Asking,
-  CHOICES,
-  type EnrolmentEdit,
-  type EnrolmentOutcome,
-  FORGOTTEN_MS,
-  howLetIn,
-  MAX_ASKING,
+  ENROLLMENT_MODE_DESCRIPTIONS,
+  ENROLLMENT_MODES,
+  type EnrollmentEdit,
+  type EnrollmentOutcome,
+  MAX_PENDING_AGENTS,
+  PENDING_AGENT_TTL_MS,
+  type PendingAgent,
 } from '../../../model/settings/enrollment.ts'
 import { parsePendingAgents } from '../../../store/read/reader.ts'
 import {
@@ -44,7 +44,7 @@ const DIGEST_LENGTH = 40
 
 /** What this server's copy has of who is let in, and who asks. */
 export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollmentSettings>> {
-  readonly pending: readonly (Asking & { readonly known: boolean })[]
+  readonly pending: readonly (PendingAgent & { readonly known: boolean })[]
   /** Agents that were accepted by their fingerprints and have not come yet. */
   readonly expected: readonly { readonly hostname: string; readonly digest: string }[]
 }
@@ -52,27 +52,27 @@ export interface EnrollmentStatus extends Awaited<ReturnType<typeof readEnrollme
 /** `netq config ts set|show enrolment`, `netq config ts add|del enrolment-token`. */
 export function registerEnrollmentRoutes(server: FastifyInstance, parts: SettingsDeps): void {
   server.post<{ Body: JsonRequest & { choice?: unknown } }>('/v1/enrolment/set', async (call, reply) => {
-    const choice = CHOICES.find((one) => one === call.body?.choice)
-    if (choice === undefined) throw new Declined(refusals.of('bad-choice'))
+    const choice = ENROLLMENT_MODES.find((one) => one === call.body?.choice)
+    if (choice === undefined) throw new ApiError(apiErrors.create('bad-choice'))
     await keep(parts, { do: 'choose', choice })
-    const said = done.of('enrolment-set', { enrolment: choice })
-    return reply.type('text/plain').send(doneText(call.body, [said]))
+    const said = commandResults.create('enrolment-set', { enrolment: choice })
+    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
   })
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/add', async (call, reply) => {
     const token = parseTokenRequest(parts, call)
     const { name } = token
     const text = generateEnrollmentToken()
     const { outcome } = await keep(parts, { do: 'add', digest: hashEnrollmentToken(text), token })
-    if (outcome === 'TAKEN') throw new Declined(refusals.of('enrolment-token-taken', { name }))
-    if (outcome === 'FULL') throw new Declined(refusals.of('many-enrolment-tokens'))
+    if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('enrolment-token-taken', { name }))
+    if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-enrolment-tokens'))
     return replyWithToken(reply, call.body, 'enrolment-token-made', { name, token: text })
   })
   server.post<NamedSettingRoute>('/v1/enrolment/tokens/delete', async (call, reply) => {
     const name = requireSettingName(call.body)
     const { outcome } = await keep(parts, { do: 'del', name })
-    if (outcome === 'UNKNOWN') throw new Declined(refusals.of('no-enrolment-token', { name }))
-    const said = done.of('enrolment-token-deleted', { name })
-    return reply.type('text/plain').send(doneText(call.body, [said]))
+    if (outcome === 'UNKNOWN') throw new ApiError(apiErrors.create('no-enrolment-token', { name }))
+    const said = commandResults.create('enrolment-token-deleted', { name })
+    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
   })
   server.post<{ Body: JsonRequest }>('/v1/enrolment/show', async (call, reply) => {
     const now = Date.now()
@@ -96,7 +96,7 @@ export async function readEnrollmentStatus(parts: LocalStoreDeps, now: number): 
     redis.smembers(keys.hosts),
   ])
   const known = new Set(agents)
-  const asking = parsePendingAgents(list).filter(({ asked }) => now - asked < FORGOTTEN_MS)
+  const asking = parsePendingAgents(list).filter(({ asked }) => now - asked < PENDING_AGENT_TTL_MS)
   const expected = Object.entries(owners)
     .filter(([hostname, digest]) => digest.length < DIGEST_LENGTH || !known.has(hostname))
     .map(([hostname, digest]) => ({ hostname, digest }))
@@ -111,12 +111,12 @@ export async function readEnrollmentStatus(parts: LocalStoreDeps, now: number): 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function applyEnrollmentEditLocally(
   parts: LocalStoreDeps,
-  edit: EnrolmentEdit,
-): Promise<EnrolmentOutcome> {
+  edit: EnrollmentEdit,
+): Promise<EnrollmentOutcome> {
   return applyEnrollmentEdit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
 }
 
-const keep = (parts: MasterForwardDeps, edit: EnrolmentEdit) =>
+const keep = (parts: MasterForwardDeps, edit: EnrollmentEdit) =>
   runOnMaster(
     parts,
     () => applyEnrollmentEditLocally(parts, edit),
@@ -143,7 +143,7 @@ function enrolmentJson({ choice, tokens, pending, expected }: EnrollmentStatus) 
 }
 
 function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, now: number): string {
-  const said = [`${howLetIn[choice]} (${choice})\n`]
+  const said = [`${ENROLLMENT_MODE_DESCRIPTIONS[choice]} (${choice})\n`]
   if (tokens.length > 0) {
     const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
     said.push(`\n${formatTable(['Token', 'Made', 'By'], rows)}`)
@@ -163,7 +163,7 @@ function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, 
   ])
   const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
   said.push(`\n${formatTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
-  if (pending.length >= MAX_ASKING)
+  if (pending.length >= MAX_PENDING_AGENTS)
     said.push(
       `The list is full: who asks besides is not in it. To let one in: netq config ts accept agent <hostname> ` +
         `fingerprint <its fingerprint>\n`,

@@ -1,19 +1,19 @@
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import {
+  formatLimitUnit,
+  historyTableNames,
   LIMITS,
   type LimitEdit,
   type LimitName,
-  type Limits,
+  type LimitOverrides,
   limitNames,
-  limitsOf,
-  limitsOfTables,
-  MOST_OF_A_LIMIT,
-  pastTables,
-  tableLimitsIn,
-  unitOf,
+  MAX_LIMIT_VALUE,
+  PER_TABLE_LIMITS,
+  parseTableLimits,
+  resolveLimits,
 } from '../../../model/settings/limits.ts'
 import { writeLimit } from '../../../store/settings/limits.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -33,8 +33,8 @@ export function registerLimitRoutes(server: FastifyInstance, parts: MasterForwar
     async (call, reply) => {
       const { name: asked, amount, table } = call.body ?? {}
       const name = limitNames.find((one) => one === asked)
-      if (name === undefined) throw new Declined(refusals.of('no-limit', { known: [...limitNames] }))
-      if (amount !== undefined && !isAmount(amount)) throw new Declined(refusals.of('bad-limit'))
+      if (name === undefined) throw new ApiError(apiErrors.create('no-limit', { known: [...limitNames] }))
+      if (amount !== undefined && !isAmount(amount)) throw new ApiError(apiErrors.create('bad-limit'))
       const ofTable = table === undefined ? {} : { table: tableNamed(name, table) }
       const edit = { name, ...(amount === undefined ? {} : { amount }), ...ofTable }
       await runOnMaster(
@@ -44,9 +44,13 @@ export function registerLimitRoutes(server: FastifyInstance, parts: MasterForwar
       )
       const set =
         ofTable.table === undefined || amount !== undefined
-          ? done.of('limit-set', { limit: name, amount: amount ?? LIMITS[name].amount, ...ofTable })
-          : done.of('limit-of-all', { limit: name, table: ofTable.table })
-      return reply.type('text/plain').send(doneText(call.body, [set]))
+          ? commandResults.create('limit-set', {
+              limit: name,
+              amount: amount ?? LIMITS[name].amount,
+              ...ofTable,
+            })
+          : commandResults.create('limit-of-all', { limit: name, table: ofTable.table })
+      return reply.type('text/plain').send(formatCommandResults(call.body, [set]))
     },
   )
   server.post<{ Body: JsonRequest }>('/v1/limits/show', async (call, reply) => {
@@ -64,27 +68,27 @@ export async function writeLimitLocally(parts: LocalStoreDeps, edit: LimitEdit):
 
 /** Throws Declined if this limit is none of single tables, or there is no such table. */
 function tableNamed(limit: LimitName, asked: unknown): string {
-  const table = pastTables.find((one) => one === asked)
-  if (table === undefined || !limitsOfTables.some((one) => one === limit))
-    throw new Declined(refusals.of('no-limit-of-table', { known: [...limitsOfTables] }))
+  const table = historyTableNames.find((one) => one === asked)
+  if (table === undefined || !PER_TABLE_LIMITS.some((one) => one === limit))
+    throw new ApiError(apiErrors.create('no-limit-of-table', { known: [...PER_TABLE_LIMITS] }))
   return table
 }
 
 const isAmount = (amount: unknown): amount is number =>
-  Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MOST_OF_A_LIMIT
+  Number.isInteger(amount) && Number(amount) >= 1 && Number(amount) <= MAX_LIMIT_VALUE
 
-function limitsJson(set: Limits) {
-  const limits = limitsOf(set)
+function limitsJson(set: LimitOverrides) {
+  const limits = resolveLimits(set)
   const all = limitNames.map((name) => ({ name, amount: limits[name], of: LIMITS[name].of }))
-  const ofTables = tableLimitsIn(set).map(({ table, ...limit }) => ({ ...limit, of: table }))
+  const ofTables = parseTableLimits(set).map(({ table, ...limit }) => ({ ...limit, of: table }))
   return [...all, ...ofTables].map((one) => ({
     ...{ ...one, unit: LIMITS[one.name].unit || null, default: LIMITS[one.name].amount },
   }))
 }
 
-function limitsText(set: Limits): string {
+function limitsText(set: LimitOverrides): string {
   const rows = limitsJson(set).map(({ name, amount, of, default: usual }) => [
-    ...[name, `${amount}${unitOf(name)}`, of, `${usual}${unitOf(name)}`],
+    ...[name, `${amount}${formatLimitUnit(name)}`, of, `${usual}${formatLimitUnit(name)}`],
   ])
   return formatTable(['Limit', 'Amount', 'Of', 'Default'], rows)
 }

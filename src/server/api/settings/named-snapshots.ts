@@ -1,8 +1,8 @@
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
-import type { Moment } from '../../../model/settings/named-snapshot.ts'
+import type { NamedSnapshot } from '../../../model/settings/named-snapshot.ts'
 import { readNamedSnapshots } from '../../../store/settings/named-snapshots.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -25,14 +25,20 @@ export function registerSnapshotRoutes(server: FastifyInstance, parts: SettingsD
       const name = requireSettingName(call.body)
       const created = Date.now()
       const { time = created } = call.body
-      if (!isSnapshotName(name)) throw new Declined(refusals.of('bad-moment-name'))
-      if (!Number.isInteger(time) || Number(time) > created) throw new Declined(refusals.of('bad-moment'))
-      const moment: Moment = { name, created, by: describeRequester(parts, call.raw), time: Number(time) }
+      if (!isSnapshotName(name)) throw new ApiError(apiErrors.create('bad-moment-name'))
+      if (!Number.isInteger(time) || Number(time) > created)
+        throw new ApiError(apiErrors.create('bad-moment'))
+      const moment: NamedSnapshot = {
+        name,
+        created,
+        by: describeRequester(parts, call.raw),
+        time: Number(time),
+      }
       const outcome = await writeSetting(parts, { do: 'add-moment', moment })
-      if (outcome === 'TAKEN') throw new Declined(refusals.of('moment-taken', { name }))
-      if (outcome === 'FULL') throw new Declined(refusals.of('many-moments'))
-      const said = done.of('moment-named', { name, time: moment.time })
-      return reply.type('text/plain').send(doneText(call.body, [said]))
+      if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('moment-taken', { name }))
+      if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-moments'))
+      const said = commandResults.create('moment-named', { name, time: moment.time })
+      return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
     },
   )
   registerDeleteRoute(server, parts, '/v1/moments/delete', ['del-moment', 'no-moment', 'moment-deleted'])
@@ -44,11 +50,11 @@ export function registerSnapshotRoutes(server: FastifyInstance, parts: SettingsD
 }
 
 /** Those that this server's copy has. Rejects if its Redis does not answer. */
-async function momentsHere(parts: LocalStoreDeps): Promise<Moment[]> {
+async function momentsHere(parts: LocalStoreDeps): Promise<NamedSnapshot[]> {
   return readNamedSnapshots(await openLocalStore(parts))
 }
 
-function momentsJson(moments: readonly Moment[]) {
+function momentsJson(moments: readonly NamedSnapshot[]) {
   return {
     moments: moments.map(({ name, time, created, by }) => ({
       ...{ name, time: time / 1000, created: created / 1000, by },
@@ -56,7 +62,7 @@ function momentsJson(moments: readonly Moment[]) {
   }
 }
 
-function momentsText(moments: readonly Moment[], now: number): string {
+function momentsText(moments: readonly NamedSnapshot[], now: number): string {
   if (moments.length === 0)
     return 'No moment has a name. To name this one: netq config ts add moment <name>\n'
   const rows = moments.map((one) => [

@@ -1,10 +1,10 @@
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest, SuppressionRequest } from '../../../model/protocol/local-api.ts'
 import { checkNames } from '../../../model/queries/check-specs.ts'
-import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
-import { aboutMatcher, type Suppression } from '../../../model/settings/suppression.ts'
+import { TOKEN_NAME_PATTERN } from '../../../model/settings/api-token.ts'
+import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { readSuppressions } from '../../../store/settings/suppressions.ts'
 import { formatAge } from '../../../text/format/duration.ts'
@@ -28,10 +28,12 @@ export function registerSuppressionRoutes(server: FastifyInstance, parts: Settin
     const suppression = suppressionIn(call.body, describeRequester(parts, call.raw), Date.now())
     const { name } = suppression
     const outcome = await writeSetting(parts, { do: 'add-suppression', suppression })
-    if (outcome === 'TAKEN') throw new Declined(refusals.of('suppression-taken', { name }))
-    if (outcome === 'FULL') throw new Declined(refusals.of('many-suppressions'))
+    if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('suppression-taken', { name }))
+    if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-suppressions'))
     const facts = { name, check: suppression.check, end: endOf(suppression) }
-    return reply.type('text/plain').send(doneText(call.body, [done.of('suppression-added', facts)]))
+    return reply
+      .type('text/plain')
+      .send(formatCommandResults(call.body, [commandResults.create('suppression-added', facts)]))
   })
   registerDeleteRoute(server, parts, '/v1/suppressions/delete', [
     'del-suppression',
@@ -55,17 +57,19 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
   const { check, tests, hostname, about, forMs } = body
   const patterns = [tests, hostname, about].filter((one) => one !== undefined)
   if (!checkNames.some((one) => one === check))
-    throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))
+    throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
   const isRight =
-    TOKEN_NAME.test(name) &&
+    TOKEN_NAME_PATTERN.test(name) &&
     patterns.every((one) => typeof one === 'string' && one.length <= LONGEST) &&
     (forMs === undefined || (Number.isSafeInteger(forMs) && forMs > 0))
-  if (!isRight) throw new Declined(refusals.of('bad-suppression'))
+  if (!isRight) throw new ApiError(apiErrors.create('bad-suppression'))
   try {
-    aboutMatcher(about ?? '')
+    compileFailureMatcher(about ?? '')
   } catch (error) {
-    throw new Declined(
-      refusals.of('bad-argument', { problem: `${toPrintable(errorMessage(error))}. Nothing was changed.` }),
+    throw new ApiError(
+      apiErrors.create('bad-argument', {
+        problem: `${toPrintable(errorMessage(error))}. Nothing was changed.`,
+      }),
     )
   }
   return {

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { waitForReplicaAck } from '../../../store/client/wait-replica.ts'
@@ -23,7 +23,7 @@ const NAMED = 10
 export function registerClearTextRoutes(server: FastifyInstance, parts: MasterForwardDeps): void {
   server.post<{ Body: JsonRequest & { refused?: unknown } }>('/v1/clear-text/set', async (call, reply) => {
     const refused = call.body?.refused
-    if (typeof refused !== 'boolean') throw new Declined(refusals.of('bad-clear-text'))
+    if (typeof refused !== 'boolean') throw new ApiError(apiErrors.create('bad-clear-text'))
     if (refused) await mustBeReady(parts)
     await runOnMaster(
       parts,
@@ -31,8 +31,10 @@ export function registerClearTextRoutes(server: FastifyInstance, parts: MasterFo
       (peers, master) => peers.clearText(master, refused),
     )
     parts.controller.hurry()
-    const said = done.of(refused ? 'clear-text-refused' : 'clear-text-allowed')
-    return reply.type('text/plain').send(doneText(call.body, [said, done.of('look-at-clear-text')]))
+    const said = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
+    return reply
+      .type('text/plain')
+      .send(formatCommandResults(call.body, [said, commandResults.create('look-at-clear-text')]))
   })
   server.post<{ Body: JsonRequest }>('/v1/clear-text/show', async (call, reply) => {
     const now = await lookOf(parts)
@@ -62,7 +64,7 @@ async function mustBeReady(parts: MasterForwardDeps): Promise<void> {
     )
   const missing = servers.filter(({ server, status }) => status.code !== 'ok' || !offers(server))
   if (missing.length > 0)
-    throw new Declined(refusals.of('clear-text-needs', { servers: missing.map(({ server }) => server) }))
+    throw new ApiError(apiErrors.create('clear-text-needs', { servers: missing.map(({ server }) => server) }))
 }
 
 interface Look {

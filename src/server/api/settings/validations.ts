@@ -1,10 +1,14 @@
 import type { FastifyInstance } from 'fastify'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
-import { done, doneText } from '../../../model/messages/results.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
+import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest, ValidationRequest } from '../../../model/protocol/local-api.ts'
 import { checkNames } from '../../../model/queries/check-specs.ts'
-import { TOKEN_NAME } from '../../../model/settings/api-token.ts'
-import { LEAST_EVERY_MS, type Validation, withBuiltIn } from '../../../model/settings/validation.ts'
+import { TOKEN_NAME_PATTERN } from '../../../model/settings/api-token.ts'
+import {
+  MIN_VALIDATION_INTERVAL_MS,
+  type Validation,
+  withBuiltinValidations,
+} from '../../../model/settings/validation.ts'
 import { readValidations } from '../../../store/settings/validations.ts'
 import { formatDuration } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -27,10 +31,10 @@ export function registerValidationRoutes(server: FastifyInstance, parts: Setting
     const validation = validationIn(call.body, describeRequester(parts, call.raw), Date.now())
     const { name, check, every } = validation
     const outcome = await writeSetting(parts, { do: 'add-validation', validation })
-    if (outcome === 'TAKEN') throw new Declined(refusals.of('validation-taken', { name }))
-    if (outcome === 'FULL') throw new Declined(refusals.of('many-validations'))
-    const said = done.of('validation-added', { name, check, every: formatDuration(every) })
-    return reply.type('text/plain').send(doneText(call.body, [said]))
+    if (outcome === 'TAKEN') throw new ApiError(apiErrors.create('validation-taken', { name }))
+    if (outcome === 'FULL') throw new ApiError(apiErrors.create('many-validations'))
+    const said = commandResults.create('validation-added', { name, check, every: formatDuration(every) })
+    return reply.type('text/plain').send(formatCommandResults(call.body, [said]))
   })
   registerDeleteRoute(server, parts, '/v1/validations/delete', [
     'del-validation',
@@ -38,7 +42,7 @@ export function registerValidationRoutes(server: FastifyInstance, parts: Setting
     'validation-deleted',
   ])
   server.post<{ Body: JsonRequest }>('/v1/validations/show', async (call, reply) => {
-    const all = withBuiltIn(await listValidations(parts))
+    const all = withBuiltinValidations(await listValidations(parts))
     return replyFromLocalStore(parts, reply, call.body, {
       json: () => validationsJson(all),
       text: () => validationsText(all),
@@ -55,16 +59,16 @@ function validationIn(body: ValidationRequest, by: string, created: number): Val
   const name = requireSettingName(body)
   const { check, every, args = {} } = body
   if (!checkNames.some((one) => one === check))
-    throw new Declined(refusals.of('no-check', { check: String(check), known: checkNames }))
-  if (!(every >= LEAST_EVERY_MS)) throw new Declined(refusals.of('often-validation'))
+    throw new ApiError(apiErrors.create('no-check', { check: String(check), known: checkNames }))
+  if (!(every >= MIN_VALIDATION_INTERVAL_MS)) throw new ApiError(apiErrors.create('often-validation'))
   const isRight =
-    TOKEN_NAME.test(name) &&
+    TOKEN_NAME_PATTERN.test(name) &&
     Number.isSafeInteger(every) &&
     Object.entries(args).every(
       ([key, value]) =>
         ARGUMENTS.includes(key) && (value === true || (typeof value === 'string' && value.length <= LONGEST)),
     )
-  if (!isRight) throw new Declined(refusals.of('bad-validation'))
+  if (!isRight) throw new ApiError(apiErrors.create('bad-validation'))
   return { name, created, by, check, every, args }
 }
 

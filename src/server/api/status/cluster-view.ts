@@ -1,4 +1,4 @@
-import { statusSent } from '../../../model/messages/server-status.ts'
+import { encodeStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { masterChanges } from '../../control/observe/failover-history.ts'
 import { serverLines } from '../../control/observe/server-status.ts'
@@ -38,5 +38,5 @@ export async function fetchClusterView({
 
 /** The view as it is told to another process, which may be of a former version. */
 export function serializeClusterView({ servers, ...rest }: ClusterView): object {
-  return { ...rest, servers: servers.map(({ status, ...one }) => ({ ...one, ...statusSent(status) })) }
+  return { ...rest, servers: servers.map(({ status, ...one }) => ({ ...one, ...encodeStatus(status) })) }
 }

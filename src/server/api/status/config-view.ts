@@ -1,6 +1,6 @@
-import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
-import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
+import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { formatTable } from '../../../text/format/table.ts'
 
 /** One line of `netq config ts show server config`: what was asked for, against what is. */
@@ -13,19 +13,19 @@ export interface ServerConfigRow {
   /** What the server's control loop is doing about the difference, or that there is none. */
   readonly doing: string
   /** The value of which `doing` is the sentence; or why the server could not be asked. */
-  readonly reason: Reason | Unreachable
+  readonly reason: ControllerReason | UnreachableReason
 }
 
 export function buildServerConfigRows(
   mine: ServerReport,
-  peers: ReadonlyMap<string, Seen>,
+  peers: ReadonlyMap<string, PeerObservation>,
 ): ServerConfigRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   return order.map((ip) => {
-    const seen: Seen | undefined = ip === mine.ip ? { report: mine } : peers.get(ip)
+    const seen: PeerObservation | undefined = ip === mine.ip ? { report: mine } : peers.get(ip)
     if (!seen || !('report' in seen)) {
-      const reason = seen?.unreachable ?? unreachable.of('not-asked')
-      const doing = `unreachable: ${unreachable.words(reason)}`
+      const reason = seen?.unreachable ?? unreachableReasons.create('not-asked')
+      const doing = `unreachable: ${unreachableReasons.format(reason)}`
       return { server: ip, configured: [], generation: null, actual: '-', sentinel: '-', doing, reason }
     }
     const { desired, redis, sentinel, redisProblem, sentinelProblem, doing } = seen.report
@@ -39,7 +39,7 @@ export function buildServerConfigRows(
           ? 'master'
           : `replica of ${redis.follows ?? 'nobody'}`,
       sentinel: sentinel ? `watches ${sentinel.master}` : (sentinelProblem ?? 'not running'),
-      doing: reasons.words(doing),
+      doing: controllerReasons.format(doing),
       reason: doing,
     }
   })

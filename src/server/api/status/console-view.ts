@@ -1,6 +1,6 @@
-import type { Checked } from '../../../model/cluster/health.ts'
+import type { ClusterHealth } from '../../../model/cluster/health.ts'
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { gradeOf, statuses } from '../../../model/messages/server-status.ts'
+import { serverStatuses, toStatusLevel } from '../../../model/messages/server-status.ts'
 import type { ConsoleCluster, ConsoleServer } from '../../../model/protocol/console.ts'
 import { majorityOf } from '../../control/decide/cluster-facts.ts'
 import type { ServerLine } from '../../control/observe/server-status.ts'
@@ -9,7 +9,7 @@ import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from '
 
 /** What the console shows first: `show server`, the verdict of `check`, and what is behind the two. */
 export async function fetchConsoleOverview(
-  parts: ServerStatusDeps & { check(): Checked },
+  parts: ServerStatusDeps & { check(): ClusterHealth },
 ): Promise<ConsoleCluster> {
   const [looked, agents] = await Promise.all([pollCluster(parts), parts.agents()])
   const now = Date.now()
@@ -47,8 +47,8 @@ function serverOf(
   return {
     server,
     role,
-    status: statuses.words(status),
-    grade: gradeOf(status.code) ?? null,
+    status: serverStatuses.format(status),
+    grade: toStatusLevel(status.code) ?? null,
     since: since === undefined ? null : since / 1000,
     redis: report ? report.redis !== undefined : null,
     sentinel: report ? report.sentinel !== undefined : null,

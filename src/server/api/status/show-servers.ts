@@ -1,6 +1,6 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { reasons } from '../../../model/messages/controller-reasons.ts'
-import { Declined, refusals } from '../../../model/messages/errors.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { parseStoredRole } from '../../../store/client/role.ts'
@@ -49,7 +49,7 @@ export async function showServers(
   const lines = await readServerStatusRows(parts, looked, now)
   if (request.address === undefined) {
     const waiting =
-      mine.desired && !mine.desired.formed ? `\n${reasons.words(controller.decision.why)}\n` : ''
+      mine.desired && !mine.desired.formed ? `\n${controllerReasons.format(controller.decision.why)}\n` : ''
     const fill = await fillHere(parts, lines, reports)
     if (request.json)
       return { json: { ...serversJson(lines), pending: toPendingChangesJson(pending), memory: fill ?? null } }
@@ -60,7 +60,7 @@ export async function showServers(
   const line = lines.find(({ server }) => server === request.address)
   if (!line) {
     const servers = lines.map(({ server }) => server)
-    throw new Declined(refusals.of('no-server', { server: request.address, servers }))
+    throw new ApiError(apiErrors.create('no-server', { server: request.address, servers }))
   }
   const seen = line.server === self ? { report: mine } : peers.get(line.server)!
   const master = reports.find(({ ip }) => ip === line.master)

@@ -1,6 +1,6 @@
 import type { ClusterSecrets } from '../../../config/secrets.ts'
-import type { Refusal } from '../../../model/cluster/report.ts'
-import { CAUSES } from '../../../model/messages/failover-causes.ts'
+import type { ProposalRejection } from '../../../model/cluster/report.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../model/messages/failover-causes.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import { errorMessage, type Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
@@ -47,7 +47,7 @@ export class Actor {
   private readonly switchover: Switchover
   private readonly membership: Membership
   /** The last change that this server refused, as the master. */
-  refusal: Refusal | undefined
+  refusal: ProposalRejection | undefined
   /** What of that has not been started since. */
   readonly outdated: Set<'redis' | 'sentinel'>
   /**
@@ -78,7 +78,9 @@ export class Actor {
     this.peers = parts.peers
     this.log = parts.log
     // A single server that is the master under another address than before has just been given that.
-    this.becameMasterBy = this.state.desired?.formed ? CAUSES.failover : CAUSES.address
+    this.becameMasterBy = this.state.desired?.formed
+      ? MASTER_CHANGE_CAUSES.failover
+      : MASTER_CHANGE_CAUSES.address
     this.outdated = new Set(parts.outdated)
     this.authorities = new Authorities(parts.paths, parts.state, parts.log.warning)
     this.restore = new RestoreActor(parts, () => this.secrets.prefix)
@@ -135,7 +137,7 @@ export class Actor {
         return this.promote(action.epoch, view)
       case 'promote-alone':
         await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-        this.becameMasterBy = CAUSES.single
+        this.becameMasterBy = MASTER_CHANGE_CAUSES.single
         return
       case 'settle':
         return this.settle(action.minReplicas)
@@ -162,7 +164,7 @@ export class Actor {
         return this.switchover.handOver(action.to, view)
       case 'finish-switchover':
         // First: a Sentinel whose answer comes too late does it all the same.
-        this.becameMasterBy = CAUSES.switchover
+        this.becameMasterBy = MASTER_CHANGE_CAUSES.switchover
         await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)), view.mine.sentinel?.master)
         return
       case 'commit':
@@ -240,7 +242,7 @@ export class Actor {
     const needed = majorityOf(peers.length + 1)
     if (votes < needed) throw new Error(`${votes} of ${needed} votes for epoch ${epoch}`)
     await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-    this.becameMasterBy = CAUSES.election
+    this.becameMasterBy = MASTER_CHANGE_CAUSES.election
   }
 
   private async settle(minReplicas: 0 | 1): Promise<void> {
@@ -270,7 +272,7 @@ export class Actor {
     const from = await this.keeping.look(redis, this.secrets.prefix, staged)
     const args = [epoch, from.log, from.stats].map(String)
     await call(redis, 'netq_marker', ...args, this.becameMasterBy, ...Object.entries(roles).flat())
-    this.becameMasterBy = CAUSES.failover
+    this.becameMasterBy = MASTER_CHANGE_CAUSES.failover
     const certificates = certificatesIn(view)
     if (certificates !== (view.mine.redis?.certificates ?? '')) await call(redis, 'netq_vouch', certificates)
   }

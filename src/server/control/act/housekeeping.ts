@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import type { Filled } from '../../../model/cluster/report.ts'
-import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
-import { limitsOf } from '../../../model/settings/limits.ts'
+import type { MemoryBreakdown } from '../../../model/cluster/report.ts'
+import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
+import { resolveLimits } from '../../../model/settings/limits.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { call } from '../../redis/fcall.ts'
 import { Retention, roomOf } from './stream-retention.ts'
@@ -20,9 +20,9 @@ export class Keeping {
   private readonly growth = { log: new Growth(), stats: new Growth() }
   private looked = Number.NEGATIVE_INFINITY
   /** What fills the room, as of the last look; undefined: this server was not the master just now. */
-  private last: Filled | undefined
+  private last: MemoryBreakdown | undefined
 
-  get filled(): Filled | undefined {
+  get filled(): MemoryBreakdown | undefined {
     return performance.now() - this.looked < NOT_MASTER_MS ? this.last : undefined
   }
 
@@ -32,7 +32,7 @@ export class Keeping {
    */
   async look(redis: Redis, prefix: string, staged: boolean): Promise<{ log: number; stats: number }> {
     const keys = buildStoreKeys(prefix)
-    const limits = limitsOf(await redis.hgetall(keys.limits))
+    const limits = resolveLimits(await redis.hgetall(keys.limits))
     const { fair, paced, share } = this.retention
     const bytes = Math.min(limits.mebibytes * 2 ** 20, share ?? Number.POSITIVE_INFINITY)
     const inForce = {
@@ -52,7 +52,7 @@ export class Keeping {
     ])
     const now = Date.now()
     const room = roomOf(memory, settings)
-    const oldest = first.map(([entry]) => (entry ? timeOfEntry(entry[0]) : now))
+    const oldest = first.map(([entry]) => (entry ? parseEntryTime(entry[0]) : now))
     const again = performance.now() - this.looked < NOT_MASTER_MS
     for (const [i, name] of STREAMS.entries()) {
       if (again) this.growth[name].add(Number(said[i]), now)

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { type ClusterSecrets, deriveSecrets, generateSecrets, writeSecrets } from '../../../config/secrets.ts'
-import type { ClusterList } from '../../../model/cluster/report.ts'
+import type { ClusterMembership } from '../../../model/cluster/report.ts'
 import type { ServiceSupervisor } from '../../../platform/daemon/supervisor.ts'
 import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
@@ -99,7 +99,7 @@ export class Membership {
    * Leaves the cluster: what it held is put aside, its secrets are given up, and it is a single server again.
    * That it has left is written down last: until then, whatever ends this, it is a member that has to leave.
    */
-  async retire(ended?: ClusterList): Promise<void> {
+  async retire(ended?: ClusterMembership): Promise<void> {
     await this.services.stop('sentinel')
     await this.services.stop('redis')
     this.log.warning(

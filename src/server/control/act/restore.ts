@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Aside } from '../../../model/cluster/report.ts'
+import type { ArchiveStatus } from '../../../model/cluster/report.ts'
 import { publishFile } from '../../../platform/files.ts'
 import { errorMessage, type Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
@@ -18,7 +18,7 @@ export class RestoreActor {
   private readonly log: Log
   private readonly keyPrefix: () => string
   /** What became of the last copy that was put aside; undefined: there was none. */
-  aside: Aside | undefined
+  aside: ArchiveStatus | undefined
 
   constructor(parts: { paths: Paths; local: LocalConnections; log: Log }, keyPrefix: () => string) {
     this.keyPrefix = keyPrefix

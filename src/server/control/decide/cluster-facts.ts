@@ -1,5 +1,10 @@
-import type { ClusterList, Seen, SentinelReport, ServerReport } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import type {
+  ClusterMembership,
+  PeerObservation,
+  SentinelReport,
+  ServerReport,
+} from '../../../model/cluster/report.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import type { Decision, View } from './types.ts'
 
 /**
@@ -13,7 +18,8 @@ export type Reports = ReadonlyMap<string, ServerReport>
 
 export function reportsOf({ mine, peers }: Pick<View, 'mine' | 'peers'>): Map<string, ServerReport> {
   const all = new Map<string, ServerReport>([[mine.ip, mine]])
-  for (const [ip, seen] of peers as ReadonlyMap<string, Seen>) if ('report' in seen) all.set(ip, seen.report)
+  for (const [ip, seen] of peers as ReadonlyMap<string, PeerObservation>)
+    if ('report' in seen) all.set(ip, seen.report)
   return all
 }
 
@@ -37,7 +43,7 @@ export const majorityOf = (servers: number) => Math.floor(servers / 2) + 1
  */
 export function listToldTo(
   { desired }: ServerReport,
-  left: ClusterList | undefined,
+  left: ClusterMembership | undefined,
 ): readonly string[] | undefined {
   return desired?.formed && desired.clusterId === left?.clusterId ? undefined : desired?.order
 }
@@ -143,14 +149,14 @@ export function highestEpoch(reports: Reports): number {
 }
 
 /** A Redis that has just loaded its data lets the network in. */
-export const open: Decision = { action: { do: 'open' }, why: reasons.of('redis-loaded') }
+export const open: Decision = { action: { do: 'open' }, why: controllerReasons.create('redis-loaded') }
 
-export function nothing(why: Reason): Decision {
+export function nothing(why: ControllerReason): Decision {
   return { action: { do: 'nothing' }, why }
 }
 
 /** The Sentinel here is started, to watch this master. */
-export function decideSentinel(reports: Reports, master: string, why: Reason): Decision {
+export function decideSentinel(reports: Reports, master: string, why: ControllerReason): Decision {
   // Sentinels that name two masters in one epoch never agree: where another one names another, this is a new
   // epoch.
   const disputed = [...reports.values()].some((r) => r.sentinel && r.sentinel.master !== master)

@@ -1,5 +1,5 @@
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
-import { unreachable } from '../../../model/messages/unreachable.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import {
   currentMaster,
   decideSentinel,
@@ -60,31 +60,32 @@ const STRAY_MS = 5000
 function alone(view: View): Decision {
   const { mine, settled } = view
   const { redis, sentinel } = mine
-  if (redis?.loading) return nothing(reasons.of('redis-loading'))
+  if (redis?.loading) return nothing(controllerReasons.create('redis-loading'))
   if (redis?.closed) return open
   // cluster.json is gone, the data is not: to go on alone with it would make a second cluster.
   if (redis && redis.clusterId !== '' && redis.clusterId !== mine.left?.clusterId) {
-    return nothing(reasons.of('lost-cluster', { cluster: redis.clusterId }))
+    return nothing(controllerReasons.create('lost-cluster', { cluster: redis.clusterId }))
   }
-  if (sentinel) return { action: { do: 'stop-sentinel' }, why: reasons.of('sentinel-unneeded') }
+  if (sentinel) return { action: { do: 'stop-sentinel' }, why: controllerReasons.create('sentinel-unneeded') }
   if (!redis) {
-    if (mine.redisProblem) return nothing(reasons.of('redis-silent', { problem: mine.redisProblem }))
-    return { action: { do: 'start-redis', as: 'fenced' }, why: reasons.of('alone-stopped') }
+    if (mine.redisProblem)
+      return nothing(controllerReasons.create('redis-silent', { problem: mine.redisProblem }))
+    return { action: { do: 'start-redis', as: 'fenced' }, why: controllerReasons.create('alone-stopped') }
   }
   if (mine.outdated?.includes('redis')) {
-    return { action: { do: 'stop-redis' }, why: reasons.of('redis-outdated') }
+    return { action: { do: 'stop-redis' }, why: controllerReasons.create('redis-outdated') }
   }
   if (redis.role !== 'master') {
-    return { action: { do: 'promote-alone' }, why: reasons.of('alone-replica') }
+    return { action: { do: 'promote-alone' }, why: controllerReasons.create('alone-replica') }
   }
   if (!settled)
     return {
       action: { do: 'settle', minReplicas: 0 },
-      why: reasons.of('alone-settings'),
+      why: controllerReasons.create('alone-settings'),
     }
   const way = otherWay(view, redis, new Map())
   if (way) return way
-  return restoreAlone(view, reasons.of('alone'))
+  return restoreAlone(view, controllerReasons.create('alone'))
 }
 
 function waiting(view: View, order: readonly string[]): Decision {
@@ -98,40 +99,43 @@ function waiting(view: View, order: readonly string[]): Decision {
   )
   const own = (mine.redis?.applied ?? 0) > 0 && mine.redis?.clusterId !== begun?.desired?.clusterId
   if (begun && own && order[0] === self) {
-    return nothing(reasons.of('own-data', { server: begun.ip, self }))
+    return nothing(controllerReasons.create('own-data', { server: begun.ip, self }))
   }
   // Also for a first server that lost its disk: the cluster goes on without it, and it must not begin another
   // one.
   if (begun)
-    return { action: { do: 'join', member: begun.ip }, why: reasons.of('joining', { server: begun.ip }) }
+    return {
+      action: { do: 'join', member: begun.ip },
+      why: controllerReasons.create('joining', { server: begun.ip }),
+    }
   const base = alone(view)
   if (base.action.do !== 'mark' || !mine.redis) return base
   // Until all three are there, this server goes on as it is, and says what it waits for.
-  const wait = (why: Reason): Decision => ({ ...base, why })
+  const wait = (why: ControllerReason): Decision => ({ ...base, why })
   for (const ip of order.filter((other) => other !== self)) {
     const seen = view.peers.get(ip)
     if (!seen || 'unreachable' in seen)
       return wait(
-        reasons.of('waiting-for-server', {
+        controllerReasons.create('waiting-for-server', {
           server: ip,
-          why: seen?.unreachable ?? unreachable.of('not-asked'),
+          why: seen?.unreachable ?? unreachableReasons.create('not-asked'),
         }),
       )
     const theirs = listToldTo(seen.report, mine.left)
-    if (!theirs) return wait(reasons.of('waiting-for-operator', { server: ip, order }))
+    if (!theirs) return wait(controllerReasons.create('waiting-for-operator', { server: ip, order }))
     if (theirs.join(' ') !== order.join(' ')) {
-      return wait(reasons.of('other-list', { server: ip, theirs, ours: order }))
+      return wait(controllerReasons.create('other-list', { server: ip, theirs, ours: order }))
     }
   }
   const reports = reportsOf(view)
   if (order[0] === self) {
     const holder = [...reports.values()].find((r) => r.ip !== self && (r.redis?.applied ?? 0) > 0)
     if (holder && mine.redis.applied === 0) {
-      return wait(reasons.of('data-elsewhere', { server: holder.ip, self }))
+      return wait(controllerReasons.create('data-elsewhere', { server: holder.ip, self }))
     }
-    return { action: { do: 'form' }, why: reasons.of('forming') }
+    return { action: { do: 'form' }, why: controllerReasons.create('forming') }
   }
-  return wait(reasons.of('waiting-for-first', { server: order[0]! }))
+  return wait(controllerReasons.create('waiting-for-first', { server: order[0]! }))
 }
 
 function member(view: View, order: readonly string[]): Decision {
@@ -150,10 +154,11 @@ function member(view: View, order: readonly string[]): Decision {
   const newer = newerConfiguration(view, members)
   if (newer) return newer
   if (!redis) {
-    if (mine.redisProblem) return nothing(reasons.of('redis-silent', { problem: mine.redisProblem }))
+    if (mine.redisProblem)
+      return nothing(controllerReasons.create('redis-silent', { problem: mine.redisProblem }))
     return startMember(view, members, named, master)
   }
-  if (redis.loading) return nothing(reasons.of('redis-loading'))
+  if (redis.loading) return nothing(controllerReasons.create('redis-loading'))
   if (redis.closed) return open
 
   const former = letFormerIn(view, members, order)
@@ -170,7 +175,7 @@ function member(view: View, order: readonly string[]): Decision {
   if (renewal) return renewal
   const priority = wantedMaster(view, members) === self && redis.role === 'replica' ? 1 : 100
   if (redis.priority !== priority && !(named !== self && redis.role === 'master')) {
-    const why = reasons.of(priority === 1 ? 'next-master' : 'equal-priority')
+    const why = controllerReasons.create(priority === 1 ? 'next-master' : 'equal-priority')
     return { action: { do: 'prioritize', priority }, why }
   }
 
@@ -180,27 +185,30 @@ function member(view: View, order: readonly string[]): Decision {
     // at once: in a switchover two are masters for a few milliseconds, and only the first is seen as one.
     if (master !== undefined && master !== self && masters.includes(master)) {
       if (view.rivalMs < RIVAL_MS || failingOver(members)) {
-        return nothing(reasons.of('rival-master', { server: master }))
+        return nothing(controllerReasons.create('rival-master', { server: master }))
       }
       return {
         action: { do: 'follow', master },
-        why: reasons.of('giving-way', { server: master }),
+        why: controllerReasons.create('giving-way', { server: master }),
       }
     }
     if (named !== undefined && named !== self && hasHandedOver(named, view, members, masters)) {
-      if (failingOver(members)) return nothing(reasons.of('sentinels-learning'))
+      if (failingOver(members)) return nothing(controllerReasons.create('sentinels-learning'))
       if (!isNamedSince(self, members))
-        return { action: { do: 'finish-switchover' }, why: reasons.of('took-over', { server: named }) }
+        return {
+          action: { do: 'finish-switchover' },
+          why: controllerReasons.create('took-over', { server: named }),
+        }
     }
-    if (sentinelDue) return decideSentinel(members, self, reasons.of('watching-replicas'))
+    if (sentinelDue) return decideSentinel(members, self, controllerReasons.create('watching-replicas'))
     const minReplicas = redis.replicas.length > 0 || redis.minReplicas > 0 ? 1 : 0
     if (!view.settled || redis.minReplicas !== minReplicas) {
-      return { action: { do: 'settle', minReplicas }, why: reasons.of('master-settings') }
+      return { action: { do: 'settle', minReplicas }, why: controllerReasons.create('master-settings') }
     }
     const change = decideChange(view, members, order)
     if (change && 'action' in change) return change
     const roles = Object.fromEntries(order.map((ip) => [ip, ip === self ? 'master' : 'replica']))
-    return { action: { do: 'mark', roles }, why: change?.wait ?? reasons.of('idle') }
+    return { action: { do: 'mark', roles }, why: change?.wait ?? controllerReasons.create('idle') }
   }
 
   const change = followPromoted(view, members, masters) ?? replaceLost(view, members, order, named)
@@ -212,11 +220,15 @@ function member(view: View, order: readonly string[]): Decision {
   const forgotten = named === undefined && (!redis.linkUp || followed?.role === 'replica')
   const stray = redis.follows !== master && masters.includes(master) && (forgotten || view.strayMs > STRAY_MS)
   if (fenced || stray)
-    return { action: { do: 'follow', master }, why: reasons.of('following', { server: master }) }
-  if (sentinelDue) return decideSentinel(members, master, reasons.of('watching-master', { server: master }))
+    return {
+      action: { do: 'follow', master },
+      why: controllerReasons.create('following', { server: master }),
+    }
+  if (sentinelDue)
+    return decideSentinel(members, master, controllerReasons.create('watching-master', { server: master }))
   return redis.linkUp
-    ? (decidePutAside(view) ?? nothing(reasons.of('replica', { server: redis.follows! })))
-    : nothing(reasons.of('waiting-for-link', { server: redis.follows! }))
+    ? (decidePutAside(view) ?? nothing(controllerReasons.create('replica', { server: redis.follows! })))
+    : nothing(controllerReasons.create('waiting-for-link', { server: redis.follows! }))
 }
 
 /**
@@ -244,12 +256,15 @@ function newerConfiguration(view: View, members: Reports): Decision | undefined 
   if (order.join() === view.self) return goOnAlone(view, generation)
   if (order.length === 1) {
     const ended = { clusterId: desired!.clusterId, generation, order }
-    return { action: { do: 'retire', ended }, why: reasons.of('ended-elsewhere', { server: order[0]! }) }
+    return {
+      action: { do: 'retire', ended },
+      why: controllerReasons.create('ended-elsewhere', { server: order[0]! }),
+    }
   }
   if (!order.includes(view.self)) {
-    return { action: { do: 'retire' }, why: reasons.of('replaced') }
+    return { action: { do: 'retire' }, why: controllerReasons.create('replaced') }
   }
-  return { action: { do: 'adopt', order, generation }, why: reasons.of('new-list', { order }) }
+  return { action: { do: 'adopt', order, generation }, why: controllerReasons.create('new-list', { order }) }
 }
 
 /**
@@ -261,11 +276,11 @@ function goOnAlone({ mine, peers, self }: View, generation: number): Decision | 
   const told = [...peers.values()].some(
     ({ newer }) => newer?.generation === generation && newer.order.join() === self,
   )
-  if (told) return { action: { do: 'leave', generation }, why: reasons.of('ended-here') }
+  if (told) return { action: { do: 'leave', generation }, why: controllerReasons.create('ended-here') }
   if (mine.redis?.role !== 'master') return undefined
   return {
     action: { do: 'commit', order: [self], generation },
-    why: reasons.of('ending'),
+    why: controllerReasons.create('ending'),
   }
 }
 
@@ -279,19 +294,22 @@ function startMember(
   const { self } = view
   if (master !== undefined && master !== self) {
     if (view.damaged && hasAll(reports, named, master))
-      return { action: { do: 'put-damaged-aside' }, why: reasons.of('copy-damaged', { server: master }) }
+      return {
+        action: { do: 'put-damaged-aside' },
+        why: controllerReasons.create('copy-damaged', { server: master }),
+      }
     return {
       action: { do: 'start-redis', as: { replicaOf: master } },
-      why: reasons.of('stopped-replica', { server: master }),
+      why: controllerReasons.create('stopped-replica', { server: master }),
     }
   }
   const died = view.sinceOwnMasterDiedMs
   if (named === self && died !== undefined && died < LEAVE_TO_SENTINELS_MS) {
-    return askFailover(self, reports) ?? nothing(reasons.of('master-died'))
+    return askFailover(self, reports) ?? nothing(controllerReasons.create('master-died'))
   }
   return {
     action: { do: 'start-redis', as: 'fenced' },
-    why: reasons.of('stopped-leaderless'),
+    why: controllerReasons.create('stopped-leaderless'),
   }
 }
 

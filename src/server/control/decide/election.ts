@@ -1,5 +1,5 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
-import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { highestEpoch, majorityOf, mastersAmong, nothing, type Reports } from './cluster-facts.ts'
 import type { Decision, View } from './types.ts'
 
@@ -61,34 +61,36 @@ export function leaderless(
     // A master that comes back faster than its loss is noticed answers their pings, and would not be replaced
     // for 20 s.
     const asked = named === self && mine.redis!.follows === undefined ? askFailover(self, reports) : undefined
-    return asked ?? nothing(reasons.of('sentinels-choosing'))
+    return asked ?? nothing(controllerReasons.create('sentinels-choosing'))
   }
   const [former] = mastersAmong(reports)
-  if (former !== undefined) return nothing(reasons.of('former-master', { server: former }))
-  if (view.leaderlessMs < LEADERLESS_MS) return nothing(reasons.of('leaderless'))
+  if (former !== undefined) return nothing(controllerReasons.create('former-master', { server: former }))
+  if (view.leaderlessMs < LEADERLESS_MS) return nothing(controllerReasons.create('leaderless'))
   if (present.length < majorityOf(order.length)) {
-    return nothing(reasons.of('waiting-for-majority', { present: present.length, servers: order.length }))
+    return nothing(
+      controllerReasons.create('waiting-for-majority', { present: present.length, servers: order.length }),
+    )
   }
   if (mine.sentinel) {
     return {
       action: { do: 'stop-sentinel' },
-      why: reasons.of('electing'),
+      why: controllerReasons.create('electing'),
     }
   }
-  if (present.some((r) => r.sentinel)) return nothing(reasons.of('waiting-for-sentinels'))
+  if (present.some((r) => r.sentinel)) return nothing(controllerReasons.create('waiting-for-sentinels'))
   if (present.length < order.length && view.leaderlessMs < WAIT_FOR_THIRD_MS) {
-    return nothing(reasons.of('waiting-for-third'))
+    return nothing(controllerReasons.create('waiting-for-third'))
   }
   const newest = present.reduce((best, r) => (newerCopy(r, best, order) ? r : best))
   // Servers that have joined and copied nothing yet must not go on alone: all there is may be on the first
   // one.
   if (newest.redis!.clusterId !== mine.desired!.clusterId && present.length < order.length) {
-    return nothing(reasons.of('no-copy'))
+    return nothing(controllerReasons.create('no-copy'))
   }
-  if (newest.ip !== self) return nothing(reasons.of('newest-elsewhere', { server: newest.ip }))
+  if (newest.ip !== self) return nothing(controllerReasons.create('newest-elsewhere', { server: newest.ip }))
   return {
     action: { do: 'promote', epoch: highestEpoch(reports) + 1 },
-    why: reasons.of('newest-here'),
+    why: controllerReasons.create('newest-here'),
   }
 }
 
@@ -120,10 +122,11 @@ export function replaceLost(
     return sentinel?.master === named && sentinel.replicas > 0 && !sentinel.tilt && redis!.everLinked
   })
   if (able[0] === undefined) return undefined
-  if (able[0] !== self) return nothing(reasons.of('replacing-there', { server: named, by: able[0] }))
+  if (able[0] !== self)
+    return nothing(controllerReasons.create('replacing-there', { server: named, by: able[0] }))
   return {
     action: { do: 'fail-over', from: named },
-    why: reasons.of('replacing-here', { server: named, seenBy: agreed }),
+    why: controllerReasons.create('replacing-here', { server: named, seenBy: agreed }),
   }
 }
 
@@ -146,7 +149,10 @@ export function followPromoted(
     ({ sentinel }) => sentinel?.failover || sentinel?.master === promoted,
   )
   if (!byThem || promoted === redis.follows) return undefined
-  return { action: { do: 'follow', master: promoted }, why: reasons.of('promoted', { server: promoted }) }
+  return {
+    action: { do: 'follow', master: promoted },
+    why: controllerReasons.create('promoted', { server: promoted }),
+  }
 }
 
 /** Whether a's copy is newer than b's; equal copies are ordered by the operator's list. */
@@ -171,6 +177,6 @@ export function askFailover(self: string, members: Reports): Decision | undefine
   if (!helper) return undefined
   return {
     action: { do: 'ask-failover', of: helper.ip },
-    why: reasons.of('asking-failover'),
+    why: controllerReasons.create('asking-failover'),
   }
 }

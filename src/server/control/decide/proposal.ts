@@ -1,12 +1,12 @@
-import type { Desired, Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import type { DesiredConfig, Proposal, ServerReport } from '../../../model/cluster/report.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { isRestored } from './restore.ts'
 
 /** How long a change may wait, e.g. for a new server's own operator, in milliseconds. */
 const WAITS_MS = 3600 * 1000
 
 /** How a change ended: it is made, or why it is not. */
-export type Outcome = 'made' | Reason
+export type Outcome = 'made' | ControllerReason
 
 /** The servers of changes that members were asked for: they are spoken with before they belong. */
 export function candidatesAmong(reports: readonly ServerReport[]): string[] {
@@ -34,7 +34,7 @@ export function newcomersAmong(
  */
 export function outcomeOf(
   proposal: Proposal,
-  desired: Desired | undefined,
+  desired: DesiredConfig | undefined,
   reports: readonly ServerReport[],
   now: number,
 ): Outcome | undefined {
@@ -45,6 +45,6 @@ export function outcomeOf(
   const refusal = reports.find((report) => report.refusal?.id === proposal.id)?.refusal
   if (refusal) return refusal.reason
   if ((desired?.generation ?? 0) !== proposal.base)
-    return reasons.of('overtaken', { order: desired?.order ?? [] })
-  return now - proposal.at > WAITS_MS ? reasons.of('given-up') : undefined
+    return controllerReasons.create('overtaken', { order: desired?.order ?? [] })
+  return now - proposal.at > WAITS_MS ? controllerReasons.create('given-up') : undefined
 }

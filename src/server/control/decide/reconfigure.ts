@@ -1,6 +1,6 @@
 import type { Proposal } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
-import { unreachable } from '../../../model/messages/unreachable.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable.ts'
 import { namedBySentinels, type Reports } from './cluster-facts.ts'
 import { decidePutAside, decideRestore, dropStaged, refusing, type Wait } from './restore.ts'
 import type { Decision, View } from './types.ts'
@@ -33,28 +33,29 @@ export function decideChange(
   if (!proposal) return undefined
   const refuse = refusing(proposal)
   if (proposal.cancelled !== undefined)
-    return refuse(reasons.of('taken-back', { server: proposal.cancelled }))
+    return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
   const { generation } = view.mine.desired!
   if (proposal.base !== generation) {
-    return refuse(reasons.of('changed-before', { order }))
+    return refuse(controllerReasons.create('changed-before', { order }))
   }
   if (proposal.restore !== undefined) return decideRestore(view, members, proposal, proposal.restore, refuse)
   const added = proposal.order.filter((ip) => !order.includes(ip))
-  if (added.length > 1) return refuse(reasons.of('several-new'))
+  if (added.length > 1) return refuse(controllerReasons.create('several-new'))
   if (added[0] !== undefined && added[0] === proposal.order[0]) {
-    return refuse(reasons.of('new-first', { server: added[0] }))
+    return refuse(controllerReasons.create('new-first', { server: added[0] }))
   }
   const wait = waitForNewcomer(view, members, proposal)
   if (wait !== undefined) return { wait }
   const first = proposal.order[0]!
   if (first !== view.self) return switchOver(view, members, first)
   if (view.mine.redis!.replicas.every(({ lag }) => lag > LAG_S))
-    return { wait: reasons.of('waiting-for-confirmation') }
+    return { wait: controllerReasons.create('waiting-for-confirmation') }
   // Until they name this server they may choose another, and with the list the proposal would be over.
-  if ((namedBySentinels(members)?.ip ?? first) !== first) return { wait: reasons.of('waiting-for-calm') }
+  if ((namedBySentinels(members)?.ip ?? first) !== first)
+    return { wait: controllerReasons.create('waiting-for-calm') }
   return {
     action: { do: 'commit', order: proposal.order, generation: generation + 1 },
-    why: reasons.of('committing', { order: proposal.order }),
+    why: controllerReasons.create('committing', { order: proposal.order }),
   }
 }
 
@@ -102,31 +103,39 @@ function nextProposal(view: View, members: Reports): Proposal | undefined {
 }
 
 /** Why a replacement cannot begin yet: its own operator has to have told the new server too. */
-function waitForNewcomer({ mine, peers }: View, members: Reports, proposal: Proposal): Reason | undefined {
+function waitForNewcomer(
+  { mine, peers }: View,
+  members: Reports,
+  proposal: Proposal,
+): ControllerReason | undefined {
   const newcomer = proposal.order.find((ip) => !mine.desired!.order.includes(ip))
   if (newcomer === undefined) return undefined
   if ([...members.values()].some((r) => r.greets.includes(newcomer))) return undefined
   const seen = peers.get(newcomer)
   if (!seen || 'unreachable' in seen)
-    return reasons.of('waiting-for-server', {
+    return controllerReasons.create('waiting-for-server', {
       server: newcomer,
-      why: seen?.unreachable ?? unreachable.of('not-asked'),
+      why: seen?.unreachable ?? unreachableReasons.create('not-asked'),
     })
-  return reasons.of('waiting-for-operator', { server: newcomer, order: proposal.order })
+  return controllerReasons.create('waiting-for-operator', { server: newcomer, order: proposal.order })
 }
 
 function switchOver(view: View, members: Reports, server: string): Decision | Wait {
   const report = members.get(server)
   const replica = view.mine.redis!.replicas.find(({ ip }) => ip === server)
-  if (!report?.redis) return { wait: reasons.of('waiting-for-cts-auth', { server }) }
-  if (!replica) return { wait: reasons.of('waiting-for-replica', { server }) }
+  if (!report?.redis) return { wait: controllerReasons.create('waiting-for-cts-auth', { server }) }
+  if (!replica) return { wait: controllerReasons.create('waiting-for-replica', { server }) }
   if (report.redis.syncing !== undefined || replica.lag > LAG_S)
-    return { wait: reasons.of('waiting-for-lag', { server }) }
+    return { wait: controllerReasons.create('waiting-for-lag', { server }) }
   const sentinels = [...members.values()].flatMap((r) => (r.sentinel ? [r.sentinel] : []))
-  if (sentinels.some((s) => s.tilt || s.failover)) return { wait: reasons.of('waiting-for-calm') }
+  if (sentinels.some((s) => s.tilt || s.failover))
+    return { wait: controllerReasons.create('waiting-for-calm') }
   const own = view.mine.sentinel
-  if (!own?.quorum || sentinels.length < 2) return { wait: reasons.of('waiting-for-quorum') }
+  if (!own?.quorum || sentinels.length < 2) return { wait: controllerReasons.create('waiting-for-quorum') }
   if (report.redis.priority !== 1 || report.sentinel?.ownPriority !== 1)
-    return { wait: reasons.of('preparing', { server }) }
-  return { action: { do: 'switch-over', to: server }, why: reasons.of('switching-over', { server }) }
+    return { wait: controllerReasons.create('preparing', { server }) }
+  return {
+    action: { do: 'switch-over', to: server },
+    why: controllerReasons.create('switching-over', { server }),
+  }
 }

@@ -1,11 +1,11 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
-import { type Reason, reasons } from '../../../model/messages/controller-reasons.ts'
+import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { masterOf, type Reports } from './cluster-facts.ts'
 import type { Decision, View } from './types.ts'
 
 /** A change goes on later, for this reason. */
 export interface Wait {
-  readonly wait: Reason
+  readonly wait: ControllerReason
 }
 
 /**
@@ -25,32 +25,35 @@ export function decideRestore(
   members: Reports,
   { id }: Proposal,
   name: string,
-  refuse: (reason: Reason) => Decision,
+  refuse: (reason: ControllerReason) => Decision,
 ): Decision | Wait {
   const { staged } = view.mine.redis!
   if (staged?.id !== id || !staged.ready) {
     // The others' reports are read beside this server's own: they may say already that it is to be restored,
     // when this one was read before all of it was there (seen on a busy machine). The next look is later than
     // both.
-    if (!view.unstagedMs) return { wait: reasons.of('looking-at-staged', { name }) }
-    return refuse(reasons.of('staged-lost'))
+    if (!view.unstagedMs) return { wait: controllerReasons.create('looking-at-staged', { name }) }
+    return refuse(controllerReasons.create('staged-lost'))
   }
-  if (!staged.fenced) return { action: { do: 'fence', id }, why: reasons.of('fencing', { name }) }
+  if (!staged.fenced)
+    return { action: { do: 'fence', id }, why: controllerReasons.create('fencing', { name }) }
   const present = [...members.values()].filter(({ ip, redis }) => ip === view.self || redis?.linkUp)
   const failed = present.find(({ aside }) => aside?.id === id && aside.problem !== undefined)
   if (failed) {
-    return refuse(reasons.of('aside-failed', { server: failed.ip, problem: failed.aside!.problem! }))
+    return refuse(
+      controllerReasons.create('aside-failed', { server: failed.ip, problem: failed.aside!.problem! }),
+    )
   }
   const busy = present.filter(({ aside }) => aside?.id !== id || !aside.done).map(({ ip }) => ip)
-  if (busy.length > 0) return { wait: reasons.of('waiting-for-aside', { servers: busy }) }
-  return { action: { do: 'restore', id, name }, why: reasons.of('swapping', { name }) }
+  if (busy.length > 0) return { wait: controllerReasons.create('waiting-for-aside', { servers: busy }) }
+  return { action: { do: 'restore', id, name }, why: controllerReasons.create('swapping', { name }) }
 }
 
 /**
  * The same on a single server, which is asked for it here; `why` is what it says where nothing is to be
  * restored.
  */
-export function restoreAlone(view: View, why: Reason): Decision {
+export function restoreAlone(view: View, why: ControllerReason): Decision {
   const { mine, self } = view
   const marks: Decision = { action: { do: 'mark', roles: { [self]: 'master' } }, why }
   const members = new Map([[self, mine]])
@@ -61,7 +64,7 @@ export function restoreAlone(view: View, why: Reason): Decision {
   if (proposal.id === mine.redis!.restored?.id || proposal.id === mine.refusal?.id) return marks
   const refuse = refusing(proposal)
   if (proposal.cancelled !== undefined)
-    return refuse(reasons.of('taken-back', { server: proposal.cancelled }))
+    return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
   const next = decideRestore(view, members, proposal, proposal.restore, refuse)
   return 'action' in next ? next : { ...marks, why: next.wait }
 }
@@ -69,7 +72,7 @@ export function restoreAlone(view: View, why: Reason): Decision {
 /** Ends a change that is not made. */
 export const refusing =
   ({ id }: Proposal) =>
-  (reason: Reason): Decision => ({ action: { do: 'refuse', id, reason }, why: reason })
+  (reason: ControllerReason): Decision => ({ action: { do: 'refuse', id, reason }, why: reason })
 
 /**
  * What this server holds is put aside as soon as agents wait for that: nothing is acknowledged that is not in
@@ -80,7 +83,7 @@ export function decidePutAside({ mine }: View): Decision | undefined {
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
   return {
     action: { do: 'put-aside', id: staged.id },
-    why: reasons.of('putting-aside'),
+    why: controllerReasons.create('putting-aside'),
   }
 }
 
@@ -90,7 +93,7 @@ export function dropStaged({ mine, stagedOrphanMs = 0 }: View, members: Reports)
   if (id === undefined) return undefined
   const refused = [...members.values()].some(({ refusal }) => refusal?.id === id)
   if (!refused && stagedOrphanMs < ORPHAN_MS) return undefined
-  return { action: { do: 'drop-restore', id }, why: reasons.of('dropping-staged') }
+  return { action: { do: 'drop-restore', id }, why: controllerReasons.create('dropping-staged') }
 }
 
 /**

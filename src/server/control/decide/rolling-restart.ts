@@ -1,4 +1,4 @@
-import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Reports } from './cluster-facts.ts'
 import type { Decision, View } from './types.ts'
@@ -17,7 +17,7 @@ export function renew(
   if (mine.sentinel?.slow) {
     return {
       action: { do: 'hasten-sentinel' },
-      why: reasons.of('sentinel-slow'),
+      why: controllerReasons.create('sentinel-slow'),
     }
   }
   const due = (ip: string) => {
@@ -28,7 +28,7 @@ export function renew(
   const what = due(self)
   if (what === undefined || order.find((ip) => due(ip) !== undefined) !== self) return undefined
   if (!order.every((ip) => isInOrder(members, order, ip))) return undefined
-  const why = reasons.of('settings-outdated', { service: what })
+  const why = controllerReasons.create('settings-outdated', { service: what })
   return { action: { do: what === 'redis' ? 'stop-redis' : 'stop-sentinel' }, why }
 }
 
@@ -47,11 +47,11 @@ export function letFormerIn(
   const former = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
   const lets = mine.redis?.letsFormerIn === true
   if (former && !lets) {
-    const why = reasons.of('former-let-in', { server: former.ip })
+    const why = controllerReasons.create('former-let-in', { server: former.ip })
     return { action: { do: 'let-former-in', really: true }, why }
   }
   if (former || !lets || members.size < order.length) return undefined
-  const why = reasons.of('former-shut-out')
+  const why = controllerReasons.create('former-shut-out')
   return { action: { do: 'let-former-in', really: false }, why }
 }
 

@@ -1,4 +1,4 @@
-import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { failingOver, type Reports } from './cluster-facts.ts'
 import type { Decision, View } from './types.ts'
 
@@ -39,7 +39,7 @@ export function staleMembers(
   if (order.slice(0, order.indexOf(view.self)).some((ip) => stale(ip).length > 0)) return undefined
   return {
     action: { do: 'stop-sentinel', strangers },
-    why: reasons.of('strangers', { servers: strangers }),
+    why: controllerReasons.create('strangers', { servers: strangers }),
   }
 }
 
@@ -63,7 +63,7 @@ export function astraySentinel(
   if (view.sinceSentinelRestartMs < SENTINEL_RESTART_MS) return undefined
   return {
     action: { do: 'stop-sentinel' },
-    why: reasons.of('sentinel-astray', { watches: sentinel.master, master: named }),
+    why: controllerReasons.create('sentinel-astray', { watches: sentinel.master, master: named }),
   }
 }
 

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import type { Redis } from 'ioredis'
 import type { RedisReport } from '../../../model/cluster/report.ts'
-import { reasons } from '../../../model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { readServiceAccount } from '../../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../../platform/files.ts'
 import type { Paths } from '../../../platform/paths.ts'
@@ -32,12 +32,12 @@ export function otherWay(
   const speaksSo = (one: { readonly onlyTls?: boolean } | undefined) => (one?.onlyTls === true) === refused
   if (!speaksSo(redis)) {
     if (redis.role !== 'master' && !speaksSo(master)) return undefined
-    const why = reasons.of(refused ? 'refusing-clear-text' : 'allowing-clear-text')
+    const why = controllerReasons.create(refused ? 'refusing-clear-text' : 'allowing-clear-text')
     return { action: { do: 'refuse-clear-text', really: refused }, why }
   }
   const all = [...members.values()].every((report) => !report.redis || speaksSo(report.redis))
   if (!sentinel || speaksSo(sentinel) || !all) return undefined
-  return { action: { do: 'stop-sentinel' }, why: reasons.of('sentinel-other-way') }
+  return { action: { do: 'stop-sentinel' }, why: controllerReasons.create('sentinel-other-way') }
 }
 
 /** Has a running Redis speak over TLS only, or in clear text too. Rejects with what it refuses. */

@@ -1,12 +1,12 @@
-import type { ClusterList, Seen, ServerReport } from '../../../model/cluster/report.ts'
-import type { Reason } from '../../../model/messages/controller-reasons.ts'
+import type { ClusterMembership, PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 
 /** Everything a decision is made from. Times in milliseconds. */
 export interface View {
   readonly self: string
   readonly mine: ServerReport
   /** The other servers of the desired order. */
-  readonly peers: ReadonlyMap<string, Seen>
+  readonly peers: ReadonlyMap<string, PeerObservation>
   /** How long no reachable server has been a master. */
   readonly leaderlessMs: number
   /**
@@ -66,7 +66,7 @@ export type Action =
   | { readonly do: 'finish-switchover' }
   | { readonly do: 'prioritize'; readonly priority: 1 | 100 }
   /** `ended`: the cluster is no more; else it goes on without this server. */
-  | { readonly do: 'retire'; readonly ended?: ClusterList }
+  | { readonly do: 'retire'; readonly ended?: ClusterMembership }
   /** Goes on as a single server with the data: the cluster has ended in this generation. */
   | { readonly do: 'leave'; readonly generation: number }
   | { readonly do: 'adopt'; readonly order: readonly string[]; readonly generation: number }
@@ -76,10 +76,10 @@ export type Action =
   | { readonly do: 'fence'; readonly id: string }
   | { readonly do: 'restore'; readonly id: string; readonly name: string }
   | { readonly do: 'drop-restore'; readonly id: string }
-  | { readonly do: 'refuse'; readonly id: string; readonly reason: Reason }
+  | { readonly do: 'refuse'; readonly id: string; readonly reason: ControllerReason }
   | { readonly do: 'mark'; readonly roles: Readonly<Record<string, string>> }
 
 export interface Decision {
   readonly action: Action
-  readonly why: Reason
+  readonly why: ControllerReason
 }

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
-import { causeOf } from '../../../model/messages/failover-causes.ts'
-import { logEntryOf, type RawEntry } from '../../../model/protocol/batch.ts'
-import { timeOfEntry } from '../../../model/protocol/entry-id.ts'
+import { parseMasterChangeCause } from '../../../model/messages/failover-causes.ts'
+import { parseLogEntry, type RawStreamEntry } from '../../../model/protocol/batch.ts'
+import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replica-lag.ts'
 import { formatTable } from '../../../text/format/table.ts'
@@ -37,16 +37,16 @@ export async function masterChanges(redis: Redis, prefix: string, count = 100): 
   for (const [id, flat] of events) {
     const of = new Map<string, string>()
     for (let i = 0; i + 1 < flat.length; i += 2) of.set(flat[i]!, flat[i + 1]!)
-    const time = timeOfEntry(id)
+    const time = parseEntryTime(id)
     const last = Number(of.get('last') || 0)
     const entries =
       last > 0
-        ? ((await redis.xrange(keys.log, last, time + RESEND_MS, 'COUNT', 20_000)) as RawEntry[])
-            .map(logEntryOf)
+        ? ((await redis.xrange(keys.log, last, time + RESEND_MS, 'COUNT', 20_000)) as RawStreamEntry[])
+            .map(parseLogEntry)
             // What the servers saw themselves is written by the new master as soon as it is one.
             .filter(({ seq }) => seq !== 0)
         : []
-    const points = [last, ...entries.map((entry) => timeOfEntry(entry.id)).filter((t) => t <= time), time]
+    const points = [last, ...entries.map((entry) => parseEntryTime(entry.id)).filter((t) => t <= time), time]
     changes.push({
       time,
       from: of.get('from') ?? '',
@@ -122,6 +122,6 @@ function gapOf(points: readonly number[], why: string): WriteGap {
  * up to it the former master marks its copy: a longer gap began before it.
  */
 function stoppedBefore(why: string, gap: number): boolean {
-  const cause = causeOf(why)
+  const cause = parseMasterChangeCause(why)
   return cause === 'election' || (cause === 'switchover' && gap > MASTER_HEARTBEAT_STALE_MS)
 }

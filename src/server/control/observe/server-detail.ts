@@ -1,8 +1,8 @@
-import { type Policed, PROGRAMS } from '../../../model/cluster/connections.ts'
-import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
-import { statuses } from '../../../model/messages/server-status.ts'
-import { unreachable } from '../../../model/messages/unreachable.ts'
-import { reportOnWire } from '../../../model/protocol/peer-report.ts'
+import { type PolicingStatus, REDIS_PROCESS_NAMES } from '../../../model/cluster/connections.ts'
+import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
+import { serverStatuses } from '../../../model/messages/server-status.ts'
+import { unreachableReasons } from '../../../model/messages/unreachable.ts'
+import { encodeServerReport } from '../../../model/protocol/peer-report.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json-times.ts'
 import { pluralize } from '../../../text/format/plural.ts'
@@ -14,13 +14,13 @@ import { replicasText, type ServerLine, serversJson } from './server-status.ts'
 /* The output of `netq config ts show server <ip>`. */
 
 /** The detail of one server in JSON: its line, and what it says of itself, or why it does not. */
-export function detailJson(line: ServerLine, seen: Seen): object {
+export function detailJson(line: ServerLine, seen: PeerObservation): object {
   const [shown] = (serversJson([line]) as { servers: object[] }).servers
   const common = { ...shown, ...(seen.newer ? { newer: seen.newer } : {}) }
-  if (!('report' in seen)) return { ...common, unreachable: unreachable.words(seen.unreachable) }
+  if (!('report' in seen)) return { ...common, unreachable: unreachableReasons.format(seen.unreachable) }
   const { certificate: _, redis, sentinel, ...report } = seen.report
   const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
-  const said = { ...reportOnWire(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
+  const said = { ...encodeServerReport(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
   return {
     ...common,
     report: {
@@ -38,7 +38,7 @@ export function detailJson(line: ServerLine, seen: Seen): object {
  */
 export function serverDetail(
   line: ServerLine,
-  seen: Seen,
+  seen: PeerObservation,
   now: number,
   agents: string | undefined,
   master: ServerReport | undefined,
@@ -48,7 +48,7 @@ export function serverDetail(
     ['Role', line.role],
     ['Master', line.master],
     ['Replicas', replicasText(line)],
-    ['Status', statuses.words(line.status)],
+    ['Status', serverStatuses.format(line.status)],
     ['Last Changed', line.since === undefined ? '-' : formatAge(now - line.since)],
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
   ]
@@ -119,7 +119,7 @@ export function serverDetail(
       ['Quorum', sentinel.quorum ? 'ok' : 'not reached'],
     )
   } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
-  if (refuses) rows.push(['Refused', `${PROGRAMS[refuses]} refuses connections: all are taken`])
+  if (refuses) rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} refuses connections: all are taken`])
   if (policed) rows.push(['Held back', heldText(policed)])
   return rows
 }
@@ -134,5 +134,5 @@ function validity(pem: string, now: number): string {
   return until < now ? `has expired on ${day(until)}` : `valid until ${day(until)}`
 }
 
-const heldText = ({ held, off }: Policed) =>
+const heldText = ({ held, off }: PolicingStatus) =>
   [...held, ...(off ? [`at the store nobody: ${off}`] : [])].join(', ') || '-'

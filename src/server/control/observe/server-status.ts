@@ -1,6 +1,6 @@
-import type { RedisReport, Seen, ServerReport } from '../../../model/cluster/report.ts'
-import { type Status, statuses, statusSent } from '../../../model/messages/server-status.ts'
-import { type Unreachable, unreachable } from '../../../model/messages/unreachable.ts'
+import type { PeerObservation, RedisReport, ServerReport } from '../../../model/cluster/report.ts'
+import { encodeStatus, type ServerStatus, serverStatuses } from '../../../model/messages/server-status.ts'
+import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
 import {
   filterResponsiveReplicas,
   MASTER_HEARTBEAT_STALE_MS,
@@ -20,7 +20,7 @@ export interface ServerLine {
   readonly replicas: readonly string[]
   /** The others that it still has a connection to, and for how long it has not heard them, in seconds. */
   readonly silentReplicas: readonly { readonly server: string; readonly silentSeconds: number }[]
-  readonly status: Status
+  readonly status: ServerStatus
   /** Since when the line is as it is, ms since the epoch; undefined if not known here. See status-age.ts. */
   readonly since?: number
 }
@@ -37,7 +37,7 @@ export type StoredRoles = ReadonlyMap<string, StoredRole>
  */
 export interface ServersSeen {
   readonly mine: ServerReport
-  readonly peers: ReadonlyMap<string, Seen>
+  readonly peers: ReadonlyMap<string, PeerObservation>
   readonly roles: StoredRoles
   readonly now: number
 }
@@ -61,14 +61,14 @@ export function serverLines({ mine, peers, roles, now }: ServersSeen): ServerLin
       ...replicasOf(role === 'master' ? redis : undefined, order),
       status: report
         ? statusOf(report, { servers: order.length, master, reports, now })
-        : statuses.of('unreachable', { why: whyUnreachable(peers.get(ip)) }),
+        : serverStatuses.create('unreachable', { why: whyUnreachable(peers.get(ip)) }),
       ...(known?.role === role ? { since: known.since } : {}),
     }
   })
 }
 
-const whyUnreachable = (seen: Seen | undefined): Unreachable =>
-  seen && 'unreachable' in seen ? seen.unreachable : unreachable.of('not-asked')
+const whyUnreachable = (seen: PeerObservation | undefined): UnreachableReason =>
+  seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
 
 function replicasOf(
   redis: RedisReport | undefined,
@@ -107,7 +107,7 @@ export function serversText(lines: readonly ServerLine[], now: number): string {
       line.role,
       line.master,
       replicasText(line),
-      statuses.words(line.status),
+      serverStatuses.format(line.status),
       line.since === undefined ? '-' : formatAge(now - line.since),
     ]),
   )
@@ -118,7 +118,7 @@ export function serversJson(lines: readonly ServerLine[]): object {
   return {
     servers: lines.map(({ since, status, ...rest }) => ({
       ...rest,
-      ...statusSent(status),
+      ...encodeStatus(status),
       lastChanged: since === undefined ? null : since / 1000,
     })),
   }
@@ -153,36 +153,36 @@ function statusOf(
     reports: ReadonlyMap<string, ServerReport>
     now: number
   },
-): Status {
+): ServerStatus {
   const { ip, redis, sentinel, redisProblem, sentinelProblem, desired } = report
   const master = cluster.reports.get(cluster.master ?? '')
-  const { of } = statuses
-  if (!desired && cluster.servers > 1) return of('not-configured')
-  if (!redis) return of(redisProblem ? 'redis-silent' : 'redis-down')
-  if (redis.loading) return of('loading')
-  if (!redis.diskOk) return of(redis.role === 'master' ? 'no-writes-disk' : 'disk-failing')
-  if (cluster.servers === 1 && redis.role !== 'master') return of('starting')
-  if (cluster.servers === 1 && redis.memoryFull) return of('no-writes-memory')
-  if (cluster.servers === 1) return of(report.refuses ? 'refuses-connections' : 'ok')
-  if (!desired?.formed) return of('waiting')
+  const { create } = serverStatuses
+  if (!desired && cluster.servers > 1) return create('not-configured')
+  if (!redis) return create(redisProblem ? 'redis-silent' : 'redis-down')
+  if (redis.loading) return create('loading')
+  if (!redis.diskOk) return create(redis.role === 'master' ? 'no-writes-disk' : 'disk-failing')
+  if (cluster.servers === 1 && redis.role !== 'master') return create('starting')
+  if (cluster.servers === 1 && redis.memoryFull) return create('no-writes-memory')
+  if (cluster.servers === 1) return create(report.refuses ? 'refuses-connections' : 'ok')
+  if (!desired?.formed) return create('waiting')
   const markAgeMs = clockOfMarks(report, master, cluster.now) - redis.markerTime
   if (redis.role === 'replica') {
-    if (redis.syncing !== undefined) return of('syncing', { percent: redis.syncing })
-    if (redis.follows === undefined) return of('fenced')
-    if (!redis.linkUp) return of('link-down')
+    if (redis.syncing !== undefined) return create('syncing', { percent: redis.syncing })
+    if (redis.follows === undefined) return create('fenced')
+    if (!redis.linkUp) return create('link-down')
     if (cluster.master !== undefined && redis.follows !== cluster.master)
-      return of('follows-another', { server: redis.follows })
-    if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return of('stale')
+      return create('follows-another', { server: redis.follows })
+    if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('stale')
     const heard = master?.redis?.replicas.find((replica) => replica.ip === ip)
     if (heard && heard.lag > MAX_REPLICA_LAG_S)
-      return of('not-heard', { by: cluster.master!, seconds: heard.lag })
+      return create('not-heard', { by: cluster.master!, seconds: heard.lag })
   } else if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
-    return of('no-writes-replica')
-  else if (redis.memoryFull) return of('no-writes-memory')
-  else if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return of('no-writes')
-  if (!sentinel) return of(sentinelProblem ? 'sentinel-silent' : 'sentinel-down')
-  if (sentinel.tilt) return of('tilt')
-  if (sentinel.others > cluster.servers - 1) return of('stale-sentinel')
-  if (lacksQuorum(sentinel)) return of('no-quorum')
-  return of(report.refuses ? 'refuses-connections' : 'ok')
+    return create('no-writes-replica')
+  else if (redis.memoryFull) return create('no-writes-memory')
+  else if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('no-writes')
+  if (!sentinel) return create(sentinelProblem ? 'sentinel-silent' : 'sentinel-down')
+  if (sentinel.tilt) return create('tilt')
+  if (sentinel.others > cluster.servers - 1) return create('stale-sentinel')
+  if (lacksQuorum(sentinel)) return create('no-quorum')
+  return create(report.refuses ? 'refuses-connections' : 'ok')
 }

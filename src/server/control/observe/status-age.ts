@@ -1,4 +1,4 @@
-import { statuses, steady } from '../../../model/messages/server-status.ts'
+import { serverStatuses, stripVolatileFacts } from '../../../model/messages/server-status.ts'
 import type { ServerLine } from './server-status.ts'
 
 /**
@@ -34,7 +34,7 @@ export class RowTimes {
   /** When this row was last seen to change. */
   private changeOf(line: ServerLine, now: number): number | undefined {
     const { server, role, master, replicas, status } = line
-    const row = [role, master, replicas.join(), statuses.words(steady(status))].join(' ')
+    const row = [role, master, replicas.join(), serverStatuses.format(stripVolatileFacts(status))].join(' ')
     const before = this.seen.get(server)
     if (before?.row === row) return before.at
     const at = before || status.code !== 'ok' ? now : undefined

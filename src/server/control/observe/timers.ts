@@ -1,4 +1,4 @@
-import type { Seen, ServerReport } from '../../../model/cluster/report.ts'
+import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
 import { namedBySentinels, reportsOf } from '../decide/cluster-facts.ts'
 import type { Action, View } from '../decide/types.ts'
 
@@ -41,7 +41,7 @@ export class Durations {
   }
 
   /** What was just seen, with how long it has been so. */
-  view(self: string, mine: ServerReport, peers: ReadonlyMap<string, Seen>): View {
+  view(self: string, mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): View {
     const now = this.now()
     const reports = reportsOf({ mine, peers })
     const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)

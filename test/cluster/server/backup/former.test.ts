@@ -6,7 +6,7 @@ import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { type SyntheticAgent, syntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
-import { changesIn, storedIn } from '../../../../src/model/protocol/batch.ts'
+import { parsePayload, parseStoredRowText } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -51,7 +51,7 @@ async function held(server: LabServer, host: string) {
     const entries = await allEntriesOf(redis, keys.log)
     return {
       mark: Number(await redis.hget(keys.agent(host), 'mark')),
-      rows: Object.fromEntries(rows.map(([key, stored]) => [key, storedIn(stored).row])),
+      rows: Object.fromEntries(rows.map(([key, stored]) => [key, parseStoredRowText(stored).row])),
       entries: entries.filter((entry) => entry.host === host),
     }
   } finally {
@@ -118,7 +118,8 @@ test('what an agent of f0105f5 had not sent is in its spool, and is sent by the 
       expect(mark).toBeGreaterThan(made.last)
       const sent = entries.filter(({ seq }) => seq > made.marks.load1 && seq <= made.last)
       expect(sent.map(({ seq }) => seq)).toEqual(made.spooled.map(({ seq }) => seq))
-      const rows = (text: string) => changesIn(text).map((change) => ('row' in change ? change.row : change))
+      const rows = (text: string) =>
+        parsePayload(text).map((change) => ('row' in change ? change.row : change))
       expect(sent.map(({ text }) => rows(text))).toEqual(made.spooled.map(({ payload }) => rows(payload)))
       return true
     })

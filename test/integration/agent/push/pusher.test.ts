@@ -5,7 +5,7 @@ import { BatchClock } from '../../../../src/agent/identity/clock.ts'
 import { Pusher } from '../../../../src/agent/push/pusher.ts'
 import { Spool } from '../../../../src/agent/spool/spool.ts'
 import { KnownServers } from '../../../../src/http/known-servers.ts'
-import { lineOf, logEntryOf, type RawEntry } from '../../../../src/model/protocol/batch.ts'
+import { batchLines, parseLogEntry, type RawStreamEntry } from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshFolder, recordingLog, roomy } from '../../../support/agent/helpers.ts'
@@ -49,7 +49,7 @@ function pusherOf(host: string) {
     await pusher.stop()
     spool.close()
   })
-  const change = (key: string, payload = lineOf.put('port', key, '{"size":1}')) => {
+  const change = (key: string, payload = batchLines.put('port', key, '{"size":1}')) => {
     spool.append(Date.now(), payload)
     pusher.notify()
   }
@@ -59,8 +59,12 @@ function pusherOf(host: string) {
 
 /** What the log of the store has of a host: each batch by its lines. */
 async function logged(host: string): Promise<string[]> {
-  const entries = (await store.admin.xrange(buildStoreKeys(store.secrets.prefix).log, '-', '+')) as RawEntry[]
-  return entries.map(logEntryOf).flatMap((entry) => (entry.host === host ? [entry.text] : []))
+  const entries = (await store.admin.xrange(
+    buildStoreKeys(store.secrets.prefix).log,
+    '-',
+    '+',
+  )) as RawStreamEntry[]
+  return entries.map(parseLogEntry).flatMap((entry) => (entry.host === host ? [entry.text] : []))
 }
 
 test('what is spooled is with the store once, in its order, also where the connection is cut', async () => {
@@ -74,7 +78,7 @@ test('what is spooled is with the store once, in its order, also where the conne
   for (const key of ['d', 'e']) change(key)
   await arrived()
   expect(await logged('leaf01')).toEqual(
-    ['a', 'b', 'c', 'd', 'e'].map((key) => lineOf.put('port', key, '{"size":1}')),
+    ['a', 'b', 'c', 'd', 'e'].map((key) => batchLines.put('port', key, '{"size":1}')),
   )
 })
 
@@ -88,6 +92,6 @@ test('a batch that the store refuses is written down as a gap, and holds up noth
   expect(seen.readings).toBeGreaterThan(0)
   expect(log.lines.join('\n')).toMatch(/ERROR: .*it is recorded as a gap/)
   const lines = await logged('leaf02')
-  expect(lines[0]).toBe(lineOf.put('port', 'a', '{"size":1}'))
+  expect(lines[0]).toBe(batchLines.put('port', 'a', '{"size":1}'))
   expect(lines.slice(1).join('\n')).toMatch(/^G\t2\t2\trefused: .*\nP\tport\tb\t/)
 })

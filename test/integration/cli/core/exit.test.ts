@@ -8,7 +8,7 @@ import { type Command, grammarOf, usageLinesOf } from '../../../../src/cli/core/
 import { run } from '../../../../src/cli/main.ts'
 import type { Node } from '../../../../src/grammar/grammar.ts'
 import { rangeOf } from '../../../../src/grammar/values.ts'
-import { EXIT_HEADER, EXIT_MARK, NOTE_HEADER } from '../../../../src/model/protocol/local-api.ts'
+import { EXIT_HEADER, EXIT_LINE_PREFIX, WARNING_HEADER } from '../../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { Daemon } from '../../../support/cli/daemon.ts'
@@ -106,8 +106,8 @@ describe('every command ends with the status of the one rule', () => {
     ['something that is not there', plain(404), 1],
     ['a fault of the server', plain(503), 3],
     ['a fault of nobody: there are no writes', plain(503, { [EXIT_HEADER]: 2 }), 2],
-    ['the mark of a long operation', (r: ServerResponse) => r.end(`done\n${EXIT_MARK}0\n`), 0],
-    ['the mark of one that did not do it', (r: ServerResponse) => r.end(`no\n${EXIT_MARK}1\n`), 1],
+    ['the mark of a long operation', (r: ServerResponse) => r.end(`done\n${EXIT_LINE_PREFIX}0\n`), 0],
+    ['the mark of one that did not do it', (r: ServerResponse) => r.end(`no\n${EXIT_LINE_PREFIX}1\n`), 1],
   ] as const)('%s', async (what, answer, status) => {
     await answered(answer)
     // `config ts check` takes whatever is no answer for "not known".
@@ -185,7 +185,7 @@ it('a reason that cannot be written as JSON is said on the standard error', asyn
 
 it('the notes of an answer go to the standard error, in text', async () => {
   await answered((response) => {
-    response.setHeader(NOTE_HEADER, encodeURIComponent('STALE: old\nUNKNOWN: no agent called leaf9'))
+    response.setHeader(WARNING_HEADER, encodeURIComponent('STALE: old\nUNKNOWN: no agent called leaf9'))
     response.setHeader(EXIT_HEADER, 1)
     response.end('No matching link records found\n')
   })

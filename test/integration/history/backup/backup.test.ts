@@ -19,7 +19,7 @@ import { seal } from '../../../../src/history/ingest/compactor.ts'
 import { forget } from '../../../../src/history/maintenance/time-retention.ts'
 import { stateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
 import { findHistoryBackups, stageHistory } from '../../../../src/server/backup/history.ts'
@@ -69,7 +69,9 @@ class Server {
   change(host, key, value) {
     this.now += 1000
     const text =
-      value === undefined ? lineOf.gone('link', key) : lineOf.put('link', key, JSON.stringify({ value }))
+      value === undefined
+        ? batchLines.delete('link', key)
+        : batchLines.put('link', key, JSON.stringify({ value }))
     this.file.append({ id: `${this.now}-0`, host, seq: 1, changed: this.now, text })
     this.file.addAgent(host, this.now, JSON.stringify({ value }))
     this.mark()

@@ -10,8 +10,8 @@ import { cutOut } from '../../../../src/history/maintenance/scrub.ts'
 import { eachTransition, type Transition } from '../../../../src/history/read/change-scan.ts'
 import { PastReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import { timeOfEntry } from '../../../../src/model/protocol/entry-id.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import { parseEntryTime } from '../../../../src/model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { spoil } from '../../../support/history/copies.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -53,10 +53,11 @@ async function agent(host: string) {
   return async (...lines: string[]) => {
     const batch = [seq, ++seq, Date.now(), '', lines.join('\n')]
     expect((await network.call('FCALL', 'netq_push', 0, host, 'bb', ...batch)) as string[]).toContain('OK')
-    return timeOfEntry(await newest())
+    return parseEntryTime(await newest())
   }
 }
-const put = (mtu: number, name = 'swp1') => lineOf.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
+const put = (mtu: number, name = 'swp1') =>
+  batchLines.put('link', name, `{"interface":"${name}","mtu":${mtu}}`)
 
 async function followed(follower: Follower, ahead = 0): Promise<void> {
   await mark(ahead)
@@ -81,7 +82,7 @@ test('what was there when it began, and what changed since, is known for every m
   await later()
   const first = await push(put(9000))
   await later()
-  const second = await push(lineOf.gone('link', 'swp2'))
+  const second = await push(batchLines.delete('link', 'swp2'))
   await followed(reader)
   expect(await mtusAt(begun)).toEqual(['leaf01 swp1 1500', 'leaf01 swp2 1500'])
   expect(await mtusAt(first)).toEqual(['leaf01 swp1 9000', 'leaf01 swp2 1500'])

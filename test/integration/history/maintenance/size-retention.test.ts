@@ -12,7 +12,7 @@ import { forget, forgetOld } from '../../../../src/history/maintenance/time-rete
 import { forgottenAt, PastReader, stateAt } from '../../../../src/history/read/snapshot-reader.ts'
 import { packed, unpacked } from '../../../../src/history/storage/chunk.ts'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
-import type { Limits } from '../../../../src/model/settings/limits.ts'
+import type { LimitOverrides } from '../../../../src/model/settings/limits.ts'
 import { smallDisk } from '../../../support/small-disk.ts'
 
 const DAY_MS = 86_400_000
@@ -127,7 +127,7 @@ function keepDays(tables: readonly string[], row: (day: number) => string): void
 }
 
 /** As netq-history does it once a minute: an hour of the past at a time. */
-function forgetAll(limits: Limits): void {
+function forgetAll(limits: LimitOverrides): void {
   for (let hour = 0; hour <= 20 * 24; hour++) forgetOld(file, limits, 20 * DAY_MS)
 }
 

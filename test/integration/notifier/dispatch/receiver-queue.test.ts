@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { SentRecord } from '../../../../src/model/events/notifications.ts'
+import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import type { Channel, Event, Notification, SendResult } from '../../../../src/notifier/channels/types.ts'
 import { FlapDetector } from '../../../../src/notifier/dispatch/flap-detector.ts'
 import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/host-rate-limit.ts'
@@ -403,7 +403,7 @@ test('what was sent while nothing could be written is recorded when it can be, o
   }
   await unrecorded.flush(gone)
   expect(await records()).toEqual([])
-  const written = (records: readonly SentRecord[]) => store.record(records)
+  const written = (records: readonly DeliveryRecord[]) => store.record(records)
   const next = new PendingRecords(join(folder, 'unrecorded.json'), createLog('test', 'error'))
   next.load()
   await next.flush(written)

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { SentRecord } from '../../../../src/model/events/notifications.ts'
-import { PEER_PORT, RECORDS_AT_ONCE } from '../../../../src/model/protocol/peer.ts'
+import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
+import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
 import {
   createLocalMasterStore,
@@ -112,7 +112,7 @@ test('a file that an operator edits on a replica is published over the same way'
 })
 
 test('what was sent while nothing could be written is written down once, in portions', async () => {
-  const records = Array.from({ length: 2 * RECORDS_AT_ONCE + 1 }, (_, i): SentRecord => {
+  const records = Array.from({ length: 2 * MAX_RECORDS_PER_REQUEST + 1 }, (_, i): DeliveryRecord => {
     const subject = `Cluster cluster writes${i}`
     const at = {
       id: `writes-${1000 + 5000 * i}`,
@@ -124,7 +124,7 @@ test('what was sent while nothing could be written is written down once, in port
     return { time: 1000, integration: `hook${i}`, filter: 'default', outcome: 'sent', tries: 1, event }
   })
   const portions: number[] = []
-  const record = async (some: readonly SentRecord[]) => {
+  const record = async (some: readonly DeliveryRecord[]) => {
     portions.push(some.length)
     await store.record(some)
   }

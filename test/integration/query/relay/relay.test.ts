@@ -11,7 +11,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } 
 import { KnownServers } from '../../../../src/http/known-servers.ts'
 import { type HttpReply, toProblemReply } from '../../../../src/http/reply.ts'
 import { ResponseBudget } from '../../../../src/http/response-budget.ts'
-import { problemOf } from '../../../../src/model/messages/problem.ts'
+import { createProblem } from '../../../../src/model/messages/problem.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Log } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -252,7 +252,7 @@ describe('a node asks', () => {
 
   it('the next server when one cannot answer, but not when the question was wrong', async () => {
     await netqd(servers[0], () => Promise.reject(new Error('Redis does not answer.')))
-    const wrong = problemOf(400, 'bad-argument', '`x` is no address.', { problem: 'x' })
+    const wrong = createProblem(400, 'bad-argument', '`x` is no address.', { problem: 'x' })
     await netqd(servers[1], async () => toProblemReply(wrong, { exitStatus: 3 }))
     const { asked } = await netqd(servers[2], says('third'))
     const reply = await relayTo(...servers).show(question)

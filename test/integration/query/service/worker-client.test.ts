@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
-import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import type { ServerLocation } from '../../../../src/query/service/executor.ts'
 import { QueryWorker } from '../../../../src/query/service/worker-client.ts'
@@ -32,7 +32,7 @@ test('a thread answers as its process would, and so that it cannot be answered a
   onTestFinished(() => apart.close())
   const question = asked('check-bgp')
   expect(await apart.execute(question)).toEqual(await show(question.request, await store.reader(), now))
-  await expect(apart.execute(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(Declined)
+  await expect(apart.execute(asked('check-bgp', { include: true, tests: '99' }))).rejects.toThrow(ApiError)
 })
 
 test('a question that had to wait is answered as of when it is read', async () => {
@@ -65,7 +65,7 @@ test.each([
     const apart = new QueryWorker(place, limits, program)
     onTestFinished(() => apart.close())
     await expect(apart.execute(asked('endless'))).rejects.toThrow(
-      new Declined(refusals.of('takes-long', { limit })),
+      new ApiError(apiErrors.create('takes-long', { limit })),
     )
     limits.seconds = 200
     expect(await apart.execute(asked('short'))).toBe('another')

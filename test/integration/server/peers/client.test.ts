@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
-import { problemOf } from '../../../../src/model/messages/problem.ts'
-import { unreachable } from '../../../../src/model/messages/unreachable.ts'
-import { LISTS, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
+import { createProblem } from '../../../../src/model/messages/problem.ts'
+import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
+import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
+import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -65,7 +65,7 @@ async function start(identity = theirs): Promise<void> {
   })
   peer.listen({ host: b, port: PEER_PORT })
   await once(peer, 'listening')
-  respond = (reply) => reply.end(JSON.stringify(reportOnWire(told(b, order))))
+  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(told(b, order))))
 }
 async function stop(): Promise<void> {
   if (!peer.listening) return
@@ -97,7 +97,9 @@ test('a server with another certificate than the known one is asked nothing; wha
 test('a server that this one was not told of is asked nothing but in a probe, which believes nothing', async () => {
   state.setDesired({ order: [a, c], clusterId: 'x', generation: 2, formed: true })
   await start()
-  expect(await client.report(b)).toEqual({ unreachable: unreachable.of('not-told', { server: b }) })
+  expect(await client.report(b)).toEqual({
+    unreachable: unreachableReasons.create('not-told', { server: b }),
+  })
   expect(asked).toEqual([])
   expect(await client.probe(b)).toMatchObject({ report: { ip: b } })
   expect(state.pin(b)).toBeUndefined()
@@ -107,9 +109,9 @@ test('who does not answer holds up nobody the next time, and is heard when it an
   await start()
   respond = () => {}
   expect(await client.report(b)).toEqual({
-    unreachable: unreachable.of('no-answer', { server: b, ms: 1200 }),
+    unreachable: unreachableReasons.create('no-answer', { server: b, ms: 1200 }),
   })
-  respond = (reply) => reply.end(JSON.stringify(reportOnWire(told(b, order))))
+  respond = (reply) => reply.end(JSON.stringify(encodeServerReport(told(b, order))))
   await until('it is heard', async () => 'report' in (await client.report(b)))
   await stop()
   await until('it is known to be gone', async () => {
@@ -122,7 +124,7 @@ test('who does not answer holds up nobody the next time, and is heard when it an
 test('one that ends while it is asked has hung up, in words', async () => {
   await start()
   respond = (reply) => reply.destroy()
-  expect(await client.report(b)).toEqual({ unreachable: unreachable.of('hung-up', { server: b }) })
+  expect(await client.report(b)).toEqual({ unreachable: unreachableReasons.create('hung-up', { server: b }) })
 })
 
 test('what a server refuses is told in its words; who calls this one a stranger is known as such', async () => {
@@ -136,14 +138,14 @@ test('what a server refuses is told in its words; who calls this one a stranger 
     `${b} runs an older version of netq: upgrade it first`,
   )
   // It knows the question: what is asked for is not there.
-  const none = problemOf(404, 'no-other-server', `${c} is no other server of this cluster`)
+  const none = createProblem(404, 'no-other-server', `${c} is no other server of this cluster`)
   respond = (reply) => reply.writeHead(404).end(JSON.stringify(none))
   await expect(client.renewSentinel(b, c, 1)).rejects.toThrow(none.detail)
   respond = (reply) => reply.writeHead(403).end('who are you')
-  const said = unreachable.of('said', { sentence: 'who are you' })
+  const said = unreachableReasons.create('said', { sentence: 'who are you' })
   expect(await client.report(b)).toEqual({ unreachable: said, stranger: true })
-  const reason = unreachable.of('not-told', { server: a })
-  const problem = problemOf(403, reason.code, unreachable.words(reason), reason.facts)
+  const reason = unreachableReasons.create('not-told', { server: a })
+  const problem = createProblem(403, reason.code, unreachableReasons.format(reason), reason.facts)
   respond = (reply) => reply.writeHead(403).end(JSON.stringify(problem))
   expect(await client.report(b)).toEqual({ unreachable: reason, stranger: true })
 })
@@ -160,6 +162,6 @@ test('a server that has refused is waited for like any that answers', async () =
 test('a newer list of its own cluster is heard also where the question is refused', async () => {
   await start()
   const lists = JSON.stringify([{ clusterId: 'x', generation: 7, order: [a, c] }])
-  respond = (reply) => reply.writeHead(403, { [LISTS]: lists }).end('you were replaced')
+  respond = (reply) => reply.writeHead(403, { [MEMBERSHIPS_HEADER]: lists }).end('you were replaced')
   expect(await client.report(b)).toMatchObject({ newer: { generation: 7, order: [a, c] } })
 })

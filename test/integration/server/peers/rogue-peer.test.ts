@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { PROBLEM_TYPE } from '../../../../src/model/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
 import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
-import { reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
+import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
@@ -32,7 +32,7 @@ let pid: number
 const answers = (text: string, status = 200, headers = {}): Respond => {
   return (response) => response.writeHead(status, headers).end(text)
 }
-const report = (change: object = {}) => JSON.stringify({ ...reportOnWire(told(b, order)), ...change })
+const report = (change: object = {}) => JSON.stringify({ ...encodeServerReport(told(b, order)), ...change })
 const redis = (change: object) => report({ redis: { ...told(b, order).redis, ...change } })
 
 beforeAll(async () => {
@@ -150,7 +150,7 @@ test('whoever asks cts-auth is told at once that it is at work, while it waits f
 })
 
 /** What the server answers to a question of the rogue one: the status and the sentence. */
-function asks(path: string, body: string, accept = PROBLEM_TYPE): Promise<string> {
+function asks(path: string, body: string, accept = PROBLEM_CONTENT_TYPE): Promise<string> {
   return new Promise((resolve, reject) => {
     const { key, certificate: cert } = identity
     const headers = { accept, 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { PinnedHttpsClient, readResponseBody } from '../../../../src/http/pinned-client.ts'
-import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
-import { LISTS, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
+import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
+import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -76,7 +76,7 @@ async function ask(path: string, body?: object, from = https) {
   const response = await from.request(question).response
   const { statusCode: status, headers } = response
   const { sentence: text, code } = parseProblem(await readResponseBody(response, 100_000, 'it answered'))
-  return { status, lists: headers[LISTS], text, code }
+  return { status, lists: headers[MEMBERSHIPS_HEADER], text, code }
 }
 
 const edit = {
@@ -151,7 +151,7 @@ test('who shows no certificate, another than the known one, or is in no list, is
 
 test('what a handler refuses goes back in its words; what is no question comes to none', async () => {
   for (const [error, status] of [
-    [new Declined(refusals.of('in-no-cluster')), 409],
+    [new ApiError(apiErrors.create('in-no-cluster')), 409],
     [new Error('Redis does not answer'), 503],
     // Only who asked it knows what that means for its command.
     [new Error('NOREPLICAS Not enough good replicas to write.'), 503],

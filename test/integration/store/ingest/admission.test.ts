@@ -1,8 +1,8 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
-import type { Asking } from '../../../../src/model/settings/enrollment.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
+import type { PendingAgent } from '../../../../src/model/settings/enrollment.ts'
 import { NOTIFIER_USER } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -54,7 +54,7 @@ async function silent(host: string): Promise<void> {
 }
 
 async function push(host: string, session: string, prev: number, ifname: string): Promise<string> {
-  const row = lineOf.put('link', ifname, '{}')
+  const row = batchLines.put('link', ifname, '{}')
   try {
     const reply = await network.call(
       'FCALL',
@@ -74,7 +74,7 @@ async function push(host: string, session: string, prev: number, ifname: string)
   }
 }
 
-const asking = async (): Promise<readonly Asking[]> => (await store.reader()).asking()
+const asking = async (): Promise<readonly PendingAgent[]> => (await store.reader()).asking()
 const accept = (host: string, digest: string) =>
   applyEnrollmentEdit(store.admin, 1, { do: 'accept', agents: [{ host, digest }] })
 const choose = (choice: 'open' | 'token' | 'approve') =>

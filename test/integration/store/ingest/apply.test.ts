@@ -1,7 +1,12 @@
 import fc from 'fast-check'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type LogEntry, logEntryOf, type RawEntry, storedIn } from '../../../../src/model/protocol/batch.ts'
+import {
+  type LogEntry,
+  parseLogEntry,
+  parseStoredRowText,
+  type RawStreamEntry,
+} from '../../../../src/model/protocol/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -25,7 +30,7 @@ async function agent() {
   await call('netq_hello', 'aa', 'bb', 1000)
   const state = async () => {
     const hash = await store.admin.hgetall(keys.state('link', host))
-    return Object.fromEntries(Object.entries(hash).map(([key, text]) => [key, storedIn(text).row]))
+    return Object.fromEntries(Object.entries(hash).map(([key, text]) => [key, parseStoredRowText(text).row]))
   }
   const log = async () => {
     const entries = await logOf(host)
@@ -42,8 +47,8 @@ async function agent() {
 
 /** The entries of the log of a host. */
 async function logOf(host: string): Promise<LogEntry[]> {
-  const entries = (await store.admin.xrange(keys.log, '-', '+')) as RawEntry[]
-  return entries.map(logEntryOf).filter((entry) => entry.host === host)
+  const entries = (await store.admin.xrange(keys.log, '-', '+')) as RawStreamEntry[]
+  return entries.map(parseLogEntry).filter((entry) => entry.host === host)
 }
 
 /** The entries of the statistics of a host. */

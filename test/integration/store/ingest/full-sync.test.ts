@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
 
@@ -13,14 +13,14 @@ test('a row that goes and comes back while a full reading is sent is there after
   const network = await store.as()
   await network.call('FCALL', 'netq_hello', 0, 'leaf01', 'aa', 'bb', 1000)
   const row = '{"mtu":1}'
-  const seen = (key: string) => lineOf.seen('link', key, row)
+  const seen = (key: string) => batchLines.syncRow('link', key, row)
   const payloads = [
-    [lineOf.begin('link'), seen('a'), seen('b')],
+    [batchLines.beginSync('link'), seen('a'), seen('b')],
     // In one batch with rows of the reading, and in batches of their own.
-    [lineOf.gone('link', 'a'), seen('c'), lineOf.put('link', 'a', row)],
-    [lineOf.gone('link', 'b')],
-    [lineOf.put('link', 'b', row)],
-    [lineOf.end('link')],
+    [batchLines.delete('link', 'a'), seen('c'), batchLines.put('link', 'a', row)],
+    [batchLines.delete('link', 'b')],
+    [batchLines.put('link', 'b', row)],
+    [batchLines.endSync('link')],
   ]
   const batches = payloads.flatMap((lines, i) => [i, i + 1, 2000, '', lines.join('\n')])
   await network.call('FCALL', 'netq_push', 0, 'leaf01', 'bb', ...batches)

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { buildLuaLibrary, loadLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { IngestSession, RetryLaterError } from '../../../../src/store/ingest/session.ts'
@@ -37,8 +37,8 @@ async function agent(host: string) {
     return `${(answer as string[])[0]} ${mark}`
   }
 }
-const put = (key: string, row = '{}', table = 'made-up') => lineOf.put(table, key, row)
-const gone = (key: string) => lineOf.gone('made-up', key)
+const put = (key: string, row = '{}', table = 'made-up') => batchLines.put(table, key, row)
+const gone = (key: string) => batchLines.delete('made-up', key)
 const counted = () => store.admin.hmget(keys.agent('leaf01'), 'rows', 'size')
 
 test('a host has no more rows than it may: those that it has change, and what goes makes room', async () => {
@@ -73,7 +73,7 @@ test('a host has no more tables than it may, whether it puts rows in them or rea
   const push = await agent('leaf01')
   expect(await push([put('a', '{}', 'one'), put('a', '{}', 'two'), put('b', '{}', 'one')])).toBe('OK 1')
   expect(await push([put('a', '{}', 'three')])).toMatch(/^LIMITED tables 2/)
-  expect(await push([lineOf.begin('four')])).toMatch(/^LIMITED tables 2/)
+  expect(await push([batchLines.beginSync('four')])).toMatch(/^LIMITED tables 2/)
   expect(await push([put('c', '{}', 'two')])).toBe('OK 2')
   const long = await push([put('a', '{}', 'x'.repeat(41))])
   expect(long).toBe('REFUSED 2')
@@ -163,7 +163,7 @@ test('of hosts that end full readings of many rows together, one is taken at a t
   await tend('rows=250000')
   const [large, larger, small] = [await agent('leaf01'), await agent('leaf02'), await agent('leaf03')]
   const rows = (nth: number) => Array.from({ length: 1000 }, (_, i) => put(`${nth}.${i}`))
-  const gone = [lineOf.begin('made-up'), lineOf.end('made-up')]
+  const gone = [batchLines.beginSync('made-up'), batchLines.endSync('made-up')]
   for (let nth = 0; nth < 150; nth++) await large(rows(nth))
   await larger(rows(0))
   await larger([put('a')])
@@ -182,15 +182,15 @@ test('of hosts that end full readings of many rows together, one is taken at a t
 test('rows that come and go during a full reading leave nothing behind', async () => {
   const push = await agent('leaf01')
   await push([put('old')])
-  await push([lineOf.begin('made-up')])
-  for (let i = 0; i < 5; i++) await push([lineOf.seen('made-up', `k${i}`, '{}'), gone(`k${i}`)])
+  await push([batchLines.beginSync('made-up')])
+  for (let i = 0; i < 5; i++) await push([batchLines.syncRow('made-up', `k${i}`, '{}'), gone(`k${i}`)])
   expect(await store.admin.scard(`${store.secrets.prefix}d:sync:made-up:leaf01`)).toBeLessThan(2)
   // One that is gone and comes back is seen.
   await push([
-    lineOf.seen('made-up', 'a', '{}'),
+    batchLines.syncRow('made-up', 'a', '{}'),
     gone('a'),
-    lineOf.seen('made-up', 'a', '{}'),
-    lineOf.end('made-up'),
+    batchLines.syncRow('made-up', 'a', '{}'),
+    batchLines.endSync('made-up'),
   ])
   expect(await store.admin.hkeys(keys.state('made-up', 'leaf01'))).toEqual(['a'])
 })

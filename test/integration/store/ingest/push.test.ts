@@ -4,7 +4,13 @@ import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { StateModel } from '../../../../lab/verify/state-model.ts'
-import { type Batch, changesIn, lineOf, linesOf, storedIn } from '../../../../src/model/protocol/batch.ts'
+import {
+  type Batch,
+  batchLines,
+  parsePayload,
+  parseStoredRowText,
+  splitPayload,
+} from '../../../../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { buildLuaLibrary } from '../../../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -24,7 +30,7 @@ beforeAll(async () => {
 })
 afterAll(() => store.stop())
 
-const put = (key: string, mtu: number, table = 'link') => lineOf.put(table, key, `{"mtu":${mtu}}`)
+const put = (key: string, mtu: number, table = 'link') => batchLines.put(table, key, `{"mtu":${mtu}}`)
 
 /** Batches with these payloads, the first behind `mark`. */
 function batchesOf(payloads: readonly string[], mark = 0): Batch[] {
@@ -38,7 +44,7 @@ async function agent() {
   const log = async () => (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === host)
   const state = async (table = 'link') => {
     const held = await store.admin.hgetall(keys.state(table, host))
-    return Object.fromEntries(Object.entries(held).map(([key, text]) => [key, storedIn(text).row]))
+    return Object.fromEntries(Object.entries(held).map(([key, text]) => [key, parseStoredRowText(text).row]))
   }
   const push = async (batches: readonly Batch[], resent = '') => {
     const args = batches.flatMap(({ prev, seq, time, payload }) => [prev, seq, time, resent, payload])
@@ -58,13 +64,13 @@ describe('netq_push', () => {
     for (const [seq, payload] of [
       [last, put('a', 2)],
       [3, put('a', 2)],
-      [9, lineOf.gap(2, 8, 'lost')],
-      [9, lineOf.gap(3, 9, 'lost')],
-      [9, `${lineOf.gap(2, 9, 'lost')}\n${put('a', 2)}`],
-      [last, lineOf.gap(2, last, 'all of them')],
+      [9, batchLines.gap(2, 8, 'lost')],
+      [9, batchLines.gap(3, 9, 'lost')],
+      [9, `${batchLines.gap(2, 9, 'lost')}\n${put('a', 2)}`],
+      [last, batchLines.gap(2, last, 'all of them')],
     ] as const)
       expect(await send(seq, payload)).toEqual(['REFUSED', 1, String(seq), why])
-    expect(await send(9, lineOf.gap(2, 9, 'lost'))).toEqual(['OK', 9])
+    expect(await send(9, batchLines.gap(2, 9, 'lost'))).toEqual(['OK', 9])
     expect((await log()).map(({ prev, seq }) => [prev, seq])).toEqual([
       [0, 1],
       [1, 9],
@@ -74,7 +80,7 @@ describe('netq_push', () => {
   test('applies batches in their order, each an entry of the log, and counts each', async () => {
     const { push, log, state } = await agent()
     const before = Number(await store.admin.get(keys.applied))
-    const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, lineOf.gone('link', 'b')]
+    const payloads = [put('a', 1), `${put('a', 2)}\n${put('b', 1)}`, batchLines.delete('link', 'b')]
     expect(await push(batchesOf(payloads))).toEqual(['OK', 3])
     expect((await log()).map(({ prev, seq, text }) => [prev, seq, text])).toEqual(
       payloads.map((text, i) => [i, i + 1, text]),
@@ -142,15 +148,15 @@ describe('netq_push', () => {
     const table = fc.constantFrom('link', 'route')
     const row = fc.constantFrom('{"mtu":1}', '{"mtu":2}', '{no row}')
     const text = fc.oneof(
-      fc.tuple(table, key, row).map((fields) => lineOf.put(...fields)),
-      fc.tuple(table, key).map((fields) => lineOf.gone(...fields)),
-      fc.tuple(table, key, row).map((fields) => lineOf.seen(...fields)),
-      table.map(lineOf.begin),
-      fc.constant(lineOf.gap(1, 1, 'lost')),
+      fc.tuple(table, key, row).map((fields) => batchLines.put(...fields)),
+      fc.tuple(table, key).map((fields) => batchLines.delete(...fields)),
+      fc.tuple(table, key, row).map((fields) => batchLines.syncRow(...fields)),
+      table.map(batchLines.beginSync),
+      fc.constant(batchLines.gap(1, 1, 'lost')),
     )
     const payload = fc
       .tuple(fc.array(text, { minLength: 1, maxLength: 6 }), fc.option(table, { freq: 2 }))
-      .map(([lines, ended]) => [...lines, ...(ended ? [lineOf.end(ended)] : [])].join('\n'))
+      .map(([lines, ended]) => [...lines, ...(ended ? [batchLines.endSync(ended)] : [])].join('\n'))
     await fc.assert(
       fc.asyncProperty(
         fc.array(payload, { minLength: 1, maxLength: 12 }),
@@ -170,7 +176,7 @@ describe('netq_push', () => {
             for (const [at, row] of model.rows) rows.rows.set(at, row)
             const lines = model.apply(payload)
             const before = lines.map((line) => {
-              const [change] = changesIn(line)
+              const [change] = parsePayload(line)
               const place = change && 'key' in change ? `${change.table}\t${change.key}` : ''
               const old = place.startsWith('link\t') ? (rows.rows.get(place) ?? '') : ''
               rows.apply(line)
@@ -180,7 +186,7 @@ describe('netq_push', () => {
           })
           const logged = (await log()).map(({ seq, text, before }) => ({
             seq,
-            pairs: pairsOf(linesOf(text), before),
+            pairs: pairsOf(splitPayload(text), before),
           }))
           expect(logged).toEqual(expected)
           const held = new Map<string, string>()
@@ -212,7 +218,7 @@ test('a text that is no row harms nobody: it is counted, and all the others are 
     '{"a":{"b":1}}',
     '{\t"a":[1]}',
   ]
-  const lines = texts.map((text, i) => lineOf.put('link', `k${i}`, text))
+  const lines = texts.map((text, i) => batchLines.put('link', `k${i}`, text))
   expect(await bad.push(batchesOf([[...lines, put('swp1', 7)].join('\n')]))).toEqual(['OK', 1])
   await good.push(batchesOf([put('swp1', 9)]))
   const reader = await store.reader()

@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
-import { changesIn, lineOf } from '../../../../src/model/protocol/batch.ts'
+import { batchLines, parsePayload } from '../../../../src/model/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { removeHosts } from '../../../../src/store/settings/hosts.ts'
@@ -20,8 +20,8 @@ afterEach(() => store.stop())
 /** A host with two tables, of which a full reading of one is under way. */
 async function host(name: string): Promise<void> {
   await network.call('FCALL', 'netq_hello', 0, name, 'aa', 'bb', Date.now())
-  const payload = [lineOf.put('link', 'swp1', '{"mtu":1500}'), lineOf.put('a-made-up-one', 'x', '{}')]
-  const reading = [lineOf.begin('route'), lineOf.seen('route', 'r1', '{}')]
+  const payload = [batchLines.put('link', 'swp1', '{"mtu":1500}'), batchLines.put('a-made-up-one', 'x', '{}')]
+  const reading = [batchLines.beginSync('route'), batchLines.syncRow('route', 'r1', '{}')]
   await network.call('FCALL', 'netq_push', 0, name, 'bb', 0, 1, 5, '', [...payload, ...reading].join('\n'))
 }
 /** As if it had not been heard for so long. */
@@ -45,7 +45,7 @@ test('a silent host is gone with all that is stored of it, and the log says so; 
   expect(await reader.rows(['link'], ['leaf01'])).toEqual([[]])
   const log = (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === 'leaf01')
   expect(log.map(({ seq }) => seq)).toEqual([1, 0])
-  expect(changesIn(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
+  expect(parsePayload(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
 })
 
 test('one with a slow heartbeat is silent later, and one that comes again starts over', async () => {
@@ -66,7 +66,7 @@ test('one with a slow heartbeat is silent later, and one that comes again starts
     2,
     6,
     '',
-    lineOf.put('link', 'swp1', '{}'),
+    batchLines.put('link', 'swp1', '{}'),
   )
   await expect(late).rejects.toThrow(/^FOREIGN /)
   expect(await network.call('FCALL', 'netq_hello', 0, 'slow', 'aa', 'cc', Date.now())).toEqual([

@@ -1,5 +1,5 @@
-import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { statusIn } from '../../../../src/model/messages/server-status.ts'
+import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
 import type { Look, RedisSeen, ServerSeen, Situation } from '../../../../src/server/health/types.ts'
 
 /** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
@@ -50,12 +50,12 @@ export function situation(
       mine,
       reports: new Map([[A, mine]]),
       formed: true,
-      doing: reasons.of('said', { sentence: 'this server is a member' }),
+      doing: controllerReasons.create('said', { sentence: 'this server is a member' }),
       servers: [A, B, C].map((server) => ({
         server,
         role: role(server),
         master: named,
-        status: statusIn({ status: 'ok' }),
+        status: decodeStatus({ status: 'ok' }),
       })),
       named,
       ...changed.look,

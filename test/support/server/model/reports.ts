@@ -1,6 +1,11 @@
-import type { RedisReport, Seen, SentinelReport, ServerReport } from '../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { unreachable } from '../../../../src/model/messages/unreachable.ts'
+import type {
+  PeerObservation,
+  RedisReport,
+  SentinelReport,
+  ServerReport,
+} from '../../../../src/model/cluster/report.ts'
+import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import type { View } from '../../../../src/server/control/decide/types.ts'
 
@@ -97,8 +102,9 @@ export function view(
   parts: Parts<View> & { away?: readonly string[] } = {},
 ): View {
   const { away = [], ...rest } = parts
-  const peers = new Map<string, Seen>(others.map((report) => [report.ip, { report }]))
-  for (const ip of away) peers.set(ip, { unreachable: unreachable.of('not-running', { server: ip }) })
+  const peers = new Map<string, PeerObservation>(others.map((report) => [report.ip, { report }]))
+  for (const ip of away)
+    peers.set(ip, { unreachable: unreachableReasons.create('not-running', { server: ip }) })
   return put<View>(
     {
       self: mine.ip,
@@ -132,6 +138,6 @@ export function healthy(master: string, changed: Record<string, Parts<ServerRepo
 }
 
 /** What a server does, in words that no code is known of. */
-export const said = (sentence: string) => reasons.of('said', { sentence })
+export const said = (sentence: string) => controllerReasons.create('said', { sentence })
 /** Why another one has no report, the same. */
-export const silent = (sentence: string) => unreachable.of('said', { sentence })
+export const silent = (sentence: string) => unreachableReasons.create('said', { sentence })

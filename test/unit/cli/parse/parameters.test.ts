@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest'
 import { commandsFor } from '../../../../src/cli/commands/index.ts'
 import { find } from '../../../../src/cli/parse/match.ts'
 import { parametersOf } from '../../../../src/grammar/parameters.ts'
-import { questionLines } from '../../../../src/model/queries/specs.ts'
+import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
-const lines = new Map(questionLines(tables).map((line) => [line.name, line]))
+const lines = new Map(listQuerySpecs(tables).map((line) => [line.name, line]))
 const parameters = (question: string) => parametersOf(lines.get(question)!.usage, ['json'])
 const read = (question: string, query: string) =>
   parameters(question).argumentsOf(new Map(new URLSearchParams(query)))

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { happeningOfAgent, happeningOfCluster } from '../../../../src/model/events/system-events.ts'
+import { toAgentEvent, toClusterEvent } from '../../../../src/model/events/system-events.ts'
 import type { EventDraft, Row } from '../../../../src/tables/core/table.ts'
 
 const line = (happening: EventDraft | undefined) =>
@@ -52,7 +52,7 @@ describe('agents', () => {
     ['as silent as before', rotten, { ...rotten, reason: 'not heard for 2m:0s' }, undefined],
     ['in a row without a status', {}, fresh, undefined],
   ])('%s', (_, before, after, told) => {
-    expect(line(happeningOfAgent(changeOf('leaf01', before, after)))).toBe(told)
+    expect(line(toAgentEvent(changeOf('leaf01', before, after)))).toBe(told)
   })
 })
 
@@ -75,7 +75,7 @@ describe('limits', () => {
     ],
     ['never', undefined, free, undefined],
   ])('%s', (_, before, after, told) => {
-    expect(line(happeningOfAgent(changeOf('limit reached', before, after)))).toBe(told)
+    expect(line(toAgentEvent(changeOf('limit reached', before, after)))).toBe(told)
   })
 })
 
@@ -96,7 +96,7 @@ describe('tables that cannot be read', () => {
     ],
     ['of a host that is gone, and could be', { state: 'readable' }, undefined, undefined],
   ])('%s', (_, before, after, text) => {
-    const happening = happeningOfAgent(changeOf('unreadable bgp', before, after))
+    const happening = toAgentEvent(changeOf('unreadable bgp', before, after))
     expect(line(happening)).toBe(text)
     if (happening) expect(happening).toMatchObject({ type: 'Agent', about: 'bgp' })
   })
@@ -143,7 +143,7 @@ describe('the master', () => {
     ['with a gap that is known by now', failover, { ...failover, gapMs: 2200 }, undefined],
     ['nobody knows', first, {}, undefined],
   ])('%s', (_, before, after, told) => {
-    expect(line(happeningOfCluster(changeOf('master', before, after)))).toBe(told)
+    expect(line(toClusterEvent(changeOf('master', before, after)))).toBe(told)
   })
 })
 
@@ -217,7 +217,7 @@ describe('a server', () => {
     ['not judged for a moment', ok, { status: 'unknown', role: 'unknown' }, undefined],
     ['in another role', ok, { ...ok, role: 'master' }, undefined],
   ])('%s', (_, before, after, told) => {
-    expect(line(happeningOfCluster(changeOf('server 10.0.0.7', before, after)))).toBe(told)
+    expect(line(toClusterEvent(changeOf('server 10.0.0.7', before, after)))).toBe(told)
   })
 })
 
@@ -249,7 +249,7 @@ describe('writes', () => {
     ['of the first reading', undefined, stopped, undefined],
     ['in a row of wrong types', { taken: 'yes' }, { taken: 'no' }, undefined],
   ])('%s', (_, before, after, told) => {
-    expect(line(happeningOfCluster(changeOf('writes', before, after)))).toBe(told)
+    expect(line(toClusterEvent(changeOf('writes', before, after)))).toBe(told)
   })
 })
 
@@ -275,7 +275,7 @@ describe('names that are asked for', () => {
     ['enrolment', asked, quiet, 'INFO CLUSTER: no new host waits any more (over)'],
     ['enrolment', undefined, quiet, undefined],
   ])('%s', (key, before, after, told) => {
-    expect(line(happeningOfCluster(changeOf(key, before as Row, after as Row)))).toBe(told)
+    expect(line(toClusterEvent(changeOf(key, before as Row, after as Row)))).toBe(told)
   })
 })
 
@@ -299,7 +299,7 @@ describe('room', () => {
     ['disk', low, ok, 'INFO CLUSTER: server 10.0.0.5: disk changed from low to ok (40 % used) (over)'],
     ['disk', low, { ...low, detail: '93 % used' }, undefined],
   ])('%s %j %j', (kind, before, after, told) => {
-    expect(line(happeningOfCluster(changeOf(`${kind} 10.0.0.5`, before, after)))).toBe(told)
+    expect(line(toClusterEvent(changeOf(`${kind} 10.0.0.5`, before, after)))).toBe(told)
   })
 })
 
@@ -325,7 +325,7 @@ it('whatever a row has in it, a change is one line or nothing', () => {
   const row = fc.option(fc.dictionary(field, value) as fc.Arbitrary<Row>, { nil: undefined })
   fc.assert(
     fc.property(key, row, row, (name, before, after) => {
-      for (const happening of [happeningOfAgent, happeningOfCluster]) {
+      for (const happening of [toAgentEvent, toClusterEvent]) {
         const happened = happening(changeOf(name, before, after))
         if (!happened) continue
         expect(happened.message).not.toMatch(/[\x00-\x1f\x7f-\x9f]/)
@@ -342,8 +342,7 @@ it('a status is judged by its value where the row has one, and by its words in a
     role: 'replica',
     ...(code === undefined ? {} : { code }),
   })
-  const told = (before: Row, after: Row) =>
-    line(happeningOfCluster(changeOf('server 10.0.0.7', before, after)))
+  const told = (before: Row, after: Row) => line(toClusterEvent(changeOf('server 10.0.0.7', before, after)))
   expect(told(row('ok'), row('ok', 'ok'))).toBe(undefined)
   expect(told(row('ok', 'ok'), row('loads its data', 'loading'))).toBe(
     'WARNING CLUSTER: replica 10.0.0.7: status changed from ok to loads its data',

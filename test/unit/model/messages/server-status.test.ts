@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { type Status, statuses } from '../../../../src/model/messages/server-status.ts'
+import { type ServerStatus, serverStatuses } from '../../../../src/model/messages/server-status.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../../../docs/operations.md'), 'utf8')
 /** What stands in the words of some of them, as the page has it. */
@@ -9,10 +9,10 @@ const facts = { percent: 42, server: '127.0.0.6', by: '127.0.0.5', seconds: 7 }
 /** Not in the column Status of this version. */
 const NOT_SHOWN: readonly string[] = ['unknown', 'said']
 
-it.each(statuses.codes.filter((code) => !NOT_SHOWN.includes(code)))(
+it.each(serverStatuses.codes.filter((code) => !NOT_SHOWN.includes(code)))(
   'operations.md says what the status %s means, and what to do',
   (code) => {
-    const words = statuses.words({ code, facts } as unknown as Status)
+    const words = serverStatuses.format({ code, facts } as unknown as ServerStatus)
     const named = [`\`${words}\``, `\`${words}: ...\``]
     const rows = page.split('\n').filter((line) => line.startsWith('| `'))
     expect(

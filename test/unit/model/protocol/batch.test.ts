@@ -1,56 +1,56 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import {
-  type Change,
-  changeIn,
-  changesIn,
-  gapBatch,
-  lineOf,
-  linesOf,
-  logEntryOf,
-  Payloads,
-  storedIn,
+  type BatchLine,
+  batchLines,
+  createGapBatch,
+  PayloadBuilder,
+  parseBatchLine,
+  parseLogEntry,
+  parsePayload,
+  parseStoredRowText,
+  splitPayload,
 } from '../../../../src/model/protocol/batch.ts'
 
 /** What may stand in a line's field: anything but what ends a field or a line. */
 const field = fc.string({ unit: 'binary', minLength: 1 }).filter((text) => !/[\t\n]/.test(text))
 
-const change: fc.Arbitrary<Change> = fc.oneof(
+const change: fc.Arbitrary<BatchLine> = fc.oneof(
   fc.record({ op: fc.constantFrom('P', 'S'), table: field, key: field, row: field }),
   fc.record({ op: fc.constant('A' as const), table: fc.constant('interface-stats'), key: field, row: field }),
   fc.record({ op: fc.constant('D' as const), table: field, key: field }),
   fc.record({ op: fc.constantFrom('B', 'E'), table: field }),
   fc.record({ op: fc.constant('X' as const), reason: field }),
   fc.record({ op: fc.constant('G' as const), from: fc.nat(), to: fc.nat(), reason: field }),
-) as fc.Arbitrary<Change>
+) as fc.Arbitrary<BatchLine>
 
-function textOf(one: Change): string {
+function textOf(one: BatchLine): string {
   switch (one.op) {
     case 'P':
-      return lineOf.put(one.table, one.key, one.row)
+      return batchLines.put(one.table, one.key, one.row)
     case 'S':
-      return lineOf.seen(one.table, one.key, one.row)
+      return batchLines.syncRow(one.table, one.key, one.row)
     case 'A':
-      return lineOf.sample(one.key, one.row)
+      return batchLines.sample(one.key, one.row)
     case 'D':
-      return lineOf.gone(one.table, one.key)
+      return batchLines.delete(one.table, one.key)
     case 'B':
-      return lineOf.begin(one.table)
+      return batchLines.beginSync(one.table)
     case 'E':
-      return lineOf.end(one.table)
+      return batchLines.endSync(one.table)
     case 'X':
       return `X\t${one.reason}`
     case 'G':
-      return lineOf.gap(one.from, one.to, one.reason)
+      return batchLines.gap(one.from, one.to, one.reason)
   }
 }
 
 it('what is written is what is read', () => {
   fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 600 }), (changes) => {
-      const payloads = new Payloads()
+      const payloads = new PayloadBuilder()
       for (const one of changes) payloads.add(textOf(one))
-      expect(payloads.end().flatMap(changesIn)).toEqual(changes)
+      expect(payloads.finish().flatMap(parsePayload)).toEqual(changes)
     }),
     { numRuns: 50 },
   )
@@ -59,12 +59,12 @@ it('what is written is what is read', () => {
 it.each(['', 'Y\tlink\tswp1\t{}', 'P\tlink\tswp1', 'P\t\tswp1\t{}', 'D\tlink', 'B', 'link'])(
   'a line that is none is read as nothing: %j',
   (text) => {
-    expect(changeIn(text)).toBeUndefined()
+    expect(parseBatchLine(text)).toBeUndefined()
   },
 )
 
 it('a gap follows the last number before it', () => {
-  expect(gapBatch(5, 9, 1000, 'the spool was full')).toEqual({
+  expect(createGapBatch(5, 9, 1000, 'the spool was full')).toEqual({
     prev: 4,
     seq: 9,
     time: 1000,
@@ -85,16 +85,16 @@ it('an entry of the log is read by the names of its fields, whatever follows the
     resent: false,
     before: [],
   }
-  expect(logEntryOf(['5-0', fields])).toEqual(read)
-  expect(linesOf(read.text)).toHaveLength(2)
-  expect(logEntryOf(['5000-0', [...fields, 'c', '900']]).changed).toBe(900)
+  expect(parseLogEntry(['5-0', fields])).toEqual(read)
+  expect(splitPayload(read.text)).toHaveLength(2)
+  expect(parseLogEntry(['5000-0', [...fields, 'c', '900']]).changed).toBe(900)
   const more = [...fields, 'r', '1', 'o', '{"mtu":1}\n', 'newer', 'x']
-  expect(logEntryOf(['5-0', more])).toEqual({ ...read, resent: true, before: ['{"mtu":1}', ''] })
+  expect(parseLogEntry(['5-0', more])).toEqual({ ...read, resent: true, before: ['{"mtu":1}', ''] })
 })
 
 it('a stored row is its times and its text', () => {
   const row = '{"a":"x y z"}'
-  expect(storedIn(`1795446667087 1795446667000 ${row}`)).toEqual({
+  expect(parseStoredRowText(`1795446667087 1795446667000 ${row}`)).toEqual({
     taken: 1795446667087,
     changed: 1795446667000,
     row,

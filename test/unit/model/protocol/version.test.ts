@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { report, reportOnWire } from '../../../../src/model/protocol/peer-report.ts'
-import { functionAnswer, parseStoreProtocol } from '../../../../src/model/protocol/store.ts'
+import { encodeServerReport, serverReportSchema } from '../../../../src/model/protocol/peer-report.ts'
+import { functionReplySchema, parseStoreProtocol } from '../../../../src/model/protocol/store.ts'
 import { PROTOCOL, PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import { A, member } from '../../../support/server/model/reports.ts'
 
@@ -18,12 +18,12 @@ describe('the protocol version of a server', () => {
     ['a later release', { protocol: 99, unknownField: true }, 99],
     ['a report with an invalid number', { ownAdmin: true, protocol: 'three' }, 2],
   ])('is read from %s', (_, fields, protocol) => {
-    expect(report.parse({ ...common, ...fields }).protocol).toBe(protocol)
+    expect(serverReportSchema.parse({ ...common, ...fields }).protocol).toBe(protocol)
   })
 
   it('is sent together with the field that build 4e69027 reads', () => {
-    expect(reportOnWire(member(A))).toMatchObject({ protocol: PROTOCOL_VERSION, ownAdmin: true })
-    expect(reportOnWire(member(A, { protocol: PROTOCOL.initial }))).not.toHaveProperty('ownAdmin')
+    expect(encodeServerReport(member(A))).toMatchObject({ protocol: PROTOCOL_VERSION, ownAdmin: true })
+    expect(encodeServerReport(member(A, { protocol: PROTOCOL.initial }))).not.toHaveProperty('ownAdmin')
   })
 })
 
@@ -34,5 +34,5 @@ it.each([
   ['release 0.2.0', ['push', '', '', '3'], 3],
   ['a later release', ['', '', '', '99', 'more'], 99],
 ])('the protocol version of a store is read from the hello reply of %s', (_, rest, protocol) => {
-  expect(parseStoreProtocol(functionAnswer.parse(['OK', '0', '', '', ...rest]))).toBe(protocol)
+  expect(parseStoreProtocol(functionReplySchema.parse(['OK', '0', '', '', ...rest]))).toBe(protocol)
 })

@@ -1,6 +1,10 @@
 import { expect, it } from 'vitest'
-import { eventIn } from '../../../../src/model/events/events.ts'
-import { isDue, type ValidationResult, withBuiltIn } from '../../../../src/model/settings/validation.ts'
+import { changeToEvent } from '../../../../src/model/events/events.ts'
+import {
+  isValidationDue,
+  type ValidationResult,
+  withBuiltinValidations,
+} from '../../../../src/model/settings/validation.ts'
 
 const MINUTE = 60_000
 const own = {
@@ -15,7 +19,7 @@ it('a scheduled check is made once in each interval, whoever looks and however o
   for (let at = own.created; at < own.created + 60 * MINUTE; at += 1700) {
     if (at > 30 * MINUTE && at < 34 * MINUTE) continue
     const now = at - (at > 34 * MINUTE ? 900 : 0)
-    if (!isDue(own, last, now)) continue
+    if (!isValidationDue(own, last, now)) continue
     made.push(Math.floor((now - own.created) / own.every))
     last = now
   }
@@ -24,14 +28,14 @@ it('a scheduled check is made once in each interval, whoever looks and however o
 
 it('a check that was made while the clock was ahead is not the last one for as long', () => {
   const now = own.created + 12 * MINUTE
-  expect(isDue(own, now + 60 * MINUTE, now)).toBe(true)
-  expect(isDue(own, now + 900, now)).toBe(false)
+  expect(isValidationDue(own, now + 60 * MINUTE, now)).toBe(true)
+  expect(isValidationDue(own, now + 900, now)).toBe(false)
 })
 
 it('what an operator schedules takes the place of what nobody asked for, by its name', () => {
-  const named = (all: ReturnType<typeof withBuiltIn>) => all.filter(({ name }) => name === 'bgp')
-  expect(named(withBuiltIn([]))).toMatchObject([{ check: 'bgp', every: 60 * MINUTE }])
-  expect(named(withBuiltIn([{ ...own, name: 'bgp' }]))).toMatchObject([{ every: 5 * MINUTE }])
+  const named = (all: ReturnType<typeof withBuiltinValidations>) => all.filter(({ name }) => name === 'bgp')
+  expect(named(withBuiltinValidations([]))).toMatchObject([{ check: 'bgp', every: 60 * MINUTE }])
+  expect(named(withBuiltinValidations([{ ...own, name: 'bgp' }]))).toMatchObject([{ every: 5 * MINUTE }])
 })
 
 const result = (verdict: ValidationResult['verdict'], more: Partial<ValidationResult> = {}) => ({
@@ -58,7 +62,7 @@ it.each<[string, object | undefined, object | undefined, string | undefined]>([
 ])('of a check that %s an operator is told what is new', (_, before, after, message) => {
   const text = (row: object | undefined) => row && JSON.stringify(row)
   const change = { hostname: 'cluster', table: 'cluster', key: 'validation peering' }
-  const event = eventIn({ ...change, before: text(before), after: text(after) }, 0)
+  const event = changeToEvent({ ...change, before: text(before), after: text(after) }, 0)
   if (message === undefined) expect(event).toBeUndefined()
   else expect(event).toMatchObject({ type: 'Validation', subject: 'Validation cluster peering' })
   expect(event?.message.startsWith(message ?? '')).toBe(message === undefined ? undefined : true)

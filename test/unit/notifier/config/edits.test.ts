@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { notifierCommands } from '../../../../src/cli/commands/notifier.ts'
-import { done } from '../../../../src/model/messages/results.ts'
+import { commandResults } from '../../../../src/model/messages/results.ts'
 import type { NotifierEdit } from '../../../../src/model/protocol/local-api.ts'
 import { applyNotifierEdit, type EditableSections } from '../../../../src/notifier/config/edits.ts'
 import type { QueryArguments } from '../../../../src/tables/core/table.ts'
@@ -9,7 +9,7 @@ const NOW = Date.UTC(2026, 10, 23, 15)
 
 /** What an operator is told of this command. */
 const told = (sections: EditableSections, edit: NotifierEdit) =>
-  done.words(applyNotifierEdit(sections, edit, NOW))
+  commandResults.format(applyNotifierEdit(sections, edit, NOW))
 
 /** The sections after these commands, from nothing. */
 function made(...edits: NotifierEdit[]): EditableSections {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { type LogEntry, lineOf } from '../../../../src/model/protocol/batch.ts'
+import { batchLines, type LogEntry } from '../../../../src/model/protocol/batch.ts'
 import { extractEvents } from '../../../../src/notifier/dispatch/events.ts'
 
 const up = '{"interface":"swp1","type":"swp","state":"up","adminState":"up"}'
@@ -20,14 +20,14 @@ function entry(lines: readonly string[], before: readonly string[]): LogEntry {
 
 it('a change is told by its row and the row before, at its line', () => {
   const placed = extractEvents(
-    entry([lineOf.put('route', 'r', '{}'), lineOf.put('link', 'swp1', down)], ['', up]),
+    entry([batchLines.put('route', 'r', '{}'), batchLines.put('link', 'swp1', down)], ['', up]),
   )
   expect(placed.map(({ event, line }) => [event.id, event.hostname, line])).toEqual([['5-0.1', 'leaf01', 1]])
 })
 
 it('what is no row is neither a change nor the end of the row before', () => {
   for (const text of ['{"state":}', '{"state":"down"} {}', '{no row}']) {
-    expect(extractEvents(entry([lineOf.put('link', 'swp1', text)], [up])), text).toEqual([])
-    expect(() => extractEvents(entry([lineOf.put('link', 'swp1', down)], [text])), text).not.toThrow()
+    expect(extractEvents(entry([batchLines.put('link', 'swp1', text)], [up])), text).toEqual([])
+    expect(() => extractEvents(entry([batchLines.put('link', 'swp1', down)], [text])), text).not.toThrow()
   }
 })

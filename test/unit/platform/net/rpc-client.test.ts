@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { clusterViewSchema } from '../../../../src/model/cluster/view.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
-import { othersBy } from '../../../../src/stats/peer-client.ts'
+import { createStatsPeers } from '../../../../src/stats/peer-client.ts'
 
 let folder: string
 let socket: string
@@ -72,15 +72,15 @@ describe('an answer of another daemon of this machine', () => {
   })
 
   test('of statistics is refused where it is none', async () => {
-    const others = othersBy(socket)
+    const others = createStatsPeers(socket)
     const range = { from: 0, to: 60_000 }
     respond = answers({ servers: ['10.0.0.6'] })
-    expect(await others.servers()).toEqual(['10.0.0.6'])
-    await expect(others.points('10.0.0.6', range)).rejects.toThrow(
+    expect(await others.list()).toEqual(['10.0.0.6'])
+    await expect(others.fetchPoints('10.0.0.6', range)).rejects.toThrow(
       'something else than what /v1/stats/ask is',
     )
-    await expect(others.holding('10.0.0.6', range)).rejects.toThrow('something else')
+    await expect(others.fetchInventory('10.0.0.6', range)).rejects.toThrow('something else')
     respond = answers({ counts: [[1, 2]], upTo: 3 })
-    expect(await others.holding('10.0.0.6', range)).toEqual({ counts: [[1, 2]], upTo: 3 })
+    expect(await others.fetchInventory('10.0.0.6', range)).toEqual({ counts: [[1, 2]], upTo: 3 })
   })
 })

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { seal } from '../../../../src/history/ingest/compactor.ts'
 import { PastReader } from '../../../../src/history/read/snapshot-reader.ts'
-import { notesText } from '../../../../src/model/messages/warnings.ts'
-import { lineOf } from '../../../../src/model/protocol/batch.ts'
+import { formatWarnings } from '../../../../src/model/messages/warnings.ts'
+import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
@@ -45,7 +45,7 @@ describe('a show with changes', () => {
   it('has the newest first, and of each only what differs', async () => {
     const past = made()
     const { body, notes } = await past.ask({ question: 'bgp', args: changes })
-    expect(notesText(notes)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
+    expect(formatWarnings(notes)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
     expect(body).toBe(`Matching bgp records:
 Hostname    Neighbor        VRF      ASN    Peer ASN    State                                   DB State    Last Changed
 ----------  --------------  -------  -----  ----------  --------------------------------------  ----------  --------------
@@ -110,7 +110,7 @@ leaf01      swp51(spine01)  default  65011  65020       established -> failed (I
 
 describe('what is not known of a while', () => {
   const told = async (past: PastMade, args: ReturnType<typeof between>, hostname = 'leaf*') =>
-    notesText((await past.ask({ question: 'bgp', hostname, args })).notes)
+    formatWarnings((await past.ask({ question: 'bgp', hostname, args })).notes)
 
   it('is said: what was before the past, and in a gap of it', async () => {
     const past = made()
@@ -140,7 +140,7 @@ describe('what is not known of a while', () => {
       'FORGOTTEN: nothing from before 2026-11-23T14:45:00Z is kept of leaf02, as it took most of the room.'
     const told = async (question: string, args: Readonly<Record<string, string | true>>, hostname = '*') => {
       const { body, notes } = await past.ask({ question, hostname, args })
-      const said = notesText(notes).split('\n')
+      const said = formatWarnings(notes).split('\n')
       return { body, said: said.filter((note) => note.startsWith('FORGOTTEN')) }
     }
     expect(await told('bgp', { ...between('5h', 'now'), count: true })).toEqual({
@@ -155,7 +155,7 @@ describe('what is not known of a while', () => {
     expect(difference.body).not.toContain('bgp')
     const then = new PastReader(past.file, NOW - HOUR)
     const { notes } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, then, NOW - HOUR)
-    expect(notesText(notes)).toContain(ofTable)
+    expect(formatWarnings(notes)).toContain(ofTable)
   })
 
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
@@ -179,7 +179,9 @@ describe('what is not known of a while', () => {
     const { link, truncatedResult } = JSON.parse(body)
     expect([link.length, truncatedResult]).toEqual([MAX_CHANGES_PER_RESULT, true])
     expect(link[0].after.state).toBe('down')
-    expect(notesText(notes)).toContain(`only what changed since ${new Date(older).toISOString()} is here`)
+    expect(formatWarnings(notes)).toContain(
+      `only what changed since ${new Date(older).toISOString()} is here`,
+    )
     const { body: counted } = await past.ask({ question: 'interfaces', args: { ...changes, count: true } })
     expect(counted).toBe(`Count of matching link records: ${MAX_CHANGES_PER_RESULT + 3}\n`)
   })
@@ -220,7 +222,7 @@ describe('diff', () => {
     past.add(NOW - 2 * MINUTE, 'leaf01', { link: port('up') })
     past.add(NOW - MINUTE, 'leaf01', { neighbor: [] })
     const { body, notes, exit } = await past.ask(diff('1h', 'now'))
-    expect(notesText(notes)).toContain(
+    expect(formatWarnings(notes)).toContain(
       'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z, as ts01 has it.',
     )
     expect(body).toBe(`Table    Added    Removed    Changed
@@ -300,7 +302,7 @@ describe('show events', () => {
     for (const isPacked of [false, true]) {
       if (isPacked) for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) seal(past.file, host, NOW)
       const { body, notes } = await past.ask(events())
-      expect(notesText(notes)).toBe(
+      expect(formatWarnings(notes)).toBe(
         'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
       )
       expect(body).toBe(`Matching events records:
@@ -332,8 +334,8 @@ more, or the neighbor was taken out of its configuration
 
   it('takes nobody at their word who writes of agents and servers without being one', async () => {
     const past = seen()
-    past.write(NOW - 50 * SECOND, 'leaf02', 7, lineOf.put('agent', 'leaf02', '{"status":"Fresh"}'))
-    past.write(NOW - 40 * SECOND, 'leaf02', 8, lineOf.put('cluster', 'master', '{"master":"10.9.9.9"}'))
+    past.write(NOW - 50 * SECOND, 'leaf02', 7, batchLines.put('agent', 'leaf02', '{"status":"Fresh"}'))
+    past.write(NOW - 40 * SECOND, 'leaf02', 8, batchLines.put('cluster', 'master', '{"master":"10.9.9.9"}'))
     expect((await past.ask(events({ 'text-time': '55s', 'text-endtime': 'now' }))).body).toMatch(
       /^No matching/,
     )
@@ -361,13 +363,15 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
     const past = made()
     past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR })
     const { notes } = await past.ask({ question, args: {} })
-    expect(notesText(notes)).toMatch(/^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m)
+    expect(formatWarnings(notes)).toMatch(
+      /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,
+    )
   },
 )
 
 it('show past says since when it is kept, and which hosts take the room', async () => {
   const { body, notes } = await made().ask({ question: 'past', args: {} })
-  expect(notesText(notes)).toMatch(
+  expect(formatWarnings(notes)).toMatch(
     /^PAST: it is kept on this server since 2026-11-23T10:00:00Z, for 30 days\. It takes 0\.\d MiB, .* more a day, and may take [\d.]+ [GT]iB\.$/m,
   )
   expect(body).toMatch(/^leaf01 +2026-11-23T10:00:00Z +0\.0 MiB\nleaf02 /m)

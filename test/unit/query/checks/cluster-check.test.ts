@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { statuses } from '../../../../src/model/messages/server-status.ts'
+import { serverStatuses } from '../../../../src/model/messages/server-status.ts'
 import type { ClusterView } from '../../../../src/model/protocol/local-api.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show, wellServer } from '../../../support/query/fake-reader.ts'
 
@@ -29,8 +29,8 @@ const room = wellServer('').room!
 const backups = { every: HOUR, since: NOW - 9 * DAY }
 
 it.each<[string, Partial<Server>, string]>([
-  ['a copy that is old', { status: statuses.of('stale') }, 'stale'],
-  ['a lost quorum', { status: statuses.of('no-quorum') }, 'no quorum'],
+  ['a copy that is old', { status: serverStatuses.create('stale') }, 'stale'],
+  ['a lost quorum', { status: serverStatuses.create('no-quorum') }, 'no quorum'],
   ['a full disk', { room: { ...room, diskFree: 4 } }, '4 % of the disk is free'],
   ['a full memory', { room: { ...room, memoryUsed: 97 } }, '3 % of the memory is free'],
   [
@@ -65,7 +65,7 @@ it.each<[string, Partial<Server>, string]>([
 })
 
 it.each<[string, Partial<Server>, string]>([
-  ['does not answer', { status: statuses.of('unreachable') }, 'it does not answer: unreachable'],
+  ['does not answer', { status: serverStatuses.create('unreachable') }, 'it does not answer: unreachable'],
   ['does not say how it is', { backups: undefined as never }, 'it has not said yet whether it makes backups'],
   ['made no backup yet', { backups: { every: HOUR, since: NOW - HOUR } }, 'no backup was made yet'],
 ])('a server that %s is not judged, and has not passed', async (_, changed, reason) => {
@@ -105,6 +105,6 @@ it('where the servers cannot be asked, nothing of them has passed', async () => 
 })
 
 it('all checks of one host leave the servers out', async () => {
-  const { body } = await check({ status: statuses.of('stale') }, 'all', { hostnames: 'leaf01' })
+  const { body } = await check({ status: serverStatuses.create('stale') }, 'all', { hostnames: 'leaf01' })
   expect(body).not.toContain('cluster')
 })

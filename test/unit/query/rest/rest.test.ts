@@ -4,7 +4,7 @@ import { Validator } from '@seriousme/openapi-schema-validator'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest'
 import type { HttpReply } from '../../../../src/http/reply.ts'
-import type { SentRecord } from '../../../../src/model/events/notifications.ts'
+import type { DeliveryRecord } from '../../../../src/model/events/notifications.ts'
 import { SHOW_PORT, type ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import { buildOpenApiDocument } from '../../../../src/query/rest/openapi.ts'
 import { getRestRoutes } from '../../../../src/query/rest/routes.ts'
@@ -19,7 +19,7 @@ import { shownRows } from '../../tables/shown.ts'
 
 const GOOD = `netq_${'a'.repeat(43)}`
 
-const sent: SentRecord = {
+const sent: DeliveryRecord = {
   time: NOW,
   integration: 'ops',
   filter: 'all',

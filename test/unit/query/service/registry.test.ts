@@ -3,18 +3,18 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, it, onTestFinished } from 'vitest'
 import { ResponseBudget } from '../../../../src/http/response-budget.ts'
-import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
-import { PROBLEM_TYPE } from '../../../../src/model/messages/problem.ts'
-import { inBothForms } from '../../../../src/model/protocol/legacy-queries.ts'
+import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
+import { PROBLEM_CONTENT_TYPE } from '../../../../src/model/messages/problem.ts'
+import { addLegacyFields } from '../../../../src/model/protocol/legacy-queries.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
-import { questionLines } from '../../../../src/model/queries/specs.ts'
+import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { queryHandlers } from '../../../../src/query/service/registry.ts'
 import { createQueryRpcListener, type QueryRpcDeps } from '../../../../src/query/service/rpc-handler.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 it('every line that can be typed has its question, under a name of its own', () => {
-  const lines = questionLines(tables)
+  const lines = listQuerySpecs(tables)
   expect(new Set(lines.map(({ name }) => name)).size).toBe(lines.length)
   for (const line of lines) {
     expect(line.name).toMatch(/^[a-z][a-z0-9-]*$/)
@@ -49,12 +49,12 @@ async function takenFor(body: object): Promise<ShowRequest | undefined> {
 }
 
 it('what is refused has its code, and a former version finds the sentence alone', async () => {
-  const reason = refusals.of('no-time', { word: 'soon' })
-  const refuse = () => Promise.reject(new Declined(reason))
+  const reason = apiErrors.create('no-time', { word: 'soon' })
+  const refuse = () => Promise.reject(new ApiError(reason))
   const question = { question: 'agents', args: {} }
-  const now = await asks(refuse, question, { accept: PROBLEM_TYPE })
-  expect([now.status, now.headers.get('content-type')]).toEqual([400, PROBLEM_TYPE])
-  const detail = `${refusals.words(reason)}.`
+  const now = await asks(refuse, question, { accept: PROBLEM_CONTENT_TYPE })
+  expect([now.status, now.headers.get('content-type')]).toEqual([400, PROBLEM_CONTENT_TYPE])
+  const detail = `${apiErrors.format(reason)}.`
   expect(await now.json()).toMatchObject({ status: 400, ...reason, detail })
   const former = await asks(refuse, question)
   expect([former.status, former.headers.get('content-type')]).toEqual([400, 'text/plain'])
@@ -89,8 +89,8 @@ it('a server of build f0105f5 is asked as it knows the question, and so is one o
   const known = []
   for (const question of queryHandlers.keys()) {
     const request = { question, args: {} }
-    const { question: _, ...former } = inBothForms(request) as unknown as Record<string, unknown>
-    expect(await takenFor(inBothForms(request))).toEqual(request)
+    const { question: _, ...former } = addLegacyFields(request) as unknown as Record<string, unknown>
+    expect(await takenFor(addLegacyFields(request))).toEqual(request)
     // What it did not have is asked by its name only, and refused there.
     if (!('table' in former)) continue
     // All that its netqd reads: a table and the place of a show in the list.

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { notes } from '../../../../src/model/messages/warnings.ts'
+import { queryWarnings } from '../../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { findTable } from '../../../../src/tables/index.ts'
@@ -31,14 +31,14 @@ async function text(reader: FakeReader, changed: Partial<ShowRequest> = {}, now 
   const answer = await show(request(changed), reader, now)
   expect(answer.type).toBe('text')
   // As on a terminal, where the notes come first, on the standard error.
-  return [...answer.notes.map((note) => `${notes.words(note)}\n`), answer.body].join('')
+  return [...answer.notes.map((note) => `${queryWarnings.format(note)}\n`), answer.body].join('')
 }
 
 async function json(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW) {
   const answer = await show(request({ ...changed, args: { ...changed.args, json: true } }), reader, now)
   expect(answer.type).toBe('json')
   const value = JSON.parse(answer.body)
-  expect(value.notes ?? []).toEqual(answer.notes.map(notes.json))
+  expect(value.notes ?? []).toEqual(answer.notes.map(queryWarnings.toMessage))
   return value
 }
 

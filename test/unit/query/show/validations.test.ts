@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest'
 import type { ShowRequest } from '../../../../src/model/protocol/local-api.ts'
-import { withBuiltIn } from '../../../../src/model/settings/validation.ts'
+import { withBuiltinValidations } from '../../../../src/model/settings/validation.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, SECOND, show } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
@@ -101,7 +101,7 @@ it('those of a name or a pattern are shown and counted, and no others', async ()
 
 it('what is checked without being asked for can be asked', async () => {
   const known = new FakeReader([agent('leaf01')])
-  for (const { name, check, args } of withBuiltIn([])) {
+  for (const { name, check, args } of withBuiltinValidations([])) {
     const { body } = await show({ question: `check-${check}`, args: { ...args, json: true } }, known, NOW)
     const { tests } = JSON.parse(body) as { tests: { name: string; verdict: string }[] }
     const made = tests.filter(({ verdict }) => verdict !== 'skipped')

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { afterAll, expect, it } from 'vitest'
-import { Declined, refusals } from '../../../../src/model/messages/errors.ts'
+import { ApiError, apiErrors } from '../../../../src/model/messages/errors.ts'
 import { type SqlEngineMessage, serveSqlRequest } from '../../../../src/query/sql/engine.ts'
 import { runSqlInSandbox } from '../../../../src/query/sql/engine-client.ts'
 import { sqlFieldsByView, sqlViews } from '../../../../src/query/sql/views.ts'
@@ -215,7 +215,7 @@ const WRONG = [
 ] as const
 it.each(WRONG)('%s: %s', (sql, why) => {
   const [{ problem }] = said(sql) as [{ problem: string }]
-  expect(refusals.words(refusals.of('bad-query', { problem }))).toContain(why)
+  expect(apiErrors.format(apiErrors.create('bad-query', { problem }))).toContain(why)
 })
 
 const FORBIDDEN = [
@@ -271,7 +271,7 @@ it.each([
   }
   const query = { sql, views: { link: { hostname: 'text' } } } as const
   const answered = runSqlInSandbox(query, put, { seconds: 1, memory: 100 })
-  await expect(answered).rejects.toThrow(Declined)
+  await expect(answered).rejects.toThrow(ApiError)
   if (limit === '1 s') await expect(answered).rejects.toThrow('more than 1 s')
 })
 

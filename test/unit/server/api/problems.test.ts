@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
-import { PROBLEM_TYPE, type Problem } from '../../../../src/model/messages/problem.ts'
+import { PROBLEM_CONTENT_TYPE, type ProblemDetails } from '../../../../src/model/messages/problem.ts'
 import { type AdminApiDeps, createAdminApi } from '../../../../src/server/api/routes.ts'
 import { A, asMaster, B, C, D, healthy, ORDER } from '../../../support/server/model/reports.ts'
 
@@ -61,9 +61,9 @@ test.each<[what: string, path: string, body: string | object, status: number, co
   const answer = await api.inject({ method: 'POST', url, headers, payload })
   expect([answer.statusCode, answer.headers['content-type']]).toEqual([
     status,
-    expect.stringContaining(PROBLEM_TYPE),
+    expect.stringContaining(PROBLEM_CONTENT_TYPE),
   ])
-  const problem = answer.json<Problem>()
+  const problem = answer.json<ProblemDetails>()
   expect(problem).toMatchObject({ type: 'about:blank', status, code, title: expect.any(String) })
   expect(problem.detail).toMatch(detail)
   expect(problem.title).not.toBe('Error')

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { Controller } from '../../../../src/server/control/controller.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
@@ -78,7 +78,7 @@ test('what keeps it from an action is said, once, until that works', async () =>
   controller.start()
   await pass(2000)
   expect(acted.length).toBeGreaterThan(2)
-  expect(controller.doing).toEqual(reasons.of('failed', { problem: 'the disk is full' }))
+  expect(controller.doing).toEqual(controllerReasons.create('failed', { problem: 'the disk is full' }))
   expect(logged.filter((line) => line === 'start-redis: the disk is full')).toHaveLength(1)
   act = async () => {}
   await pass(500)
@@ -135,10 +135,10 @@ test('a change that was asked for here has its end kept, and is asked for no mor
   // The new server is spoken with before it belongs to the cluster.
   expect(controller.candidates()).toContain(D)
   expect(controller.outcome('p')).toBeUndefined()
-  const reason = reasons.of('taken-back', { server: C })
+  const reason = controllerReasons.create('taken-back', { server: C })
   seen = seen.map((one) => (one.ip === B ? { ...one, refusal: { id: 'p', reason } } : one))
   await pass(500)
   expect(controller.outcome('p')).toEqual(reason)
   expect(state.proposal).toBeUndefined()
-  expect(logged).toContain(reasons.words(reason))
+  expect(logged).toContain(controllerReasons.format(reason))
 })

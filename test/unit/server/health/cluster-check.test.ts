@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { checkOutput, unknownCheck } from '../../../../src/model/cluster/health.ts'
-import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
-import { statusIn } from '../../../../src/model/messages/server-status.ts'
+import { createUnknownHealth, formatClusterHealth } from '../../../../src/model/cluster/health.ts'
+import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
 import { checkOf } from '../../../../src/server/health/cluster-check.ts'
 import type { Look, Situation } from '../../../../src/server/health/types.ts'
 import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
@@ -14,7 +14,7 @@ const withStatuses = (statuses: Record<string, string>, changed: Partial<Look> =
         server,
         role: server === A ? 'master' : 'replica',
         master: A,
-        status: statusIn({ status: statuses[server] ?? 'ok' }),
+        status: decodeStatus({ status: statuses[server] ?? 'ok' }),
       })),
       ...changed,
     },
@@ -25,14 +25,14 @@ const fromReplica = (ofMaster: Partial<typeof master> | undefined, status = 'ok'
   const reports = new Map(seen.look!.reports)
   if (ofMaster) reports.set(B, { redis: { ...master, ...ofMaster } })
   const servers = seen.look!.servers.map((line) =>
-    line.server === B ? { ...line, status: statusIn({ status }) } : line,
+    line.server === B ? { ...line, status: decodeStatus({ status }) } : line,
   )
   return { ...seen, look: { ...seen.look!, reports, servers } }
 }
 const alone = {
   formed: false,
   named: undefined,
-  servers: [{ server: A, role: 'master', master: A, status: statusIn({ status: 'ok' }) }],
+  servers: [{ server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) }],
 }
 const { look: _, ...unseen } = situation(master)
 
@@ -56,7 +56,7 @@ const cases: [string, Situation, number, string][] = [
     'servers that wait for the third to form a cluster',
     withStatuses(
       { [A]: 'waiting', [B]: 'waiting' },
-      { formed: false, doing: reasons.of('said', { sentence: `waiting for ${C}` }) },
+      { formed: false, doing: controllerReasons.create('said', { sentence: `waiting for ${C}` }) },
     ),
     1,
     `degraded: ${A} is the master and takes writes; waiting for ${C}; ${A}: waiting; ${B}: waiting`,
@@ -102,9 +102,9 @@ const cases: [string, Situation, number, string][] = [
 
 test.each(cases)('%s', (_, given, exit, line) => {
   const checked = checkOf(given)
-  expect(checkOutput(checked, false)).toBe(`${line}\n`)
+  expect(formatClusterHealth(checked, false)).toBe(`${line}\n`)
   expect(checked.exit).toBe(exit)
-  const json = JSON.parse(checkOutput(checked, true)) as typeof checked
+  const json = JSON.parse(formatClusterHealth(checked, true)) as typeof checked
   expect(json).toEqual(checked)
   expect(line.startsWith(`${json.state}: `)).toBe(true)
   expect(json.writesTaken).toBe(line.startsWith('not known') ? null : exit < 2)
@@ -116,7 +116,7 @@ test('no master among servers that all answer is known, and no writes', () => {
     server,
     role: 'replica',
     master: '-',
-    status: statusIn({ status: 'fenced' }),
+    status: decodeStatus({ status: 'fenced' }),
   }))
   const checked = checkOf({ ...seen, look: { ...seen.look, servers } })
   expect([checked.exit, checked.writesTaken, checked.reasons[0]?.code]).toEqual([2, false, 'no-master'])
@@ -124,8 +124,8 @@ test('no master among servers that all answer is known, and no writes', () => {
 
 test('a cts-auth that does not answer is not in order', () => {
   const reason = { code: 'unanswered', facts: {}, sentence: 'cts-auth is not running' }
-  expect(checkOutput(unknownCheck(reason), false)).toBe('not known: cts-auth is not running\n')
-  expect(unknownCheck(reason)).toMatchObject({
+  expect(formatClusterHealth(createUnknownHealth(reason), false)).toBe('not known: cts-auth is not running\n')
+  expect(createUnknownHealth(reason)).toMatchObject({
     state: 'not known',
     exit: 2,
     writesTaken: null,

@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest'
-import { findings } from '../../../../src/model/messages/health-reasons.ts'
-import { statusIn } from '../../../../src/model/messages/server-status.ts'
+import { healthReasons } from '../../../../src/model/messages/health-reasons.ts'
+import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
 import { CHECKS, healthOf, verdictOn } from '../../../../src/server/health/probes.ts'
 import type { Situation } from '../../../../src/server/health/types.ts'
 import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
@@ -12,7 +12,7 @@ const rival = (named: string | undefined) => ({
       server,
       role: server === C ? 'replica' : 'master',
       master: '-',
-      status: statusIn({ status: 'ok' }),
+      status: decodeStatus({ status: 'ok' }),
     })),
   },
 })
@@ -86,8 +86,8 @@ const cases: [string, Situation, string, Partial<Record<string, RegExp>>][] = [
       look: {
         named: B,
         servers: [
-          { server: A, role: 'master', master: A, status: statusIn({ status: 'ok' }) },
-          { server: B, role: 'replica', master: A, status: statusIn({ status: 'ok' }) },
+          { server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) },
+          { server: B, role: 'replica', master: A, status: decodeStatus({ status: 'ok' }) },
         ],
       },
     }),
@@ -167,7 +167,7 @@ test.each(cases)('%s', (_, given, ok, reasons) => {
   const right = CHECKS.filter((check) => verdictOn(check, given).ok).map((check) => letters[check])
   expect(right.join(' ')).toBe(ok)
   for (const check of CHECKS) {
-    const reason = findings.words(verdictOn(check, given).why)
+    const reason = healthReasons.format(verdictOn(check, given).why)
     expect(reason).toMatch(reasons[check] ?? /^[a-zR1].*[^.]$/)
     expect(reason).not.toMatch(/undefined|NaN|null/)
   }
@@ -189,7 +189,7 @@ describe('the allowed lag', () => {
 })
 
 describe('the body', () => {
-  const so = findings.of('is-master')
+  const so = healthReasons.create('is-master')
 
   it('tells what is known of the master', () => {
     expect(healthOf(situation(master), NOW - 60_000, so)).toEqual({

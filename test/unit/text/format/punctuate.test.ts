@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { reasons } from '../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { ensurePeriod, stripPeriod } from '../../../../src/text/format/punctuate.ts'
 
 it.each([
@@ -21,8 +21,11 @@ it('what another program says is a part of a sentence, whatever it ends with', (
     'no room',
     '',
   ])
-  const why = reasons.of('aside-failed', { server: '10.0.0.7', problem: 'Connection is closed.' })
-  expect(reasons.words(why)).toBe(
+  const why = controllerReasons.create('aside-failed', {
+    server: '10.0.0.7',
+    problem: 'Connection is closed.',
+  })
+  expect(controllerReasons.format(why)).toBe(
     '10.0.0.7 could not put aside what it holds: Connection is closed. Nothing was changed: run the command again',
   )
 })

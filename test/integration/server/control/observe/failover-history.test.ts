@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
+import { MASTER_CHANGE_CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
 import {
   historyJson,
   historyText,
@@ -72,17 +72,17 @@ test('the same master again after a stop of all is written down once, and a new 
   const roles = ['10.0.0.5', 'replica', '10.0.0.6', 'master']
   const mark = (epoch: number, why: string) =>
     redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', why, ...roles)
-  await mark(2, CAUSES.failover)
+  await mark(2, MASTER_CHANGE_CAUSES.failover)
   const before = (await masterChanges(redis.admin, prefix)).length
-  await mark(3, CAUSES.failover)
-  await mark(4, CAUSES.election)
-  await mark(4, CAUSES.election)
+  await mark(3, MASTER_CHANGE_CAUSES.failover)
+  await mark(4, MASTER_CHANGE_CAUSES.election)
+  await mark(4, MASTER_CHANGE_CAUSES.election)
   const [again, ...rest] = await masterChanges(redis.admin, prefix)
   expect(rest).toHaveLength(before)
   expect(again).toMatchObject({
     from: '10.0.0.6',
     to: '10.0.0.6',
-    why: CAUSES.election,
+    why: MASTER_CHANGE_CAUSES.election,
     stopped: true,
     epoch: 4,
   })

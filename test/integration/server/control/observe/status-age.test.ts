@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { statusIn } from '../../../../../src/model/messages/server-status.ts'
+import { decodeStatus } from '../../../../../src/model/messages/server-status.ts'
 import type { ServerLine } from '../../../../../src/server/control/observe/server-status.ts'
 import { RowTimes } from '../../../../../src/server/control/observe/status-age.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
@@ -20,7 +20,7 @@ function lines(since: number, changed: Record<string, Partial<ServerLine>> = {})
     master: A,
     replicas: server === A ? [B, C] : [],
     silentReplicas: [],
-    status: statusIn({ status: 'ok' }),
+    status: decodeStatus({ status: 'ok' }),
     since: T + since * SECOND,
     ...changed[server],
   }))
@@ -37,7 +37,7 @@ describe('Last Changed', () => {
     const times = new RowTimes()
     expect(shown(times, 3600, lines(0))).toEqual([0, 0, 0])
     const moved = {
-      [A]: { role: 'replica', master: B, replicas: [], status: statusIn({ status: 'link down' }) },
+      [A]: { role: 'replica', master: B, replicas: [], status: decodeStatus({ status: 'link down' }) },
       [B]: { role: 'master', master: B, replicas: [C] },
     }
     expect(shown(times, 3611, lines(3610, moved))).toEqual([3611, 3610, 3610])
@@ -51,16 +51,19 @@ describe('Last Changed', () => {
     shown(times, 3600, lines(0))
     const gone = {
       [A]: { replicas: [B] },
-      [C]: { status: statusIn({ status: 'unreachable: no answer within 1.2 s' }) },
+      [C]: { status: decodeStatus({ status: 'unreachable: no answer within 1.2 s' }) },
     }
     expect(shown(times, 3700, lines(0, gone))).toEqual([3700, 0, 3700])
-    const refused = { ...gone, [C]: { status: statusIn({ status: 'unreachable: cts-auth is not running' }) } }
+    const refused = {
+      ...gone,
+      [C]: { status: decodeStatus({ status: 'unreachable: cts-auth is not running' }) },
+    }
     expect(shown(times, 3750, lines(0, refused))).toEqual([3700, 0, 3700])
     expect(shown(times, 3800, lines(0))).toEqual([3800, 0, 3800])
   })
 
   test('of a server that was in trouble when this one began to look is no older than that', () => {
-    const down = { [C]: { status: statusIn({ status: 'Redis is down' }) } }
+    const down = { [C]: { status: decodeStatus({ status: 'Redis is down' }) } }
     expect(shown(new RowTimes(), 3600, lines(0, down))).toEqual([0, 0, 3600])
   })
 

@@ -6,7 +6,7 @@ import type { LabServer } from '../../../../../lab/cluster/server.ts'
 import { Pasts } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
 import { HistoryFile } from '../../../../../src/history/storage/history-db.ts'
-import { lineOf } from '../../../../../src/model/protocol/batch.ts'
+import { batchLines } from '../../../../../src/model/protocol/batch.ts'
 
 let folder: string
 beforeEach(() => {
@@ -14,7 +14,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
 
-const payloadAt = (ms: number) => lineOf.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
+const payloadAt = (ms: number) => batchLines.put('link', `swp${ms % 3}`, `{"mtu":${ms}}`)
 
 /** A server whose past has what happened in these milliseconds. */
 function server(name: string, known: readonly number[]): LabServer {

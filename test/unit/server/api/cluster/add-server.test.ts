@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import type { Proposal, Seen, ServerReport } from '../../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type { PeerObservation, Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { EXIT } from '../../../../../src/model/messages/exit.ts'
-import { type Step, steps } from '../../../../../src/model/messages/progress.ts'
-import { unreachable } from '../../../../../src/model/messages/unreachable.ts'
+import { type ProgressStep, progressSteps } from '../../../../../src/model/messages/progress.ts'
+import { unreachableReasons } from '../../../../../src/model/messages/unreachable.ts'
 import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
 import type { CommandDeps } from '../../../../../src/server/api/core/deps.ts'
 import type { Outcome } from '../../../../../src/server/control/decide/proposal.ts'
@@ -11,7 +11,7 @@ import { A, B, C, D, healthy, member, ORDER, said, told } from '../../../../supp
 
 /** What A sees: its own report first, and why it has none of the others. */
 let reports: readonly ServerReport[]
-let away: Readonly<Record<string, Seen>>
+let away: Readonly<Record<string, PeerObservation>>
 let proposal: Proposal | undefined
 let outcome: Outcome | undefined
 
@@ -30,7 +30,7 @@ const parts = {
   controller: {
     report: async () => reports[0],
     askPeers: async () =>
-      new Map<string, Seen>([
+      new Map<string, PeerObservation>([
         ...reports.slice(1).map((report) => [report.ip, { report }] as const),
         ...Object.entries(away),
       ]),
@@ -55,7 +55,7 @@ const parts = {
 function following(taken: ServerListChange, stays = true) {
   const lines: string[] = []
   const command = { lines, exit: undefined as number | undefined }
-  const say = (step: Step) => lines.push(steps.words(step))
+  const say = (step: ProgressStep) => lines.push(progressSteps.format(step))
   void applyServerList(parts, taken, say, () => stays).then((exit) => {
     command.exit = exit
   })
@@ -68,7 +68,7 @@ describe('a list for servers that are in no cluster', () => {
 
   test('is to be typed on the servers that do not have it', async () => {
     reports = [told(A, ORDER), told(B, ORDER)]
-    away = { [C]: { unreachable: unreachable.of('not-told', { server: A }) } }
+    away = { [C]: { unreachable: unreachableReasons.create('not-told', { server: A }) } }
     const command = following(formation)
     await pass(0)
     expect(command).toEqual({
@@ -76,13 +76,13 @@ describe('a list for servers that are in no cluster', () => {
         '2 of 3 servers are configured.',
         `Now run the same command on ${C}, in any order; nothing has to be waited for.`,
       ],
-      exit: EXIT.done,
+      exit: EXIT.success,
     })
   })
 
   test('is not to be typed again on a server whose report is late, unless it stays away', async () => {
     reports = [told(A, ORDER), told(B, ORDER)]
-    away = { [C]: { unreachable: unreachable.of('no-answer', { server: C, ms: 1200 }) } }
+    away = { [C]: { unreachable: unreachableReasons.create('no-answer', { server: C, ms: 1200 }) } }
     const command = following(formation)
     await pass(2000)
     expect(command.exit).toBeUndefined()
@@ -97,12 +97,12 @@ describe('a list for servers that are in no cluster', () => {
     await pass(0)
     expect(other.lines[1]).toMatch(new RegExp(`^${B} was given another list: ${B} ${A} ${D}\\.`))
     reports = [told(A, ORDER), told(B, ORDER)]
-    const why = unreachable.of('other-certificate', { server: C, pinned: 'AA', shown: 'BB' })
+    const why = unreachableReasons.create('other-certificate', { server: C, pinned: 'AA', shown: 'BB' })
     away = { [C]: { unreachable: why } }
     const stranger = following(formation)
     await pass(0)
     expect(stranger.lines[1]).toMatch(new RegExp(`^${C}: the certificate of ${C} is not the known one`))
-    expect([other.exit, stranger.exit]).toEqual([EXIT.no, EXIT.no])
+    expect([other.exit, stranger.exit]).toEqual([EXIT.negative, EXIT.negative])
   })
 
   test('is followed until HA is on; where nothing new happens for a minute, that is said', async () => {
@@ -114,16 +114,16 @@ describe('a list for servers that are in no cluster', () => {
     reports = healthy(A)(A)
     await pass(1000)
     expect(command.lines.at(-1)).toBe(`HA mode is on: ${A} is the master, ${B} and ${C} are its replicas.`)
-    expect([command.exit, left.exit]).toEqual([EXIT.done, EXIT.done])
+    expect([command.exit, left.exit]).toEqual([EXIT.success, EXIT.success])
 
     reports = ORDER.map((ip) => told(ip, ORDER))
     const stuck = following(formation)
     await pass(61_000)
     expect(stuck.lines.slice(-2)).toEqual([
       'The cluster is not complete yet: its work.',
-      steps.words(steps.of('goes-on')),
+      progressSteps.format(progressSteps.create('goes-on')),
     ])
-    expect(stuck.exit).toBe(EXIT.unjudged)
+    expect(stuck.exit).toBe(EXIT.indeterminate)
   })
 })
 
@@ -164,7 +164,7 @@ describe('another list for a cluster', () => {
     reports = healthy(B, { [A]: { desired }, [B]: { desired }, [C]: { desired } })(A)
     await pass(1000)
     expect(command.lines.at(-1)).toBe(`${B} is the master, ${A} and ${C} are its replicas; all three agree.`)
-    expect(command.exit).toBe(EXIT.done)
+    expect(command.exit).toBe(EXIT.success)
   })
 
   /** Follows a change until the master has made it; `desired` is what a server reports that has it. */
@@ -182,18 +182,18 @@ describe('another list for a cluster', () => {
     reports = lagging
     await pass(10_000)
     reports = lagging.filter(({ ip }) => ip !== C)
-    away = { [C]: { unreachable: unreachable.of('not-asked') } }
+    away = { [C]: { unreachable: unreachableReasons.create('not-asked') } }
     await pass(2000)
     expect(command.exit).toBeUndefined()
     // One that stays away is not waited for.
     await pass(4000)
     expect(command.lines.at(-1)).toContain(`${C} cannot be reached`)
-    expect(command.exit).toBe(EXIT.done)
+    expect(command.exit).toBe(EXIT.success)
   })
 
   test('is not done for one late report while another server has long been away', async () => {
     const { command, desired } = await made(A, C, B)
-    const gone = { unreachable: unreachable.of('not-asked') }
+    const gone = { unreachable: unreachableReasons.create('not-asked') }
     reports = healthy(A, { [A]: { desired } })(A).filter(({ ip }) => ip !== C)
     away = { [C]: gone }
     await pass(10_000)
@@ -208,24 +208,24 @@ describe('another list for a cluster', () => {
     const command = following(change(B, A, C), false)
     await pass(1000)
     expect(proposal).toBeUndefined()
-    expect(command.exit).toBe(EXIT.no)
+    expect(command.exit).toBe(EXIT.negative)
   })
 
   test('that the master refuses, or that another one came before: no, with the reason', async () => {
     reports = healthy(A)(A)
     const refused = following(change(B, A, C))
     await pass(0)
-    outcome = reasons.of('taken-back', { server: C })
+    outcome = controllerReasons.create('taken-back', { server: C })
     await pass(1000)
-    expect(refused.lines.at(-1)).toBe(`${reasons.words(outcome)}.`)
-    expect(refused.exit).toBe(EXIT.no)
+    expect(refused.lines.at(-1)).toBe(`${controllerReasons.format(outcome)}.`)
+    expect(refused.exit).toBe(EXIT.negative)
     outcome = undefined
     const lost = following(change(B, A, C))
     await pass(0)
     reports = [member(A, { desired: undefined })]
     await pass(1000)
-    expect(lost).toMatchObject({ exit: EXIT.no })
-    expect(lost.lines.at(-1)).toBe(steps.words(steps.of('change-lost')))
+    expect(lost).toMatchObject({ exit: EXIT.negative })
+    expect(lost.lines.at(-1)).toBe(progressSteps.format(progressSteps.create('change-lost')))
   })
 
   test('with a server that was not told of it: the command is to be typed there, and ends', async () => {
@@ -238,9 +238,9 @@ describe('another list for a cluster', () => {
       lines: [
         `${D} takes the place of ${C}.`,
         `Now run the same command on ${D}: netq config ts add server ${A} ${B} ${D}`,
-        steps.words(steps.of('made-later')),
+        progressSteps.format(progressSteps.create('made-later')),
       ],
-      exit: EXIT.done,
+      exit: EXIT.success,
     })
   })
 })

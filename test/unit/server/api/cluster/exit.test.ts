@@ -4,12 +4,12 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { post } from '../../../../../src/cli/core/http-client.ts'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { Declined, refusals } from '../../../../../src/model/messages/errors.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../../../src/model/messages/errors.ts'
 import { EXIT } from '../../../../../src/model/messages/exit.ts'
-import { type Say, steps } from '../../../../../src/model/messages/progress.ts'
-import { unreachable } from '../../../../../src/model/messages/unreachable.ts'
-import { EXIT_MARK } from '../../../../../src/model/protocol/local-api.ts'
+import { type EmitProgress, progressSteps } from '../../../../../src/model/messages/progress.ts'
+import { unreachableReasons } from '../../../../../src/model/messages/unreachable.ts'
+import { EXIT_LINE_PREFIX } from '../../../../../src/model/protocol/local-api.ts'
 import { cancelPendingChanges } from '../../../../../src/server/api/cluster/cancel.ts'
 import { resetCluster } from '../../../../../src/server/api/cluster/reset.ts'
 import { stepDown } from '../../../../../src/server/api/cluster/step-down.ts'
@@ -65,18 +65,18 @@ describe('how long nothing happens is by the clock of the test', () => {
   })
 
   /** How a command ends that is given a minute. */
-  async function ended(command: (say: Say) => Promise<number>) {
+  async function ended(command: (say: EmitProgress) => Promise<number>) {
     const said: string[] = []
-    const exit = command((step) => said.push(steps.words(step)))
+    const exit = command((step) => said.push(progressSteps.format(step)))
     await vi.advanceTimersByTimeAsync(60_000)
     return { exit: await exit, said: said.join('\n') }
   }
 
   test('a command that waits says for what, and every 10 s for how long already', async () => {
     const said: string[] = []
-    const telling = new ProgressReporter((step) => said.push(steps.words(step)))
-    const why = unreachable.of('not-running', { server: C })
-    const doing = reasons.of('waiting-for-server', { server: C, why })
+    const telling = new ProgressReporter((step) => said.push(progressSteps.format(step)))
+    const why = unreachableReasons.create('not-running', { server: C })
+    const doing = controllerReasons.create('waiting-for-server', { server: C, why })
     for (let second = 0; second < 25; second++) {
       telling.reportMasterActivity(healthy(A, { [A]: { ...working[A], doing } })(A))
       await vi.advanceTimersByTimeAsync(1000)
@@ -88,14 +88,14 @@ describe('how long nothing happens is by the clock of the test', () => {
   test('a master whose successor does not take over in time: not known', async () => {
     const { exit, said } = await ended((say) => stepDown(cluster(), say))
     expect(said).toContain(`${B} did not take over within 12 s`)
-    expect(exit).toBe(EXIT.unjudged)
+    expect(exit).toBe(EXIT.indeterminate)
   })
 
   test('a Sentinel that was renewed and does not know the others: not known', async () => {
     const lonely = { ...working, [A]: { ...working[A], sentinel: sentinel(A, { others: 1 }) } }
     const { exit, said } = await ended((say) => resetCluster(seeing(healthy(A, lonely)(A)), true, say))
     expect(said).toContain(`The Sentinel of ${A} does not know the others within 15 s`)
-    expect(exit).toBe(EXIT.unjudged)
+    expect(exit).toBe(EXIT.indeterminate)
   })
 
   test('a change that another server does not confirm to take back: not known', async () => {
@@ -105,19 +105,19 @@ describe('how long nothing happens is by the clock of the test', () => {
     const peers = { cancel: async () => Promise.reject(new Error('no answer within 1.2 s')) }
     const { exit, said } = await ended((say) => cancelPendingChanges({ ...parts, peers } as never, say))
     expect(said).toContain(`${B} has not confirmed that it is taken back: no answer within 1.2 s`)
-    expect(exit).toBe(EXIT.unjudged)
+    expect(exit).toBe(EXIT.indeterminate)
   })
 })
 
 test('what is refused, or there is nothing to do for, ends as it should', async () => {
   const single = seeing([member(A, { desired: undefined, redis: asMaster({ replicas: [] }) })])
-  expect(await stepDown(single, () => {})).toBe(EXIT.no)
-  expect(await resetCluster(single, true, () => {})).toBe(EXIT.no)
+  expect(await stepDown(single, () => {})).toBe(EXIT.negative)
+  expect(await resetCluster(single, true, () => {})).toBe(EXIT.negative)
   const replica = seeing([
     member(A, { redis: following(B) }),
     member(B, { redis: asMaster({ replicas: online(A, C) }) }),
   ])
-  expect(await stepDown(replica, () => {})).toBe(EXIT.done)
+  expect(await stepDown(replica, () => {})).toBe(EXIT.success)
   expect(replica.state.desired?.order).toEqual(ORDER)
 })
 
@@ -146,7 +146,7 @@ describe('an operation that throws', () => {
 
   test('by a fault: it is not known whether anything was changed, and that is said', async () => {
     expect(await answer(new Error('Redis hung up'))).toBe(
-      `Redis hung up.\nIt is not known whether anything was changed; look with: netq config ts show server\n${EXIT_MARK}2\n`,
+      `Redis hung up.\nIt is not known whether anything was changed; look with: netq config ts show server\n${EXIT_LINE_PREFIX}2\n`,
     )
   })
 
@@ -154,15 +154,15 @@ describe('an operation that throws', () => {
     const lines = (await answer(new Error('Redis hung up'), { json: true })).split('\n')
     expect(lines.slice(0, 3).map((line) => JSON.parse(line))).toEqual([
       { code: 'failed', facts: { problem: 'Redis hung up' }, sentence: 'Redis hung up.' },
-      { code: 'not-known', facts: {}, sentence: steps.words(steps.of('not-known')) },
-      { exit: EXIT.unjudged },
+      { code: 'not-known', facts: {}, sentence: progressSteps.format(progressSteps.create('not-known')) },
+      { exit: EXIT.indeterminate },
     ])
-    expect(lines[3]).toBe(`${EXIT_MARK}2`)
+    expect(lines[3]).toBe(`${EXIT_LINE_PREFIX}2`)
   })
 
   test('by a refusal: no, and nothing was changed', async () => {
-    expect(await answer(new Declined(refusals.of('change-under-way')))).toBe(
-      `Another change is under way on this server. Nothing was changed.\n${EXIT_MARK}1\n`,
+    expect(await answer(new ApiError(apiErrors.create('change-under-way')))).toBe(
+      `Another change is under way on this server. Nothing was changed.\n${EXIT_LINE_PREFIX}1\n`,
     )
   })
 })

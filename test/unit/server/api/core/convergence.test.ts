@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { findConvergenceGap } from '../../../../../src/server/api/core/convergence.ts'
 import { told } from '../../../../support/server/model/reports.ts'
 
@@ -33,7 +33,7 @@ function servers(changes: Partial<Record<string, (report: ServerReport) => Serve
 }
 const said = (reports: readonly ServerReport[], absent: readonly string[] = []) => {
   const lack = findConvergenceGap(reports, order, absent)
-  return lack && reasons.words(lack)
+  return lack && controllerReasons.format(lack)
 }
 
 test('servers that agree lack nothing, also without one that is away', () => {

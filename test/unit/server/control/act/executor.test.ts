@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { Actor } from '../../../../../src/server/control/act/executor.ts'
 import { ClusterState } from '../../../../../src/server/peers/cluster-state.ts'
@@ -47,7 +47,7 @@ const seen = view(healthy(A)(A))
 
 test('what is refused is kept, with its reason', async () => {
   const hands = actor()
-  const reason = reasons.of('taken-back', { server: B })
+  const reason = controllerReasons.create('taken-back', { server: B })
   await hands.act({ do: 'refuse', id: 'p', reason }, seen)
   expect(hands.refusal).toEqual({ id: 'p', reason })
   expect([...hands.outdated]).toEqual(['redis'])

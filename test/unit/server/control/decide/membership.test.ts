@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import type { Seen } from '../../../../../src/model/cluster/report.ts'
+import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
 import type { Action } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
@@ -29,7 +29,7 @@ const ended = (order: readonly string[]) => ({ clusterId: CLUSTER, generation: 2
 const tells = (by: string, order: readonly string[]) => (self: string) => {
   const seen = view(healthy(A)(self))
   const told = { unreachable: silent('it is in the cluster no more'), newer: ended(order) }
-  return { ...seen, peers: new Map<string, Seen>([...seen.peers, [by, told]]) }
+  return { ...seen, peers: new Map<string, PeerObservation>([...seen.peers, [by, told]]) }
 }
 const proposal = (order: readonly string[], base = 1) => ({ id: 'p', order, base, at: 1 })
 

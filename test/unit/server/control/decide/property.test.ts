@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import {
   mastersAmong,
   membersOf,
@@ -51,7 +51,7 @@ test('from whatever is seen something is decided, the same again, and a sentence
     fc.property(anyView, (view) => {
       const decision = decide(view)
       decided.add(decision.action.do)
-      const sentence = reasons.words(decision.why)
+      const sentence = controllerReasons.format(decision.why)
       expect(sentence.trim()).not.toBe('')
       expect(sentence).not.toMatch(/undefined|\[object|NaN/)
       expect(decide(view)).toEqual(decision)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import {
   candidatesAmong,
   newcomersAmong,
@@ -38,12 +38,12 @@ test('a change goes on until it is made, refused, overtaken, or an hour old', ()
     outcomeOf(asked, list, seen, now)
   expect(outcome()).toBeUndefined()
   expect(outcome({ ...desired!, order: replaced, generation: 2 })).toBe('made')
-  const refusal = { id: 'p', reason: reasons.of('several-new') }
+  const refusal = { id: 'p', reason: controllerReasons.create('several-new') }
   const refused = healthy(A, { [A]: { refusal } })(A)
   expect(outcome(desired, refused)).toEqual(refusal.reason)
   const other = { ...desired!, order: [B, A, C], generation: 2 }
-  expect(outcome(other)).toEqual(reasons.of('overtaken', { order: [B, A, C] }))
-  expect(outcome(desired, reports, HOUR + 1)).toEqual(reasons.of('given-up'))
+  expect(outcome(other)).toEqual(controllerReasons.create('overtaken', { order: [B, A, C] }))
+  expect(outcome(desired, reports, HOUR + 1)).toEqual(controllerReasons.create('given-up'))
 })
 
 test('a restore is made once a single server has it', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { PROTOCOL } from '../../../../../src/model/protocol/version.ts'
 import { decide } from '../../../../../src/server/control/decide/decide.ts'
 import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
@@ -22,7 +22,10 @@ type Row = readonly [situation: string, seen: View, action: Action['do'], why: R
 
 const check = (_: string, seen: View, action: Action['do'], why: RegExp) => {
   const decision = decide(seen)
-  expect([decision.action.do, reasons.words(decision.why)]).toEqual([action, expect.stringMatching(why)])
+  expect([decision.action.do, controllerReasons.format(decision.why)]).toEqual([
+    action,
+    expect.stringMatching(why),
+  ])
 }
 
 describe('what runs with the settings of another version', () => {
@@ -125,7 +128,9 @@ describe('a master that was asked to step down', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
   test('has its successor prepare, and hands over once it has', () => {
     const asked = { [A]: { stepsDown: { to: C } } }
-    expect(reasons.words(decide(view(healthy(A, asked)(A))).why)).toBe(`${C} prepares to be the master`)
+    expect(controllerReasons.format(decide(view(healthy(A, asked)(A))).why)).toBe(
+      `${C} prepares to be the master`,
+    )
     expect(decide(view(healthy(A, asked)(C))).action).toEqual({ do: 'prioritize', priority: 1 })
     expect(decide(view(healthy(A, asked)(B))).action).toEqual({ do: 'nothing' })
     expect(decide(view(healthy(A, { ...asked, [C]: ready })(A))).action).toEqual({ do: 'switch-over', to: C })
@@ -135,7 +140,7 @@ describe('a master that was asked to step down', () => {
     const asked = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
     const decision = decide(view(healthy(A, { [A]: asked, [C]: { redis: lost(A) } })(A)))
     expect(decision.action.do).toBe('mark')
-    expect(reasons.words(decision.why)).toBe(`waiting until ${C} is a replica that is online`)
+    expect(controllerReasons.format(decision.why)).toBe(`waiting until ${C} is a replica that is online`)
   })
 
   test('is forgotten by its successor once it is over', () => {

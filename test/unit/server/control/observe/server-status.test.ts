@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { situationOf } from '../../../../../src/app/health-snapshot.ts'
-import type { Seen } from '../../../../../src/model/cluster/report.ts'
-import { statuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
+import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
+import { serverStatuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
 import type { View } from '../../../../../src/server/control/decide/types.ts'
@@ -42,7 +42,7 @@ function lines(changed: Parameters<typeof healthy>[1] = {}, without: readonly st
   }
   const [mine, ...others] = healthy(A, { ...marked, ...changed })(A)
   const peers = new Map(
-    others.map((report): [string, Seen] => [
+    others.map((report): [string, PeerObservation] => [
       report.ip,
       without.includes(report.ip) ? { unreachable: silent('no answer within 1.2 s') } : { report },
     ]),
@@ -50,7 +50,7 @@ function lines(changed: Parameters<typeof healthy>[1] = {}, without: readonly st
   return serverLines({ mine, peers, roles: new Map(), now: NOW })
 }
 
-const statuses = (of: ReturnType<typeof lines>) => of.map(({ status }) => vocabulary.words(status))
+const statuses = (of: ReturnType<typeof lines>) => of.map(({ status }) => vocabulary.format(status))
 
 test('a Sentinel that has no majority for a moment is not called so, and is when it lasts', () => {
   const shown = (noQuorumMs: number) =>
@@ -59,7 +59,7 @@ test('a Sentinel that has no majority for a moment is not called so, and is when
         redis: asMaster({ markerTime: NOW }),
         sentinel: sentinel(A, { quorum: false, noQuorumMs }),
       },
-    }).map(({ status }) => vocabulary.words(status))[0]
+    }).map(({ status }) => vocabulary.format(status))[0]
   expect(shown(0)).toBe('ok')
   expect(shown(699)).toBe('ok')
   expect(shown(700)).toBe('no quorum')
@@ -83,14 +83,14 @@ test('the detail of a server has the last day of its certificate, and bears one 
 test('a server whose connections are all taken says so', () => {
   const [first, ...others] = lines({
     [A]: { redis: asMaster({ markerTime: NOW }), refuses: 'redis' },
-  }).map(({ status }) => vocabulary.words(status))
+  }).map(({ status }) => vocabulary.format(status))
   expect([first, ...others]).toEqual(['refuses connections', 'ok', 'ok'])
 })
 
 test('a Sentinel that knows more of them than there are servers is called stale', () => {
   const shown = (others: number) =>
     lines({ [A]: { redis: asMaster({ markerTime: NOW }), sentinel: sentinel(A, { others }) } }).map(
-      ({ status }) => vocabulary.words(status),
+      ({ status }) => vocabulary.format(status),
     )[0]
   expect(shown(2)).toBe('ok')
   expect(shown(3)).toBe('stale sentinel')
@@ -182,7 +182,7 @@ describe('a replica that hangs', () => {
   test('is not among those that its master hears, and the age of its last word is shown', () => {
     const shown = lines(master(0, 8), [C])
     expect(shown[0]).toMatchObject({
-      status: vocabulary.of('ok'),
+      status: vocabulary.create('ok'),
       replicas: [B],
       silentReplicas: [{ server: C, silentSeconds: 8 }],
     })
@@ -191,7 +191,7 @@ describe('a replica that hangs', () => {
 
   test('for as long as a busy machine may hold it up, counts', () => {
     expect(lines(master(0, 3))[0]).toMatchObject({
-      status: vocabulary.of('ok'),
+      status: vocabulary.create('ok'),
       replicas: [B, C],
       silentReplicas: [],
     })

@@ -1,5 +1,12 @@
-import type { Refusal, Seen, ServerReport } from '../../../../../src/model/cluster/report.ts'
-import { type Reason, reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import type {
+  PeerObservation,
+  ProposalRejection,
+  ServerReport,
+} from '../../../../../src/model/cluster/report.ts'
+import {
+  type ControllerReason,
+  controllerReasons,
+} from '../../../../../src/model/messages/controller-reasons.ts'
 import { reportsOf } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import {
   candidatesAmong,
@@ -20,10 +27,10 @@ const MARK_MS = 1000
  * carried out up to three steps after what it was made from was seen, as a real one is late too.
  */
 export class ModelController {
-  refusal: Refusal | undefined
-  problem: Reason | undefined
+  refusal: ProposalRejection | undefined
+  problem: ControllerReason | undefined
   greets: readonly string[] = []
-  decision: Decision = { action: { do: 'nothing' }, why: reasons.of('starting') }
+  decision: Decision = { action: { do: 'nothing' }, why: controllerReasons.create('starting') }
   private readonly server: ModelServer
   private nextAt: number
   private todo: { steps: Step[]; view: View; after: () => void } | undefined
@@ -71,7 +78,7 @@ export class ModelController {
       this.problem = undefined
       this.rest(100)
     } catch (error) {
-      this.problem = reasons.of('failed', { problem: (error as Error).message })
+      this.problem = controllerReasons.create('failed', { problem: (error as Error).message })
       this.rest(AT_REST_MS)
     }
     this.todo = undefined
@@ -103,7 +110,7 @@ export class ModelController {
     this.todo = { steps: act(action), view, after }
   }
 
-  private settleProposal(mine: ServerReport, peers: ReadonlyMap<string, Seen>): void {
+  private settleProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): void {
     const reports = [...reportsOf({ mine, peers }).values()]
     const { disk, world } = this.server
     const { proposal, desired } = disk

@@ -1,5 +1,5 @@
 import { expect } from 'vitest'
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { decide } from '../../../../../src/server/control/decide/decide.ts'
 import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
 import { A, lost, member, ORDER, redis, sentinel, told } from '../../../../support/server/model/reports.ts'
@@ -10,7 +10,7 @@ export type Row = readonly [situation: string, seen: View, action: Action, why: 
 export const check = (_: string, seen: View, action: Action, why: RegExp) => {
   const decision = decide(seen)
   expect(decision.action).toEqual(action)
-  expect(reasons.words(decision.why)).toMatch(why)
+  expect(controllerReasons.format(decision.why)).toMatch(why)
 }
 
 export const nothing: Action = { do: 'nothing' }

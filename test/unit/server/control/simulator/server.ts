@@ -1,8 +1,8 @@
 import type {
-  Desired,
+  DesiredConfig,
+  PeerObservation,
   Proposal,
   RedisReport,
-  Seen,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
 import { PROTOCOL_VERSION } from '../../../../../src/model/protocol/version.ts'
@@ -20,7 +20,7 @@ export interface Disk {
   /** Which machine this is to the others; a new one after the disk was lost. */
   readonly identity: string
   key: string
-  desired: Desired | undefined
+  desired: DesiredConfig | undefined
   proposal: Proposal | undefined
   vote: { epoch: number; to: string }
   sentinelVoted: number
@@ -149,7 +149,7 @@ export class ModelServer {
    * Whether this server speaks with `other`, by the rules of trust.ts; else the sentence, and who replaced
    * it.
    */
-  private doubt(other: ModelServer): { sentence: string; replacedBy?: Desired } | undefined {
+  private doubt(other: ModelServer): { sentence: string; replacedBy?: DesiredConfig } | undefined {
     const { desired, pins, suspects } = this.disk
     const pinned = pins.get(other.ip)
     const { identity } = other.disk
@@ -172,13 +172,13 @@ export class ModelServer {
     return seen.server
   }
 
-  private meet(ip: string): { server: ModelServer } | { sentence: string; replacedBy?: Desired } {
+  private meet(ip: string): { server: ModelServer } | { sentence: string; replacedBy?: DesiredConfig } {
     const server = this.world.server(ip)
     if (!this.world.reachable(this.ip, ip) || !server.controller) return { sentence: 'it does not answer' }
     return server.doubt(this) ?? this.doubt(server) ?? { server }
   }
 
-  ask(ip: string): Seen {
+  ask(ip: string): PeerObservation {
     const seen = this.meet(ip)
     if ('server' in seen) return { report: seen.server.report() }
     const { desired } = this.disk

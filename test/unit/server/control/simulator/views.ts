@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import type {
-  ClusterList,
-  Desired,
+  ClusterMembership,
+  DesiredConfig,
+  PeerObservation,
   Proposal,
   RedisReport,
-  Seen,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
 import type { View } from '../../../../../src/server/control/decide/types.ts'
@@ -81,7 +81,7 @@ const sentinel = fc
   })
   .map(clean)
 
-const desired: fc.Arbitrary<Desired> = fc.oneof(
+const desired: fc.Arbitrary<DesiredConfig> = fc.oneof(
   {
     weight: 5,
     arbitrary: fc.record({
@@ -98,7 +98,7 @@ const desired: fc.Arbitrary<Desired> = fc.oneof(
 )
 
 /** What a server that is not this one's peer any more tells of the cluster. */
-const newer: fc.Arbitrary<ClusterList> = fc.record({
+const newer: fc.Arbitrary<ClusterMembership> = fc.record({
   clusterId: fc.constant(CLUSTER),
   generation: few,
   order: fc.oneof(
@@ -151,7 +151,7 @@ const situations: readonly (readonly ServerReport[])[] = [
 ]
 
 /** One of them, with some of it otherwise. */
-const near: fc.Arbitrary<Map<string, Seen>> = fc
+const near: fc.Arbitrary<Map<string, PeerObservation>> = fc
   .tuple(
     fc.constantFrom(...situations),
     fc.tuple(parts(8, 3), parts(8, 3), parts(8, 3)),
@@ -160,18 +160,18 @@ const near: fc.Arbitrary<Map<string, Seen>> = fc
   )
   .map(([three, changes, answering, fourth]) => {
     const reports = three.map((one, i) => clean({ ...one, ...clean(changes[i]!) }) as ServerReport)
-    const all = reports.map((one): [string, Seen] => [
+    const all = reports.map((one): [string, PeerObservation] => [
       one.ip,
       answering.some((ip) => ip === one.ip) ? { report: one } : { unreachable: silent('it does not answer') },
     ])
-    return new Map<string, Seen>([...all, [D, fourth]])
+    return new Map<string, PeerObservation>([...all, [D, fourth]])
   })
 
 const peers = fc
   .tuple(...ips.map((of) => fc.tuple(fc.constant(of), seen(of), fc.boolean())))
   .map((all) => new Map(all.flatMap(([of, one, asked]) => (asked || of !== D ? [[of, one] as const] : []))))
 
-function seen(of: string): fc.Arbitrary<Seen> {
+function seen(of: string): fc.Arbitrary<PeerObservation> {
   return fc.oneof(
     { weight: 4, arbitrary: report(of).map((one) => ({ report: one })) },
     { weight: 1, arbitrary: fc.constant({ unreachable: silent('it does not answer') }) },

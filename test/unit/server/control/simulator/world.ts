@@ -1,4 +1,4 @@
-import { reasons } from '../../../../../src/model/messages/controller-reasons.ts'
+import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import type { Decision, View } from '../../../../../src/server/control/decide/types.ts'
 import { ModelAgent } from './agent.ts'
 import { randomFrom } from './random.ts'
@@ -92,7 +92,7 @@ export class World {
   }
 
   decided(ip: string, { action, why }: Decision): void {
-    const sentence = reasons.words(why)
+    const sentence = controllerReasons.format(why)
     if (sentence === '') this.fault(`${ip} does not say why it does ${action.do}`)
     const line = `${ip} ${JSON.stringify(action)}: ${sentence}`
     if (this.lastWhy.get(ip) !== line && action.do !== 'mark') this.tell(line)
