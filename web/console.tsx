@@ -2,43 +2,43 @@ import { type FunctionComponent, render } from 'preact'
 import { useEffect, useErrorBoundary, useState } from 'preact/hooks'
 import type { ConsoleSession } from '../src/model/protocol/console.ts'
 import { formatAge } from '../src/text/format/duration.ts'
-import { Link, Notes, Waiting } from './components/common.tsx'
-import { Unanswered } from './components/offline-banner.tsx'
-import { Moment } from './components/time-picker.tsx'
-import { ageOfAnswers, ask, type Refusal, whenLoggedOut } from './lib/api.ts'
-import { useRegistry } from './lib/openapi.ts'
-import { go, useAddress } from './lib/router.ts'
-import { Session } from './lib/session.ts'
-import { Cluster } from './pages/cluster/cluster.tsx'
-import { Compare } from './pages/compare.tsx'
-import { Events } from './pages/events.tsx'
-import { LogIn } from './pages/login.tsx'
+import { LoadingIndicator, PageLink, WarningBanner } from './components/common.tsx'
+import { OfflineBanner } from './components/offline-banner.tsx'
+import { TimePicker } from './components/time-picker.tsx'
+import { type FetchError, fetchConsoleJson, getOldestDataAgeMs, setLogoutHandler } from './lib/api.ts'
+import { useQueryCatalog } from './lib/openapi.ts'
+import { navigate, useLocation } from './lib/router.ts'
+import { SessionContext } from './lib/session.ts'
+import { ClusterPage } from './pages/cluster/cluster.tsx'
+import { ComparePage } from './pages/compare.tsx'
+import { EventsPage } from './pages/events.tsx'
+import { LoginPage } from './pages/login.tsx'
 import { NodePage } from './pages/node/node.tsx'
-import { Network } from './pages/tables.tsx'
-import { Terminal } from './pages/terminal.tsx'
-import { Topology } from './pages/topology/topology.tsx'
-import { Trace } from './pages/trace/trace.tsx'
-import { Validation } from './pages/validation/validation.tsx'
+import { NetworkPage } from './pages/tables.tsx'
+import { TerminalPage } from './pages/terminal.tsx'
+import { TopologyPage } from './pages/topology/topology.tsx'
+import { TracePage } from './pages/trace/trace.tsx'
+import { ValidationPage } from './pages/validation/validation.tsx'
 
 /** A page that is made of the questions that the server answers; or why the server does not say them. */
-const withQuestions = (Page: FunctionComponent) =>
-  function Asking() {
-    const { isKnown, refusal } = useRegistry()
-    return isKnown ? <Page /> : refusal ? <Unanswered why={refusal.message} /> : <Waiting />
+const withQueryCatalog = (Page: FunctionComponent) =>
+  function CatalogLoader() {
+    const { isLoaded, error } = useQueryCatalog()
+    return isLoaded ? <Page /> : error ? <OfflineBanner reason={error.message} /> : <LoadingIndicator />
   }
 
 const PAGES = [
   // These two ask again by themselves.
-  { path: '/cluster', title: 'Cluster', Page: Cluster, isLive: true },
-  { path: '/topology', title: 'Topology', Page: Topology, isLive: true },
-  { path: '/network', title: 'Network', Page: withQuestions(Network) },
-  { path: '/validation', title: 'Validation', Page: withQuestions(Validation) },
-  { path: '/events', title: 'Events', Page: withQuestions(Events) },
-  { path: '/trace', title: 'Trace', Page: Trace },
-  { path: '/compare', title: 'Compare', Page: withQuestions(Compare) },
-  { path: '/terminal', title: 'Terminal', Page: Terminal },
+  { path: '/cluster', title: 'Cluster', Page: ClusterPage, isLive: true },
+  { path: '/topology', title: 'Topology', Page: TopologyPage, isLive: true },
+  { path: '/network', title: 'Network', Page: withQueryCatalog(NetworkPage) },
+  { path: '/validation', title: 'Validation', Page: withQueryCatalog(ValidationPage) },
+  { path: '/events', title: 'Events', Page: withQueryCatalog(EventsPage) },
+  { path: '/trace', title: 'Trace', Page: TracePage },
+  { path: '/compare', title: 'Compare', Page: withQueryCatalog(ComparePage) },
+  { path: '/terminal', title: 'Terminal', Page: TerminalPage },
   // To which the names of hosts lead.
-  { path: '/node', title: 'Node', Page: withQuestions(NodePage), isHidden: true },
+  { path: '/node', title: 'Node', Page: withQueryCatalog(NodePage), isHidden: true },
 ]
 
 function Console() {
@@ -46,66 +46,67 @@ function Console() {
   const [session, setSession] = useState<ConsoleSession | null>()
   const [problem, setProblem] = useState<string>()
   useEffect(() => {
-    whenLoggedOut(() => setSession(null))
-    ask<ConsoleSession>('/console/session').then(setSession, (refusal: Refusal) => {
+    setLogoutHandler(() => setSession(null))
+    fetchConsoleJson<ConsoleSession>('/console/session').then(setSession, (refusal: FetchError) => {
       if (refusal.status !== 401) setProblem(refusal.message)
     })
   }, [])
-  if (session === null) return <LogIn then={setSession} />
-  if (session) return <Pages session={session} />
-  return <main>{problem !== undefined && <Unanswered why={problem} />}</main>
+  if (session === null) return <LoginPage onLogin={setSession} />
+  if (session) return <Shell session={session} />
+  return <main>{problem !== undefined && <OfflineBanner reason={problem} />}</main>
 }
 
-function Pages({ session }: { readonly session: ConsoleSession }) {
-  const { path } = useAddress()
+function Shell({ session }: { readonly session: ConsoleSession }) {
+  const { path } = useLocation()
   const shown = PAGES.find((page) => path.startsWith(page.path)) ?? PAGES[0]!
   useEffect(() => {
     document.title = `${shown.title} - netq ${session.server}`
   }, [shown, session])
-  const logOut = () => ask('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
+  const logOut = () =>
+    fetchConsoleJson('/console/session', { method: 'DELETE' }).finally(() => location.assign('/'))
   return (
-    <Session.Provider value={session}>
+    <SessionContext.Provider value={session}>
       <header>
-        <Link to="/cluster" class="brand">
+        <PageLink to="/cluster" class="brand">
           <img src="/icon.svg" alt="" width="24" height="24" />
           netq
-        </Link>
+        </PageLink>
         <nav aria-label="Pages">
           {PAGES.filter(({ isHidden }) => !isHidden).map((page) => (
-            <Link key={page.path} to={page.path} current={page === shown}>
+            <PageLink key={page.path} to={page.path} current={page === shown}>
               {page.title}
-            </Link>
+            </PageLink>
           ))}
         </nav>
-        <Moment />
+        <TimePicker />
         <button type="button" class="plain" onClick={logOut} title={`${session.user} on ${session.server}`}>
           Log out
         </button>
       </header>
       <main>
-        <Shown key={shown.path} page={shown} />
-        {!shown.isLive && <Age />}
+        <PageBoundary key={shown.path} page={shown} />
+        {!shown.isLive && <RefreshButton />}
       </main>
-    </Session.Provider>
+    </SessionContext.Provider>
   )
 }
 
 /** From this age on it is told, in milliseconds: nobody is to take it for how it is now. */
-const OLD_MS = 15_000
+const STALE_AFTER_MS = 15_000
 
 /** How old is what the page shows, where that is so; press it, and all is asked for again. */
-function Age() {
-  const { around } = useAddress()
+function RefreshButton() {
+  const { around } = useLocation()
   const [age, setAge] = useState(0)
   useEffect(() => {
-    const clock = setInterval(() => setAge(ageOfAnswers() ?? 0), 1000)
+    const clock = setInterval(() => setAge(getOldestDataAgeMs() ?? 0), 1000)
     return () => clearInterval(clock)
   }, [])
   // What was does not change.
-  if (around !== undefined || age < OLD_MS) return null
+  if (around !== undefined || age < STALE_AFTER_MS) return null
   const again = () => {
     setAge(0)
-    go(location.pathname + location.search)
+    navigate(location.pathname + location.search)
   }
   return (
     <button type="button" class="age" onClick={again}>
@@ -115,11 +116,11 @@ function Age() {
 }
 
 /** A page, or that it has a fault: it would say for ever that it waits. */
-function Shown({ page }: { readonly page: (typeof PAGES)[number] }) {
+function PageBoundary({ page }: { readonly page: (typeof PAGES)[number] }) {
   const [fault] = useErrorBoundary((error) => reportError(error))
   if (fault === undefined) return <page.Page />
   const what = `This page has a fault (${fault}). What it shows can be asked for in the terminal: netq help`
-  return <Notes notes={[what]} grade="bad" />
+  return <WarningBanner messages={[what]} level="bad" />
 }
 
 render(<Console />, document.body)

@@ -1,8 +1,8 @@
 import { join } from 'node:path'
-import { consoleListener } from '../console/handler.ts'
-import { redirectToConsole } from '../console/redirect.ts'
-import { Accounts } from '../console/sessions.ts'
-import { Pages } from '../console/static-files.ts'
+import { createConsoleListener } from '../console/handler.ts'
+import { startConsoleRedirect } from '../console/redirect.ts'
+import { ConsoleSessionCache } from '../console/sessions.ts'
+import { StaticFiles } from '../console/static-files.ts'
 import { HttpsServer } from '../http/https-server.ts'
 import { CONSOLE_PORT } from '../model/protocol/console.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
@@ -17,8 +17,13 @@ const LOOK_MS = 5000
 export class ConsoleDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
-    const pages = new Pages(join(BUNDLE_DIR, 'web'))
-    const listener = consoleListener({ paths, accounts: new Accounts(paths), pages, log })
+    const pages = new StaticFiles(join(BUNDLE_DIR, 'web'))
+    const listener = createConsoleListener({
+      paths,
+      sessions: new ConsoleSessionCache(paths),
+      staticFiles: pages,
+      log,
+    })
     const door = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
     shutdownHooks.add('the port of the console', () => door.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
@@ -29,13 +34,13 @@ export class ConsoleDaemon extends Daemon {
       () => systemd.alive(),
     )
     shutdownHooks.add('the look for the certificate', () => opening.stop())
-    let plain: Awaited<ReturnType<typeof redirectToConsole>> | undefined
+    let plain: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
     shutdownHooks.add('the plain port', () => {
       plain?.close()
       plain?.closeAllConnections()
     })
     const leading = new BackgroundLoop('the way to the console', log, async () => {
-      plain ??= await redirectToConsole(address)
+      plain ??= await startConsoleRedirect(address)
       return LOOK_MS
     })
     shutdownHooks.add('the look at the plain port', () => leading.stop())

@@ -4,16 +4,16 @@ import { EXIT_HEADER } from '../model/protocol/local-api.ts'
 import type { Paths } from '../platform/paths.ts'
 
 /** As long as netqd may work on an answer about the past, in milliseconds. */
-const ANSWER_MS = 60_000
+const QUERY_TIMEOUT_MS = 60_000
 /** What a browser is told of an answer; the rest is between netqd and this process. */
-const HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
+const FORWARDED_HEADERS = ['content-type', 'cache-control', 'retry-after', EXIT_HEADER]
 
 /**
  * Has this server's netqd answer a question of the REST API, on its socket, and hands the answer on as it
  * comes. Rejects with a sentence if it does not answer, or not to the end.
  * @param user whose turn it is; netqd takes the word of who asks there
  */
-export async function answerFrom(
+export async function proxyToNetqd(
   paths: Paths,
   user: string,
   call: IncomingMessage,
@@ -21,7 +21,12 @@ export async function answerFrom(
 ): Promise<void> {
   const headers = { authorization: `Bearer ${encodeURIComponent(user)}` }
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
-    const to = { socketPath: paths.netqdSocket, path: call.url ?? '/', agent: false, timeout: ANSWER_MS }
+    const to = {
+      socketPath: paths.netqdSocket,
+      path: call.url ?? '/',
+      agent: false,
+      timeout: QUERY_TIMEOUT_MS,
+    }
     const asked = request({ ...to, headers }, resolve)
     asked.on('timeout', () => asked.destroy())
     asked.on('error', () => reject(new Error('netqd does not answer on this server: ask another')))
@@ -29,7 +34,7 @@ export async function answerFrom(
     response.once('close', () => asked.destroy())
     asked.end()
   })
-  for (const name of HEADERS) {
+  for (const name of FORWARDED_HEADERS) {
     const value = answer.headers[name]
     if (value !== undefined) response.setHeader(name, value)
   }

@@ -5,7 +5,7 @@ import type { Paths } from '../platform/paths.ts'
  * What this server's cts-auth answers, by its socket for everybody. Rejects with a sentence.
  * @param ms how long it may take
  */
-export async function askCtsAuth<T>(paths: Paths, path: string, body: object, ms?: number): Promise<T> {
+export async function callCtsAuth<T>(paths: Paths, path: string, body: object, ms?: number): Promise<T> {
   try {
     return await callDaemon<T>(paths.ctsAuthSocket, path, body, ms)
   } catch (error) {

@@ -9,24 +9,24 @@ import type { Paths } from '../platform/paths.ts'
 import { ensurePeriod } from '../text/format/punctuate.ts'
 import { toSafeJson } from '../text/format/safe-json.ts'
 import { VERSION } from '../version.ts'
-import { answerFrom } from './api-proxy.ts'
-import { askCtsAuth } from './auth-client.ts'
-import { Commands } from './command-runner.ts'
-import type { Accounts, Person } from './sessions.ts'
-import type { Pages } from './static-files.ts'
+import { proxyToNetqd } from './api-proxy.ts'
+import { callCtsAuth } from './auth-client.ts'
+import { ConsoleCommandRunner } from './command-runner.ts'
+import type { ConsoleAccount, ConsoleSessionCache } from './sessions.ts'
+import type { StaticFiles } from './static-files.ts'
 
 /** Log-ins that an address may try at once, and then a second. */
-const TRIES = { burst: 10, perSecond: 0.1 }
-const LOG_IN_BYTES = 4096
+const LOGIN_RATE = { burst: 10, perSecond: 0.1 }
+const MAX_LOGIN_BYTES = 4096
 /** Of a browser, which shows it to this server alone, and to no script. */
-const COOKIE = '__Host-netq'
-const COOKIE_RULES = 'Path=/; Secure; HttpOnly; SameSite=Strict'
+const SESSION_COOKIE = '__Host-netq'
+const COOKIE_ATTRIBUTES = 'Path=/; Secure; HttpOnly; SameSite=Strict'
 
 /**
  * Of every answer. Scripts and styles are the server's own files, and nothing else is loaded. There is no
  * HSTS: a browser that has it lets nobody past a self-made certificate.
  */
-const RULES = {
+const SECURITY_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
@@ -36,10 +36,10 @@ const RULES = {
   'x-content-type-options': 'nosniff',
 }
 
-export interface ConsoleParts {
+export interface ConsoleHandlerDeps {
   readonly paths: Paths
-  readonly accounts: Pick<Accounts, 'logIn' | 'personOf' | 'logOut'>
-  readonly pages: Pages
+  readonly sessions: Pick<ConsoleSessionCache, 'logIn' | 'personOf' | 'logOut'>
+  readonly staticFiles: StaticFiles
   readonly log: Log
 }
 
@@ -48,11 +48,11 @@ export interface ConsoleParts {
  * which the session is the token. It can do nothing that netqd and cts-auth do not let everybody do; what an
  * administrator asks for cts-auth does by the session, which it has made.
  */
-export function consoleListener(parts: ConsoleParts): RequestListener {
-  const door = new Door(parts)
+export function createConsoleListener(parts: ConsoleHandlerDeps): RequestListener {
+  const door = new ConsoleHandler(parts)
   return (call, response) => {
-    for (const [name, value] of Object.entries(RULES)) response.setHeader(name, value)
-    door.answer(call, response).catch((error: unknown) => {
+    for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value)
+    door.handle(call, response).catch((error: unknown) => {
       // A browser that has hung up is no trouble.
       if (response.destroyed) return
       if (!response.headersSent)
@@ -64,100 +64,106 @@ export function consoleListener(parts: ConsoleParts): RequestListener {
 }
 
 /** So long an answer is good for everybody who looks, in milliseconds: one question serves them all. */
-const SHARED_MS = 900
+const STATUS_CACHE_TTL_MS = 900
 
-type Act = (call: IncomingMessage, response: ServerResponse, session: string | undefined) => Promise<void>
+type RouteHandler = (
+  call: IncomingMessage,
+  response: ServerResponse,
+  session: string | undefined,
+) => Promise<void>
 
 const NO_SESSION = [401, 'no-session', 'You are not logged in.'] as const
 
-class Door {
-  private readonly parts: ConsoleParts
-  private readonly shared = new Map<string, { readonly at: number; readonly answer: Promise<object> }>()
-  private readonly tries = new TokenBucket(TRIES.burst, TRIES.perSecond)
-  private readonly commands = new Commands()
+class ConsoleHandler {
+  private readonly deps: ConsoleHandlerDeps
+  private readonly statusCache = new Map<string, { readonly at: number; readonly handle: Promise<object> }>()
+  private readonly loginRate = new TokenBucket(LOGIN_RATE.burst, LOGIN_RATE.perSecond)
+  private readonly commands = new ConsoleCommandRunner()
 
-  constructor(parts: ConsoleParts) {
-    this.parts = parts
+  constructor(parts: ConsoleHandlerDeps) {
+    this.deps = parts
   }
 
-  async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { paths, accounts, pages } = this.parts
-    const session = sessionIn(call)
+  async handle(call: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { paths, sessions, staticFiles } = this.deps
+    const session = getSessionCookie(call)
     const [path = '', query = ''] = (call.url ?? '').split('?')
     if (call.method !== 'GET' && call.method !== 'HEAD') {
-      const act = this.acts[`${call.method} ${path}`]
-      if (!act) return refuse(response, 405, 'only-get', 'This can only be looked at.')
-      if (!isOwnPage(call)) return refuse(response, 403, 'other-page', 'That came from a page of others.')
+      const act = this.mutatingRoutes[`${call.method} ${path}`]
+      if (!act) return sendError(response, 405, 'only-get', 'This can only be looked at.')
+      if (!isSameOrigin(call))
+        return sendError(response, 403, 'other-page', 'That came from a page of others.')
       return act(call, response, session)
     }
     const isRest = path.startsWith('/api/')
     if (!isRest && !path.startsWith('/console/')) {
-      const file = pages.of(path, call.headers)
-      if (!file) return refuse(response, 404, 'no-page', 'There is no such page.')
+      const file = staticFiles.respondTo(path, call.headers)
+      if (!file) return sendError(response, 404, 'no-page', 'There is no such page.')
       response.writeHead(file.status, file.headers).end(file.body)
       return
     }
-    const person = session === undefined ? undefined : await accounts.personOf(session, addressOf(call))
-    if (!person || session === undefined) return refuse(response, ...NO_SESSION)
-    if (isRest) return answerFrom(paths, person.user, call, response)
+    const person =
+      session === undefined ? undefined : await sessions.fetchAccount(session, getClientAddress(call))
+    if (!person || session === undefined) return sendError(response, ...NO_SESSION)
+    if (isRest) return proxyToNetqd(paths, person.user, call, response)
     switch (path) {
       case '/console/session':
-        return json(response, sessionOf(person, call))
+        return sendJson(response, toSessionInfo(person, call))
       case '/console/completion': {
         const words = new URLSearchParams(query).getAll('word')
         const candidates = await this.commands.complete(words, { root: paths.root, session })
-        return json(response, { candidates } satisfies ConsoleCompletion)
+        return sendJson(response, { candidates } satisfies ConsoleCompletion)
       }
       case '/console/cluster':
-        return json(response, await this.seen('/v1/console'))
+        return sendJson(response, await this.fetchStatus('/v1/console'))
       case '/console/changes':
-        return json(response, await this.seen('/v1/history'))
+        return sendJson(response, await this.fetchStatus('/v1/history'))
       default:
-        return refuse(response, 404, 'no-page', 'There is no such page.')
+        return sendError(response, 404, 'no-page', 'There is no such page.')
     }
   }
 
   /** What is more than to look. */
-  private readonly acts: Readonly<Record<string, Act>> = {
+  private readonly mutatingRoutes: Readonly<Record<string, RouteHandler>> = {
     'POST /console/session': (call, response) => this.logIn(call, response),
     'DELETE /console/session': (call, response, session) => this.logOut(call, response, session),
     'POST /console/command': async (call, response, session) => {
-      const { accounts, paths } = this.parts
-      const person = session !== undefined && (await accounts.personOf(session, addressOf(call)))
-      if (!person) return refuse(response, ...NO_SESSION)
+      const { sessions, paths } = this.deps
+      const person = session !== undefined && (await sessions.fetchAccount(session, getClientAddress(call)))
+      if (!person) return sendError(response, ...NO_SESSION)
       const why = await this.commands.run({ root: paths.root, session }, person.user, call, response)
-      if (why !== undefined) refuse(response, 400, 'no-command', why)
+      if (why !== undefined) sendError(response, 400, 'no-command', why)
     },
   }
 
   /** What cts-auth says to everybody. Rejects with a sentence if it does not answer. */
-  private seen(path: string): Promise<object> {
+  private fetchStatus(path: string): Promise<object> {
     const now = performance.now()
-    const before = this.shared.get(path)
-    if (before && now - before.at < SHARED_MS) return before.answer
-    const answer = askCtsAuth<object>(this.parts.paths, path, { json: true })
-    this.shared.set(path, { at: now, answer })
+    const before = this.statusCache.get(path)
+    if (before && now - before.at < STATUS_CACHE_TTL_MS) return before.handle
+    const answer = callCtsAuth<object>(this.deps.paths, path, { json: true })
+    this.statusCache.set(path, { at: now, handle: answer })
     return answer
   }
 
   private async logIn(call: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { accounts, log } = this.parts
-    const from = addressOf(call)
-    if (!this.tries.tryTake(from, performance.now())) {
-      const wait = String(1 / TRIES.perSecond)
+    const { sessions, log } = this.deps
+    const from = getClientAddress(call)
+    if (!this.loginRate.tryTake(from, performance.now())) {
+      const wait = String(1 / LOGIN_RATE.perSecond)
       response.setHeader('retry-after', wait)
-      return refuse(response, 429, 'too-many', `There were too many log-ins from here: wait ${wait} s.`)
+      return sendError(response, 429, 'too-many', `There were too many log-ins from here: wait ${wait} s.`)
     }
-    const { user, password } = accountIn(await readBodyText(call, LOG_IN_BYTES))
-    const answer = await accounts.logIn(user, password)
+    const { user, password } = parseCredentials(await readBodyText(call, MAX_LOGIN_BYTES))
+    const answer = await sessions.logIn(user, password)
     if (!answer.ok) {
       // Without the name: people type their passwords there.
       log.warning(`refused a log-in from ${from}: ${answer.why}`)
-      return refuse(response, 403, 'wrong', ensurePeriod(answer.why))
+      return sendError(response, 403, 'wrong', ensurePeriod(answer.why))
     }
     log.info(`${user} logged in from ${from}`)
-    response.setHeader('set-cookie', `${COOKIE}=${answer.session}; ${COOKIE_RULES}`)
-    json(response, sessionOf(answer, call))
+    response.setHeader('set-cookie', `${SESSION_COOKIE}=${answer.session}; ${COOKIE_ATTRIBUTES}`)
+    sendJson(response, toSessionInfo(answer, call))
   }
 
   private async logOut(
@@ -166,31 +172,34 @@ class Door {
     session: string | undefined,
   ): Promise<void> {
     // The browser forgets it in any case.
-    response.setHeader('set-cookie', `${COOKIE}=; Max-Age=0; ${COOKIE_RULES}`)
-    if (session !== undefined) await this.parts.accounts.logOut(session, addressOf(call))
-    json(response, {})
+    response.setHeader('set-cookie', `${SESSION_COOKIE}=; Max-Age=0; ${COOKIE_ATTRIBUTES}`)
+    if (session !== undefined) await this.deps.sessions.logOut(session, getClientAddress(call))
+    sendJson(response, {})
   }
 }
 
-const sessionOf = ({ user, administers }: Person, { socket }: IncomingMessage): ConsoleSession => ({
+const toSessionInfo = (
+  { user, administers }: ConsoleAccount,
+  { socket }: IncomingMessage,
+): ConsoleSession => ({
   ...{ user, administers, version: VERSION },
   server: socket.localAddress ?? '',
 })
 
-const addressOf = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
+const getClientAddress = ({ socket }: IncomingMessage): string => socket.remoteAddress ?? ''
 
 /** Whether a page of this server sent it: browsers say so of themselves, and no page can say otherwise. */
-function isOwnPage({ headers }: IncomingMessage): boolean {
+function isSameOrigin({ headers }: IncomingMessage): boolean {
   return headers['sec-fetch-site'] === 'same-origin' || headers.origin === `https://${headers.host}`
 }
 
-function sessionIn({ headers }: IncomingMessage): string | undefined {
+function getSessionCookie({ headers }: IncomingMessage): string | undefined {
   const pairs = (headers.cookie ?? '').split('; ').map((pair) => pair.split('='))
-  return pairs.find(([name]) => name === COOKIE)?.[1] || undefined
+  return pairs.find(([name]) => name === SESSION_COOKIE)?.[1] || undefined
 }
 
 /** Empty where they are missing: cts-auth says so. */
-function accountIn(text = ''): { user: string; password: string } {
+function parseCredentials(text = ''): { user: string; password: string } {
   try {
     const { user, password } = JSON.parse(text) as Record<string, unknown>
     if (typeof user === 'string' && typeof password === 'string') return { user, password }
@@ -200,12 +209,12 @@ function accountIn(text = ''): { user: string; password: string } {
   return { user: '', password: '' }
 }
 
-function json(response: ServerResponse, value: object): void {
+function sendJson(response: ServerResponse, value: object): void {
   response.writeHead(200, { 'content-type': 'application/json', 'cache-control': 'no-store' })
   response.end(`${toSafeJson(value)}\n`)
 }
 
-function refuse(response: ServerResponse, status: number, code: string, sentence: string): void {
+function sendError(response: ServerResponse, status: number, code: string, sentence: string): void {
   response.writeHead(status, { 'content-type': PROBLEM_CONTENT_TYPE, 'cache-control': 'no-store' })
   response.end(`${toSafeJson(createProblem(status, code, sentence))}\n`)
 }

@@ -3,16 +3,25 @@ import { createServer, type Server } from 'node:http'
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connection-limiter.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console.ts'
 
-const PLACES = { all: 64, each: 16, eachPerSecond: 20, strangersPerSecond: 100, questionsPerSecond: 50 }
-const QUESTION_MS = 5000
+const CONNECTION_LIMITS = {
+  all: 64,
+  each: 16,
+  eachPerSecond: 20,
+  strangersPerSecond: 100,
+  questionsPerSecond: 50,
+}
+const REQUEST_TIMEOUT_MS = 5000
 /** A name, an IPv4 or an IPv6 address, without its port. */
-const HOST = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
+const HOST_HEADER = /^([\w.-]+|\[[\da-fA-F:.]+\])(?::\d+)?$/
 
 /** The page's port, on which nothing is said but where the console is. Rejects if the port is taken. */
-export async function redirectToConsole(address: string | undefined): Promise<Server> {
-  const limits = { requestTimeout: QUESTION_MS, connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS }
+export async function startConsoleRedirect(address: string | undefined): Promise<Server> {
+  const limits = {
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
+  }
   const server = createServer(limits, (call, response) => {
-    const [, host = call.socket.localAddress ?? ''] = HOST.exec(call.headers.host ?? '') ?? []
+    const [, host = call.socket.localAddress ?? ''] = HOST_HEADER.exec(call.headers.host ?? '') ?? []
     // A path alone: what looks like another address is none.
     const path = (call.url ?? '').replace(/^[^/].*|^\/{2,}/, '/')
     response.writeHead(308, {
@@ -21,8 +30,8 @@ export async function redirectToConsole(address: string | undefined): Promise<Se
     })
     response.end()
   })
-  limitConnections(server, PLACES)
-  server.setTimeout(QUESTION_MS)
+  limitConnections(server, CONNECTION_LIMITS)
+  server.setTimeout(REQUEST_TIMEOUT_MS)
   server.listen({ host: address ?? '0.0.0.0', port: CONSOLE_PLAIN_PORT })
   await once(server, 'listening')
   return server

@@ -2,31 +2,34 @@ import { OverloadedError } from '../http/request-queue.ts'
 import { TokenBucket } from '../http/token-bucket.ts'
 import type { LoginSessionResponse, SessionLookupResponse } from '../model/protocol/login.ts'
 import type { Paths } from '../platform/paths.ts'
-import { askCtsAuth } from './auth-client.ts'
+import { callCtsAuth } from './auth-client.ts'
 
 /** PAM and a directory may take their time with a password; milliseconds. */
-const LOG_IN_MS = 25_000
+const LOGIN_TIMEOUT_MS = 25_000
 /** For how long it is believed whose a session is without asking again, in milliseconds. */
-const KNOWN_MS = 5000
+const CACHE_TTL_MS = 5000
 /** Sessions that are remembered: of people, and so few. */
-const MOST = 1000
+const MAX_CACHED_SESSIONS = 1000
 /**
  * Of sessions that nobody is known to have, cts-auth is asked about so many at once, and then a second:
  * anybody can make them up, and it has the servers to look after. One address cannot use up what all have:
  * after a restart of the console, nobody is known to it.
  */
-const STRANGE = { burst: 100, perSecond: 20 }
-const STRANGE_OF_ONE = { burst: 20, perSecond: 4 }
+const LOOKUP_RATE = { burst: 100, perSecond: 20 }
+const LOOKUP_RATE_PER_ADDRESS = { burst: 20, perSecond: 4 }
 
 /** Who is logged in, and may change something or not. */
-export type Person = Extract<SessionLookupResponse, { user: string }>
+export type ConsoleAccount = Extract<SessionLookupResponse, { user: string }>
 
 /** Who is who in the console. cts-auth knows: the console has no right to. */
-export class Accounts {
+export class ConsoleSessionCache {
   private readonly paths: Paths
-  private readonly known = new Map<string, { readonly person: Person; readonly until: number }>()
-  private readonly strange = new TokenBucket(STRANGE.burst, STRANGE.perSecond)
-  private readonly strangeOfOne = new TokenBucket(STRANGE_OF_ONE.burst, STRANGE_OF_ONE.perSecond)
+  private readonly cache = new Map<string, { readonly account: ConsoleAccount; readonly expiresAt: number }>()
+  private readonly lookupRate = new TokenBucket(LOOKUP_RATE.burst, LOOKUP_RATE.perSecond)
+  private readonly lookupRatePerAddress = new TokenBucket(
+    LOOKUP_RATE_PER_ADDRESS.burst,
+    LOOKUP_RATE_PER_ADDRESS.perSecond,
+  )
 
   constructor(paths: Paths) {
     this.paths = paths
@@ -35,7 +38,7 @@ export class Accounts {
   /** Rejects with a sentence if cts-auth cannot find out. */
   async logIn(user: string, password: string): Promise<LoginSessionResponse> {
     const asked = { user, password }
-    const answer = await askCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', asked, LOG_IN_MS)
+    const answer = await callCtsAuth<LoginSessionResponse>(this.paths, '/v1/log-in', asked, LOGIN_TIMEOUT_MS)
     if (answer.ok) this.remember(answer.session, answer)
     return answer
   }
@@ -44,30 +47,30 @@ export class Accounts {
    * Who has this session; undefined: nobody, or not any more. Rejects as `logIn` does, and with TooMany.
    * @param from the address that shows it
    */
-  async personOf(session: string, from: string): Promise<Person | undefined> {
+  async fetchAccount(session: string, from: string): Promise<ConsoleAccount | undefined> {
     const now = performance.now()
-    const known = this.known.get(session)
-    if (known && now < known.until) return known.person
-    if (!known && !(this.strangeOfOne.tryTake(from, now) && this.strange.tryTake('', now)))
+    const known = this.cache.get(session)
+    if (known && now < known.expiresAt) return known.account
+    if (!known && !(this.lookupRatePerAddress.tryTake(from, now) && this.lookupRate.tryTake('', now)))
       throw new OverloadedError('Too many sessions are shown that are not known here.', 1)
-    const person = await askCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
+    const person = await callCtsAuth<SessionLookupResponse>(this.paths, '/v1/log-in/session', { session })
     if (person.user === undefined) {
-      this.known.delete(session)
+      this.cache.delete(session)
       return undefined
     }
     this.remember(session, person)
     return person
   }
 
-  private remember(session: string, { user, administers }: Person): void {
-    if (this.known.size >= MOST) this.known.clear()
-    this.known.set(session, { person: { user, administers }, until: performance.now() + KNOWN_MS })
+  private remember(session: string, { user, administers }: ConsoleAccount): void {
+    if (this.cache.size >= MAX_CACHED_SESSIONS) this.cache.clear()
+    this.cache.set(session, { account: { user, administers }, expiresAt: performance.now() + CACHE_TTL_MS })
   }
 
   /** Nobody has this session any more: at once here, and in a few seconds on the other servers. */
   async logOut(session: string, from: string): Promise<void> {
-    if (!(await this.personOf(session, from))) return
-    await askCtsAuth(this.paths, '/v1/log-in/end', { session })
-    this.known.delete(session)
+    if (!(await this.fetchAccount(session, from))) return
+    await callCtsAuth(this.paths, '/v1/log-in/end', { session })
+    this.cache.delete(session)
   }
 }

@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import { extname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -12,26 +12,26 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 
 /** A file of the pages, ready to be sent. */
-interface PageFile {
+interface StaticFile {
   readonly headers: Readonly<Record<string, string>>
   readonly plain: Buffer
-  readonly zipped: Buffer
+  readonly gzipped: Buffer
 }
 
 /** The bundled pages: a few files, which are read once. */
-export class Pages {
-  private readonly files: ReadonlyMap<string, PageFile>
+export class StaticFiles {
+  private readonly files: ReadonlyMap<string, StaticFile>
 
   /** Throws what the system says if they are not there. */
   constructor(folder: string) {
-    this.files = new Map(readdirSync(folder).map((name) => [name, fileOf(join(folder, name))]))
+    this.files = new Map(readdirSync(folder).map((name) => [name, loadFile(join(folder, name))]))
   }
 
   /**
    * What to send for a path: each page is the same document, which looks at its address itself.
    * @returns undefined: there is nothing of this name
    */
-  of(path: string, headers: IncomingHttpHeaders) {
+  respondTo(path: string, headers: IncomingHttpHeaders) {
     const name = path.slice(1)
     const file = this.files.get(name) ?? (extname(name) === '' ? this.files.get('index.html') : undefined)
     if (!file) return undefined
@@ -39,19 +39,19 @@ export class Pages {
       return { status: 304, headers: file.headers, body: '' }
     const zips = /\bgzip\b/.test(String(headers['accept-encoding']))
     return zips
-      ? { status: 200, headers: { ...file.headers, 'content-encoding': 'gzip' }, body: file.zipped }
+      ? { status: 200, headers: { ...file.headers, 'content-encoding': 'gzip' }, body: file.gzipped }
       : { status: 200, headers: file.headers, body: file.plain }
   }
 }
 
-function fileOf(path: string): PageFile {
+function loadFile(path: string): StaticFile {
   const plain = readFileSync(path)
   const headers = {
-    'content-type': TYPES[extname(path)] ?? 'application/octet-stream',
+    'content-type': CONTENT_TYPES[extname(path)] ?? 'application/octet-stream',
     etag: `"${createHash('sha256').update(plain).digest('base64url')}"`,
     // Asked for each time, and sent only when it is another: an upgrade is seen at once.
     'cache-control': 'no-cache',
     vary: 'accept-encoding',
   }
-  return { headers, plain, zipped: gzipSync(plain) }
+  return { headers, plain, gzipped: gzipSync(plain) }
 }

@@ -1,4 +1,4 @@
-import { kindOf } from './values.ts'
+import { findValueType } from './values.ts'
 
 /**
  * A usage line, parsed. The line itself is the parser of its command, its help and its completion:
@@ -11,34 +11,34 @@ import { kindOf } from './values.ts'
  * | `[ ... ]` | may be left out; groups that follow one another may come in any order, each once |
  * | `(a\|b c\|d)` | one of these; also inside `[ ]`, and without brackets between single words: `ip\|ipv6` |
  */
-export type Node =
-  | { readonly kind: 'word'; readonly word: string; readonly chosen: boolean }
-  | { readonly kind: 'value'; readonly name: string; readonly many: boolean }
-  | { readonly kind: 'all'; readonly nodes: readonly Node[] }
-  | { readonly kind: 'one'; readonly nodes: readonly Node[] }
-  | { readonly kind: 'any'; readonly nodes: readonly Node[] }
+export type GrammarNode =
+  | { readonly kind: 'word'; readonly word: string; readonly setsFlag: boolean }
+  | { readonly kind: 'value'; readonly name: string; readonly variadic: boolean }
+  | { readonly kind: 'all'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'one'; readonly nodes: readonly GrammarNode[] }
+  | { readonly kind: 'any'; readonly nodes: readonly GrammarNode[] }
 
-export interface Grammar {
+export interface UsageGrammar {
   /** The line without `netq`. */
   readonly usage: string
-  readonly root: Node
+  readonly root: GrammarNode
   readonly takesHostname: boolean
   /** Words that a value of this line may not be, because they are its keywords after the fixed beginning. */
   readonly keywords: ReadonlySet<string>
   /** Names of all its values, in their order. */
   readonly values: readonly string[]
   /** Names of its values that have a form of their own, such as `ip`. */
-  readonly forms: readonly string[]
+  readonly typedValues: readonly string[]
   /** The beginnings of fixed words: `show`, `show interfaces`, `show interfaces type`, ... */
-  readonly beginnings: readonly string[]
+  readonly prefixes: readonly string[]
 }
 
 /**
  * Throws an Error that quotes the line if the line is not well formed: a fault of the program, not of its
  * user.
  */
-export function compile(usage: string): Grammar {
-  const root = parse(usage)
+export function compileUsage(usage: string): UsageGrammar {
+  const root = parseUsage(usage)
   const nodes = root.kind === 'all' ? root.nodes : [root]
   const takesHostname = isHostname(nodes[0])
   const fixed = takesHostname ? nodes.slice(1) : nodes
@@ -48,64 +48,64 @@ export function compile(usage: string): Grammar {
     usage,
     root,
     takesHostname,
-    keywords: new Set(rest.flatMap(wordsOf)),
-    values: [...new Set(valuesOf(root))],
-    forms: rest.flatMap(valuesOf).filter((name) => kindOf(name)?.resembles),
-    beginnings: beginningsOf(fixed),
+    keywords: new Set(rest.flatMap(collectKeywords)),
+    values: [...new Set(collectValueNames(root))],
+    typedValues: rest.flatMap(collectValueNames).filter((name) => findValueType(name)?.resembles),
+    prefixes: collectPrefixes(fixed),
   }
 }
 
-function isHostname(node: Node | undefined): boolean {
+function isHostname(node: GrammarNode | undefined): boolean {
   const inner = node?.kind === 'any' ? node.nodes[0] : undefined
   return inner?.kind === 'value' && inner.name === 'hostname'
 }
 
-function parse(usage: string): Node {
+function parseUsage(usage: string): GrammarNode {
   const tokens = usage.match(/<[^>]*>(?:\.\.\.)?|[[\]()|]|[^\s[\]()|<>]+/g) ?? []
   let at = 0
   const fault = () => new Error(`the usage line \`${usage}\` is not well formed`)
 
-  function item(chosen: boolean): Node {
+  function parseItem(chosen: boolean): GrammarNode {
     const token = tokens[at++]
     if (token === undefined || token === ')' || token === ']' || token === '|') throw fault()
     if (token === '(' || token === '[') {
-      const inner = alternatives()
+      const inner = parseAlternatives()
       if (tokens[at++] !== (token === '(' ? ')' : ']')) throw fault()
       return token === '(' ? inner : { kind: 'any', nodes: [inner] }
     }
-    if (!token.startsWith('<')) return { kind: 'word', word: token, chosen }
+    if (!token.startsWith('<')) return { kind: 'word', word: token, setsFlag: chosen }
     const name = token.slice(1, token.indexOf('>'))
-    return { kind: 'value', name, many: token.endsWith('...') }
+    return { kind: 'value', name, variadic: token.endsWith('...') }
   }
 
   /** Inside brackets, where `|` separates whole sequences. */
-  function alternatives(): Node {
-    const found: Node[] = []
+  function parseAlternatives(): GrammarNode {
+    const found: GrammarNode[] = []
     do {
-      const nodes: Node[] = []
-      while (at < tokens.length && !')]|'.includes(tokens[at]!)) nodes.push(item(true))
+      const nodes: GrammarNode[] = []
+      while (at < tokens.length && !')]|'.includes(tokens[at]!)) nodes.push(parseItem(true))
       if (nodes.length === 0) throw fault()
-      found.push(sequence(nodes))
+      found.push(toSequence(nodes))
     } while (tokens[at] === '|' && at++ >= 0)
     return found.length === 1 ? found[0]! : { kind: 'one', nodes: found }
   }
 
-  const nodes: Node[] = []
+  const nodes: GrammarNode[] = []
   while (at < tokens.length) {
-    const single = [item(tokens[at + 1] === '|')]
+    const single = [parseItem(tokens[at + 1] === '|')]
     while (tokens[at] === '|') {
       at++
-      single.push(item(true))
+      single.push(parseItem(true))
     }
     nodes.push(single.length === 1 ? single[0]! : { kind: 'one', nodes: single })
   }
   if (nodes.length === 0) throw fault()
-  return sequence(nodes)
+  return toSequence(nodes)
 }
 
 /** Joins optional groups that follow one another: their order is free. */
-function sequence(nodes: readonly Node[]): Node {
-  const joined: Node[] = []
+function toSequence(nodes: readonly GrammarNode[]): GrammarNode {
+  const joined: GrammarNode[] = []
   nodes.forEach((node, index) => {
     const before = joined.at(-1)
     // The host name stays in front: it is not one of the command's own options.
@@ -116,17 +116,17 @@ function sequence(nodes: readonly Node[]): Node {
   return joined.length === 1 ? joined[0]! : { kind: 'all', nodes: joined }
 }
 
-function wordsOf(node: Node): string[] {
+function collectKeywords(node: GrammarNode): string[] {
   if (node.kind === 'word') return [node.word]
-  return node.kind === 'value' ? [] : node.nodes.flatMap(wordsOf)
+  return node.kind === 'value' ? [] : node.nodes.flatMap(collectKeywords)
 }
 
-function valuesOf(node: Node): string[] {
+function collectValueNames(node: GrammarNode): string[] {
   if (node.kind === 'value') return [node.name]
-  return node.kind === 'word' ? [] : node.nodes.flatMap(valuesOf)
+  return node.kind === 'word' ? [] : node.nodes.flatMap(collectValueNames)
 }
 
-function beginningsOf(nodes: readonly Node[]): string[] {
+function collectPrefixes(nodes: readonly GrammarNode[]): string[] {
   const found: string[] = []
   let ends = ['']
   for (const node of nodes) {

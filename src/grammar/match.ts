@@ -1,35 +1,35 @@
 import type { QueryArguments } from '../tables/core/table.ts'
-import type { Grammar, Node } from './grammar.ts'
-import { isPlainWord, kindOf } from './values.ts'
+import type { GrammarNode, UsageGrammar } from './grammar.ts'
+import { findValueType, isPlainWord } from './values.ts'
 
 /** One way to read the words as this line. */
-export interface Reading {
+export interface UsageParse {
   readonly args: QueryArguments
   /** The words with abbreviations written out. */
   readonly words: readonly string[]
   readonly abbreviated: number
 }
 
-export interface Outcome {
-  readonly readings: readonly Reading[]
+export interface UsageMatch {
+  readonly parses: readonly UsageParse[]
   /** How many words were understood before one was not, or before there were no more. */
-  readonly understood: number
+  readonly consumed: number
   /** Keywords that would have been right there. */
-  readonly words: readonly string[]
+  readonly expectedKeywords: readonly string[]
   /** Values that would have been right there, as `<name>`. */
-  readonly values: readonly string[]
+  readonly expectedValues: readonly string[]
   /** Why the word there is none of the values with a form of their own. */
-  readonly faults: readonly string[]
+  readonly typeErrors: readonly string[]
 }
 
-interface State {
-  readonly at: number
+interface MatchState {
+  readonly position: number
   readonly args: QueryArguments
   readonly words: readonly string[]
   readonly abbreviated: number
 }
 
-type Next = (state: State) => void
+type Continuation = (state: MatchState) => void
 
 /**
  * Reads words (without `netq`) as a usage line, in every way that is possible.
@@ -37,13 +37,13 @@ type Next = (state: State) => void
  * word stands
  * @param abbreviate whether keywords may be cut short
  */
-export function match(
-  grammar: Grammar,
+export function matchUsage(
+  grammar: UsageGrammar,
   words: readonly string[],
   isTaken: (words: readonly string[]) => boolean,
   abbreviate = false,
-): Outcome {
-  const readings = new Map<string, Reading>()
+): UsageMatch {
+  const readings = new Map<string, UsageParse>()
   let understood = 0
   let expected = new Set<string>()
   let values = new Set<string>()
@@ -59,7 +59,7 @@ export function match(
     return at === understood
   }
 
-  function walk(node: Node, state: State, next: Next): void {
+  function walk(node: GrammarNode, state: MatchState, next: Continuation): void {
     switch (node.kind) {
       case 'all':
         walkAll(node.nodes, state, next)
@@ -71,20 +71,20 @@ export function match(
         for (const choice of node.nodes) walk(choice, state, next)
         break
       case 'word':
-        walkWord(node.word, node.chosen, state, next)
+        walkWord(node.word, node.setsFlag, state, next)
         break
       case 'value':
-        walkValue(node.name, node.many, state, next)
+        walkValue(node.name, node.variadic, state, next)
     }
   }
 
-  function walkAll(nodes: readonly Node[], state: State, next: Next): void {
+  function walkAll(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
     const [first, ...rest] = nodes
     if (first) walk(first, state, (after) => walkAll(rest, after, next))
     else next(state)
   }
 
-  function walkAny(nodes: readonly Node[], state: State, next: Next): void {
+  function walkAny(nodes: readonly GrammarNode[], state: MatchState, next: Continuation): void {
     for (const node of nodes) {
       const others = nodes.filter((other) => other !== node)
       walk(node, state, (after) => walkAny(others, after, next))
@@ -92,30 +92,30 @@ export function match(
     next(state)
   }
 
-  function walkWord(word: string, chosen: boolean, state: State, next: Next): void {
-    const typed = words[state.at]
+  function walkWord(word: string, chosen: boolean, state: MatchState, next: Continuation): void {
+    const typed = words[state.position]
     if (typed === word || (abbreviate && typed !== undefined && typed !== '' && word.startsWith(typed))) {
       next({
-        at: state.at + 1,
+        position: state.position + 1,
         args: chosen ? { ...state.args, [word]: true } : state.args,
         words: [...state.words, word],
         abbreviated: state.abbreviated + (typed === word ? 0 : 1),
       })
-    } else if (reach(state.at)) expected.add(word)
+    } else if (reach(state.position)) expected.add(word)
   }
 
-  function walkValue(name: string, many: boolean, state: State, next: Next): void {
-    const typed = words[state.at]
-    const fault = typed === undefined ? '' : refusal(name, typed, state)
+  function walkValue(name: string, many: boolean, state: MatchState, next: Continuation): void {
+    const typed = words[state.position]
+    const fault = typed === undefined ? '' : validateValue(name, typed, state)
     if (typed === undefined || fault !== undefined) {
-      if (!reach(state.at)) return
+      if (!reach(state.position)) return
       values.add(`<${name}>`)
       if (fault) faults.add(fault)
       return
     }
     const before = state.args[name]
-    const after: State = {
-      at: state.at + 1,
+    const after: MatchState = {
+      position: state.position + 1,
       args: { ...state.args, [name]: many && typeof before === 'string' ? `${before} ${typed}` : typed },
       words: [...state.words, typed],
       abbreviated: state.abbreviated,
@@ -127,25 +127,25 @@ export function match(
   /**
    * Undefined if the word can be this value; else why not, or '' where there is nothing to say but the usage.
    */
-  function refusal(name: string, typed: string, state: State): string | undefined {
+  function validateValue(name: string, typed: string, state: MatchState): string | undefined {
     const own = state.words.slice(grammar.takesHostname && state.args.hostname !== undefined ? 1 : 0)
     if (isTaken([...own, typed]) || grammar.keywords.has(typed)) return ''
-    const kind = kindOf(name)
-    if (kind) return kind.accepts(typed) ? undefined : kind.is
+    const kind = findValueType(name)
+    if (kind) return kind.accepts(typed) ? undefined : kind.expected
     if (!isPlainWord(typed)) return ''
-    return grammar.forms.some((form) => kindOf(form)?.resembles?.test(typed)) ? '' : undefined
+    return grammar.typedValues.some((form) => findValueType(form)?.resembles?.test(typed)) ? '' : undefined
   }
 
-  walk(grammar.root, { at: 0, args: {}, words: [], abbreviated: 0 }, (state) => {
-    reach(state.at)
-    if (state.at === words.length)
+  walk(grammar.root, { position: 0, args: {}, words: [], abbreviated: 0 }, (state) => {
+    reach(state.position)
+    if (state.position === words.length)
       readings.set(JSON.stringify([state.words, Object.entries(state.args).sort()]), state)
   })
   return {
-    readings: [...readings.values()],
-    understood,
-    words: [...expected],
-    values: [...values],
-    faults: [...faults],
+    parses: [...readings.values()],
+    consumed: understood,
+    expectedKeywords: [...expected],
+    expectedValues: [...values],
+    typeErrors: [...faults],
   }
 }

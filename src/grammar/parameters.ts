@@ -1,13 +1,13 @@
-import { compile, type Node } from './grammar.ts'
-import { match } from './match.ts'
-import { isPlainWord, kindOf, rangeOf, valueNamed } from './values.ts'
+import { compileUsage, type GrammarNode } from './grammar.ts'
+import { matchUsage } from './match.ts'
+import { findValueHelp, findValueType, isPlainWord, parseRangeName } from './values.ts'
 
 /**
  * What a usage line takes, as parameters with names: `asn <number-asn>` is `asn=65020`,
  * `[<remote-interface>]` is `remote-interface=swp1`, `type (bond|bridge)` is `type=bond`, and a word by
  * itself, `[origin]`, is `origin=true`.
  */
-export interface Parameter {
+export interface UsageParameter {
   readonly name: string
   readonly required: boolean
   /**
@@ -21,24 +21,24 @@ export interface Parameter {
    */
   readonly choices: readonly string[]
   /** In one line, without a full stop. */
-  readonly about: string
+  readonly description: string
 }
 
-export interface Parameters {
+export interface UsageParameters {
   /** In the order of the line. */
-  readonly all: readonly Parameter[]
+  readonly all: readonly UsageParameter[]
   /**
    * The arguments that the command would have. Throws BadParameters if the line cannot be read so.
    * @param given texts by the names of parameters
    */
-  argumentsOf(given: ReadonlyMap<string, string>): Record<string, string | true>
+  toArguments(given: ReadonlyMap<string, string>): Record<string, string | true>
 }
 
 /** What was asked makes no sense; the message is one sentence. */
-export class BadParameters extends Error {}
+export class InvalidParametersError extends Error {}
 
 /** One place of a line, with what is said there. */
-interface Place {
+interface Slot {
   /** Absent: the words are there in any case. */
   readonly parameter?: string
   readonly required: boolean
@@ -48,22 +48,22 @@ interface Place {
 }
 
 /** @param said words at the end of the line that are said in any case, and are no parameters */
-export function parametersOf(usage: string, said: readonly string[] = []): Parameters {
-  const grammar = compile(usage)
-  const places = placesOf(chosen(grammar.root, said), true).filter(
+export function deriveParameters(usage: string, said: readonly string[] = []): UsageParameters {
+  const grammar = compileUsage(usage)
+  const places = collectSlots(withFixedWords(grammar.root, said), true).filter(
     ({ parameter = '' }) => !said.includes(parameter),
   )
   const byName = Map.groupBy(places, ({ parameter }) => parameter)
-  const all = [...byName].flatMap(([name, same]) => (name === undefined ? [] : [parameterOf(name, same)]))
+  const all = [...byName].flatMap(([name, same]) => (name === undefined ? [] : [toParameter(name, same)]))
   return {
     all,
-    argumentsOf(given) {
-      judge(all, given)
-      const { words, args } = saidBy(places, given)
+    toArguments(given) {
+      validateParameters(all, given)
+      const { words, args } = toCommandLine(places, given)
       for (const word of said) args[word] = true
-      const { readings } = match(grammar, [...words, ...said], () => false)
-      if (readings.some((reading) => isSame(reading.args, args))) return args
-      throw new BadParameters(
+      const { parses } = matchUsage(grammar, [...words, ...said], () => false)
+      if (parses.some((reading) => haveSameEntries(reading.args, args))) return args
+      throw new InvalidParametersError(
         `These parameters cannot be asked for together: they are those of \`${usage}\`.`,
       )
     },
@@ -71,26 +71,29 @@ export function parametersOf(usage: string, said: readonly string[] = []): Param
 }
 
 /** The line without what can only be said in the place of these words. */
-function chosen(node: Node, said: readonly string[]): Node {
+function withFixedWords(node: GrammarNode, said: readonly string[]): GrammarNode {
   if (!('nodes' in node)) return node
-  const isSaid = (one: Node) => one.kind === 'word' && said.includes(one.word)
+  const isSaid = (one: GrammarNode) => one.kind === 'word' && said.includes(one.word)
   const word = node.kind === 'one' ? node.nodes.find(isSaid) : undefined
-  return word ?? { ...node, nodes: node.nodes.map((one) => chosen(one, said)) }
+  return word ?? { ...node, nodes: node.nodes.map((one) => withFixedWords(one, said)) }
 }
 
-function placesOf(node: Node, required: boolean): Place[] {
-  if (node.kind === 'word') return [{ ...flagOf(node), required: false }]
+function collectSlots(node: GrammarNode, required: boolean): Slot[] {
+  if (node.kind === 'word') return [{ ...toFlag(node), required: false }]
   if (node.kind === 'value')
-    return [{ parameter: parameterName(node.name), required, words: [], value: node.name }]
-  if (node.kind !== 'all') return node.nodes.flatMap((inner) => placesOf(inner, false))
-  const places: Place[] = []
+    return [{ parameter: toParameterName(node.name), required, words: [], value: node.name }]
+  if (node.kind !== 'all') return node.nodes.flatMap((inner) => collectSlots(inner, false))
+  const places: Slot[] = []
   let words = 0
   for (let i = 0; i < node.nodes.length; i++) {
     const [inner, next] = [node.nodes[i]!, node.nodes[i + 1]]
-    const choice = choiceIn(next)
+    const choice = toChoice(next)
     words += inner.kind === 'word' ? 1 : 0
-    if (inner.kind !== 'word') places.push(...placesOf(inner, required))
-    else if (next?.kind === 'value' && !(required && isBeginning(node.nodes, i) && !rangeOf(next.name))) {
+    if (inner.kind !== 'word') places.push(...collectSlots(inner, required))
+    else if (
+      next?.kind === 'value' &&
+      !(required && isCommandPrefix(node.nodes, i) && !parseRangeName(next.name))
+    ) {
       places.push({ parameter: inner.word, required, words: [inner], value: next.name })
       i++
     } else if (choice) {
@@ -102,7 +105,7 @@ function placesOf(node: Node, required: boolean): Place[] {
         ...choice,
       })
       i++
-    } else places.push({ ...(inner.chosen ? flagOf(inner) : { words: [inner] }), required: false })
+    } else places.push({ ...(inner.setsFlag ? toFlag(inner) : { words: [inner] }), required: false })
   }
   return places
 }
@@ -111,14 +114,14 @@ function placesOf(node: Node, required: boolean): Place[] {
  * Whether only words stand up to this one, and the host. They say what `diff <text-time>` does, and not what
  * the value is; but `<1-4096>` in `show vlan <1-4096>` has no other name.
  */
-const isBeginning = (nodes: readonly Node[], last: number) =>
+const isCommandPrefix = (nodes: readonly GrammarNode[], last: number) =>
   nodes.slice(0, last + 1).every(({ kind }, n) => kind === 'word' || (n === 0 && kind === 'any'))
 
-const flagOf = (node: Extract<Node, { kind: 'word' }>) => ({ parameter: node.word, words: [node] })
-const parameterName = (value: string) => value.replace(/\/.*/, '')
+const toFlag = (node: Extract<GrammarNode, { kind: 'word' }>) => ({ parameter: node.word, words: [node] })
+const toParameterName = (value: string) => value.replace(/\/.*/, '')
 
 /** What can be said in one place: some words, or also a value that is none of them. */
-function choiceIn(node: Node | undefined): Pick<Place, 'choices' | 'value'> | undefined {
+function toChoice(node: GrammarNode | undefined): Pick<Slot, 'choices' | 'value'> | undefined {
   if (node?.kind !== 'one') return undefined
   const choices = node.nodes.flatMap((choice) => (choice.kind === 'word' ? [choice.word] : []))
   const [value, ...others] = node.nodes.flatMap((choice) => (choice.kind === 'value' ? [choice.name] : []))
@@ -127,44 +130,47 @@ function choiceIn(node: Node | undefined): Pick<Place, 'choices' | 'value'> | un
   return { choices, ...(value === undefined ? {} : { value }) }
 }
 
-function parameterOf(name: string, places: readonly Place[]): Parameter {
+function toParameter(name: string, places: readonly Slot[]): UsageParameter {
   const values = places.flatMap(({ value }) => (value === undefined ? [] : [value]))
   const choices = places.flatMap((place) => place.choices ?? [])
-  const abouts = values.flatMap((value) => valueNamed(value)?.about ?? [])
+  const abouts = values.flatMap((value) => findValueHelp(value)?.description ?? [])
   const words = choices.length > 0 ? choices.join(', ') : `\`${name}\` as in the command`
   const about = [...(choices.length > 0 ? [words] : []), ...abouts].join('; or ') || words
-  return { name, required: places.some(({ required }) => required), values, choices, about }
+  return { name, required: places.some(({ required }) => required), values, choices, description: about }
 }
 
 /** Throws unless each parameter that is given is one, and has what it can be; and if one is missing. */
-function judge(all: readonly Parameter[], given: ReadonlyMap<string, string>): void {
+function validateParameters(all: readonly UsageParameter[], given: ReadonlyMap<string, string>): void {
   for (const [name, text] of given) {
     const parameter = all.find((one) => one.name === name)
     if (!parameter) {
       const names = all.map((one) => one.name).join(', ')
-      throw new BadParameters(`There is no parameter ${JSON.stringify(name)} here; there are: ${names}.`)
+      throw new InvalidParametersError(
+        `There is no parameter ${JSON.stringify(name)} here; there are: ${names}.`,
+      )
     }
-    const wrong = wrongWith(parameter, text)
-    if (wrong !== undefined) throw new BadParameters(`The parameter ${name} is ${wrong}.`)
+    const wrong = findValueError(parameter, text)
+    if (wrong !== undefined) throw new InvalidParametersError(`The parameter ${name} is ${wrong}.`)
   }
   const missing = all.find(({ name, required }) => required && !given.has(name))
-  if (missing) throw new BadParameters(`The parameter ${missing.name} is missing: ${missing.about}.`)
+  if (missing)
+    throw new InvalidParametersError(`The parameter ${missing.name} is missing: ${missing.description}.`)
 }
 
 /** What completes `The parameter x is ...`; undefined if nothing is wrong. */
-function wrongWith({ values, choices }: Parameter, text: string): string | undefined {
+function findValueError({ values, choices }: UsageParameter, text: string): string | undefined {
   if (choices.includes(text)) return undefined
   if (choices.length > 0 && values.length === 0)
     return `none of its choices, which are: ${choices.join(', ')}`
   if (values.length === 0)
     return ['true', 'false'].includes(text) ? undefined : 'true, false, or left out, and nothing else'
-  if (values.some((value) => kindOf(value)?.accepts(text) ?? isPlainWord(text))) return undefined
-  const kinds = values.flatMap((value) => kindOf(value)?.is ?? [])
+  if (values.some((value) => findValueType(value)?.accepts(text) ?? isPlainWord(text))) return undefined
+  const kinds = values.flatMap((value) => findValueType(value)?.expected ?? [])
   return kinds.length > 0 ? `not ${kinds.join(' or ')}` : 'empty, or begins with a dash'
 }
 
 /** The words that the parameters are in the line, and the arguments that they are to be read as. */
-function saidBy(places: readonly Place[], given: ReadonlyMap<string, string>) {
+function toCommandLine(places: readonly Slot[], given: ReadonlyMap<string, string>) {
   const words: string[] = []
   const args: Record<string, string | true> = {}
   const used = new Set<string>()
@@ -174,12 +180,13 @@ function saidBy(places: readonly Place[], given: ReadonlyMap<string, string>) {
       if (text === undefined || used.has(parameter)) continue
       if (value === undefined && !choices && text === 'false') continue
       // `<ip>` and `<ip/prefixlen>` have the same name: it is the one that it can be.
-      if (value !== undefined && !choices?.includes(text) && !(kindOf(value)?.accepts(text) ?? true)) continue
+      if (value !== undefined && !choices?.includes(text) && !(findValueType(value)?.accepts(text) ?? true))
+        continue
       used.add(parameter)
     }
-    for (const { word, chosen } of own) {
+    for (const { word, chosen: withFixedWords } of own) {
       words.push(word)
-      if (chosen) args[word] = true
+      if (withFixedWords) args[word] = true
     }
     if (text === undefined) continue
     if (choices?.includes(text)) args[text] = true
@@ -189,7 +196,10 @@ function saidBy(places: readonly Place[], given: ReadonlyMap<string, string>) {
   return { words, args }
 }
 
-function isSame(one: Readonly<Record<string, unknown>>, other: Readonly<Record<string, unknown>>): boolean {
+function haveSameEntries(
+  one: Readonly<Record<string, unknown>>,
+  other: Readonly<Record<string, unknown>>,
+): boolean {
   const names = Object.keys(one)
   return names.length === Object.keys(other).length && names.every((name) => one[name] === other[name])
 }

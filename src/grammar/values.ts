@@ -13,11 +13,11 @@ import {
 } from '../text/parse/time.ts'
 
 /** What help and completion know of a value. */
-export interface Value {
+export interface ValueHelp {
   /** What it is and its limits, for the help: one line, without a full stop. */
-  readonly about: string
+  readonly description: string
   /** Of what the names are that it may be; `chosen`: of the kind of thing whose word stands before it. */
-  readonly names?:
+  readonly completeFrom?:
     | 'hosts'
     | 'servers'
     | 'backups'
@@ -37,10 +37,10 @@ export interface Value {
 }
 
 /** What a value must look like: known by its name in the usage line. */
-export interface Kind {
+export interface ValueType {
   accepts(word: string): boolean
   /** Completes `x is not ...`. */
-  readonly is: string
+  readonly expected: string
   /**
    * Words that look like such a value, mistyped ones too. A plain value of the same line leaves them alone:
    * it would be taken for an interface's name, and the answer would be that nothing was found.
@@ -48,128 +48,135 @@ export interface Kind {
   readonly resembles?: RegExp
 }
 
-const addressLike = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
+const ADDRESS_LIKE = /^(\d+\.[\d.]*|[\da-f.]*:[\da-f:.]*)(\/[\d.]*)?$/i
 
-const host: Kind = {
+const hostType: ValueType = {
   accepts: (word) => /^[\w.*?[\]!-]+$/.test(word) && isPlainWord(word),
-  is: 'a host name',
+  expected: 'a host name',
 }
-const mac: Kind = {
+const macType: ValueType = {
   accepts: (word) => /^[\da-f]{2}(:[\da-f]{2}){5}$/i.test(word),
-  is: 'a MAC address such as 00:02:00:00:00:11',
+  expected: 'a MAC address such as 00:02:00:00:00:11',
   resembles: /^[\da-f]{1,4}([:.-][\da-f]{1,4}){2,5}$/i,
 }
-const time: Kind = { accepts: (word) => parseTime(word, 0) !== undefined, is: `a time: ${TIME_EXAMPLES}` }
-const moment: Kind = {
-  accepts: (word) => time.accepts(word) || isSnapshotName(word),
-  is: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
+const timeType: ValueType = {
+  accepts: (word) => parseTime(word, 0) !== undefined,
+  expected: `a time: ${TIME_EXAMPLES}`,
+}
+const timeOrSnapshotType: ValueType = {
+  accepts: (word) => timeType.accepts(word) || isSnapshotName(word),
+  expected: `a time: ${TIME_OR_SNAPSHOT_EXAMPLES}`,
 }
 
-const kinds: Readonly<Record<string, Kind>> = {
-  ip: { accepts: (word) => isIP(word) !== 0, is: 'an IP address', resembles: addressLike },
+const VALUE_TYPES: Readonly<Record<string, ValueType>> = {
+  ip: { accepts: (word) => isIP(word) !== 0, expected: 'an IP address', resembles: ADDRESS_LIKE },
   'ip/prefixlen': {
     accepts: (word) => word.includes('/') && parsePrefix(word) !== undefined,
-    is: 'an address with a prefix length such as 10.0.0.0/24',
-    resembles: addressLike,
+    expected: 'an address with a prefix length such as 10.0.0.0/24',
+    resembles: ADDRESS_LIKE,
   },
-  mac,
+  mac: macType,
   fingerprint: {
     accepts: (word) => parseFingerprintPrefix(word) !== undefined,
-    is: 'the first 8 pairs, or more, of a fingerprint such as 0A:1B:2C:3D:4E:5F:60:71',
+    expected: 'the first 8 pairs, or more, of a fingerprint such as 0A:1B:2C:3D:4E:5F:60:71',
   },
-  time,
-  'text-time': moment,
-  'text-endtime': moment,
+  time: timeType,
+  'text-time': timeOrSnapshotType,
+  'text-endtime': timeOrSnapshotType,
   end: {
     accepts: (word) => parseIsoTime(word) !== undefined,
-    is: 'a time to come such as 2026-11-23T18:00:00Z',
+    expected: 'a time to come such as 2026-11-23T18:00:00Z',
   },
   span: {
     accepts: (word) => parseDuration(word) !== undefined,
-    is: `a length of time: ${DURATION_EXAMPLES}`,
+    expected: `a length of time: ${DURATION_EXAMPLES}`,
   },
   retention: {
     accepts: (word) => /^[1-9]\d{0,5}(d|GB)$/.test(word),
-    is: 'whole days or gigabytes such as 90d or 20GB',
+    expected: 'whole days or gigabytes such as 90d or 20GB',
   },
-  hostname: host,
+  hostname: hostType,
   hostnames: {
-    accepts: (word) => word.split(',').every((one) => host.accepts(one)),
-    is: 'host names with commas between them',
+    accepts: (word) => word.split(',').every((one) => hostType.accepts(one)),
+    expected: 'host names with commas between them',
   },
   sql: {
     accepts: (word) => /\S\s+\S/.test(word),
-    is: 'SQL in quotes, such as "select * from bgp"',
+    expected: 'SQL in quotes, such as "select * from bgp"',
   },
   addresses: {
-    accepts: (word) => word.split(',').every((one) => isIP(one) !== 0 || mac.accepts(one)),
-    is: 'IP or MAC addresses with commas between them',
-    resembles: addressLike,
+    accepts: (word) => word.split(',').every((one) => isIP(one) !== 0 || macType.accepts(one)),
+    expected: 'IP or MAC addresses with commas between them',
+    resembles: ADDRESS_LIKE,
   },
   tests: {
     accepts: (word) => /^\d{1,2}(-\d{1,2})?(,\d{1,2}(-\d{1,2})?)*$/.test(word),
-    is: 'numbers of tests such as 0,2-4',
+    expected: 'numbers of tests such as 0,2-4',
   },
   source: {
     accepts: (word) =>
-      isIP(word) !== 0 || mac.accepts(word) || (/^\w[\w.-]*$/.test(word) && !addressLike.test(word)),
-    is: 'a host name, an IP address or a MAC address',
+      isIP(word) !== 0 || macType.accepts(word) || (/^\w[\w.-]*$/.test(word) && !ADDRESS_LIKE.test(word)),
+    expected: 'a host name, an IP address or a MAC address',
   },
 }
 
-const aMoment: Value = { about: moment.is, names: 'moments' }
-const anInterface: Value = { about: "an interface, or a pattern: swp1, 'swp*', 'swp[1-4]'" }
+const timeHelp: ValueHelp = { description: timeOrSnapshotType.expected, completeFrom: 'moments' }
+const interfaceHelp: ValueHelp = { description: "an interface, or a pattern: swp1, 'swp*', 'swp[1-4]'" }
 
 /**
  * The values of the usage lines by their names; those of one command alone are in its declaration
  * (command.ts).
  */
-const values: Readonly<Record<string, Value>> = {
-  hostname: { about: "a host, or a pattern: leaf01, 'leaf*', 'leaf0[1-3]'", names: 'hosts' },
-  hostnames: { about: "hosts, or patterns: leaf01,leaf02,'spine*'", names: 'hosts', isList: true },
-  tests: { about: 'numbers of tests, as the answer has them: 0,2-4' },
-  'text-time': aMoment,
-  'text-endtime': aMoment,
-  source: { about: 'who sends: a host, an IP address or a MAC address', names: 'hosts' },
-  'remote-interface': anInterface,
-  'remote-physical-interface': anInterface,
-  'physical-port': anInterface,
-  interface: anInterface,
-  state: { about: LINK_STATES.join(', '), choices: LINK_STATES },
-  'text-vni': { about: 'the number of a VXLAN: 104001' },
-  'egress-port': { about: 'an interface, or a pattern: macs that are reached by it' },
-  kind: { about: "the kernel's name of a kind: ipip, tun, ipvlan" },
-  vrf: { about: 'the name of a VRF; default is the one without a name' },
-  ip: { about: 'an IPv4 or IPv6 address' },
-  'ip/prefixlen': { about: 'a prefix: 10.0.0.0/24' },
-  mac: { about: 'a MAC address: 00:02:00:00:00:11' },
-  'bgp-session': { about: 'a peer: its interface, its address, or its host name' },
-  'area-id': { about: 'an area: 0.0.0.1, or 1' },
-  'bfd-peer': { about: 'a peer: its address, or the interface to it' },
-  'number-asn': { about: 'the number of an autonomous system, of either side: 65020' },
-  name: { about: 'a name as the screen has it, or a pattern' },
-  vendor: { about: 'as the screen has it, in capitals or not' },
-  model: { about: 'as the screen has it, in capitals or not' },
-  'model-id': { about: 'as the screen has it, in capitals or not: BCM56960' },
-  version: { about: 'all that begins with it: 3.7 is every 3.7.x' },
-  arch: { about: 'an architecture: x86_64' },
-  transport: { about: 'how it is attached: sata, nvme, usb' },
-  image: { about: "an image, or a pattern: 'nginx:*'" },
-  namespace: { about: 'a namespace of containerd: k8s.io' },
-  network: { about: 'a network as the screen has it: bridge, host' },
-  table: { about: 'a table of netq query show tables' },
-  'memory-type': { about: 'as the screen has it: DDR4' },
+const VALUE_HELP: Readonly<Record<string, ValueHelp>> = {
+  hostname: { description: "a host, or a pattern: leaf01, 'leaf*', 'leaf0[1-3]'", completeFrom: 'hosts' },
+  hostnames: {
+    description: "hosts, or patterns: leaf01,leaf02,'spine*'",
+    completeFrom: 'hosts',
+    isList: true,
+  },
+  tests: { description: 'numbers of tests, as the answer has them: 0,2-4' },
+  'text-time': timeHelp,
+  'text-endtime': timeHelp,
+  source: { description: 'who sends: a host, an IP address or a MAC address', completeFrom: 'hosts' },
+  'remote-interface': interfaceHelp,
+  'remote-physical-interface': interfaceHelp,
+  'physical-port': interfaceHelp,
+  interface: interfaceHelp,
+  state: { description: LINK_STATES.join(', '), choices: LINK_STATES },
+  'text-vni': { description: 'the number of a VXLAN: 104001' },
+  'egress-port': { description: 'an interface, or a pattern: macs that are reached by it' },
+  kind: { description: "the kernel's name of a kind: ipip, tun, ipvlan" },
+  vrf: { description: 'the name of a VRF; default is the one without a name' },
+  ip: { description: 'an IPv4 or IPv6 address' },
+  'ip/prefixlen': { description: 'a prefix: 10.0.0.0/24' },
+  mac: { description: 'a MAC address: 00:02:00:00:00:11' },
+  'bgp-session': { description: 'a peer: its interface, its address, or its host name' },
+  'area-id': { description: 'an area: 0.0.0.1, or 1' },
+  'bfd-peer': { description: 'a peer: its address, or the interface to it' },
+  'number-asn': { description: 'the number of an autonomous system, of either side: 65020' },
+  name: { description: 'a name as the screen has it, or a pattern' },
+  vendor: { description: 'as the screen has it, in capitals or not' },
+  model: { description: 'as the screen has it, in capitals or not' },
+  'model-id': { description: 'as the screen has it, in capitals or not: BCM56960' },
+  version: { description: 'all that begins with it: 3.7 is every 3.7.x' },
+  arch: { description: 'an architecture: x86_64' },
+  transport: { description: 'how it is attached: sata, nvme, usb' },
+  image: { description: "an image, or a pattern: 'nginx:*'" },
+  namespace: { description: 'a namespace of containerd: k8s.io' },
+  network: { description: 'a network as the screen has it: bridge, host' },
+  table: { description: 'a table of netq query show tables' },
+  'memory-type': { description: 'as the screen has it: DDR4' },
 }
 
 /** What is known of a value by its name alone; undefined where its command has to say it. */
-export function valueNamed(name: string): Value | undefined {
-  const known = Object.hasOwn(values, name) ? values[name] : undefined
-  const kind = known ? undefined : kindOf(name)
-  return kind ? { about: kind.is } : known
+export function findValueHelp(name: string): ValueHelp | undefined {
+  const known = Object.hasOwn(VALUE_HELP, name) ? VALUE_HELP[name] : undefined
+  const kind = known ? undefined : findValueType(name)
+  return kind ? { description: kind.expected } : known
 }
 
 /** The range that a value's name is: `1-4096`; undefined: it is none. */
-export function rangeOf(name: string): { readonly low: number; readonly high: number } | undefined {
+export function parseRangeName(name: string): { readonly low: number; readonly high: number } | undefined {
   const [, low, high] = /^(\d+)-(\d+)$/.exec(name) ?? []
   return low === undefined ? undefined : { low: Number(low), high: Number(high) }
 }
@@ -178,14 +185,14 @@ export function rangeOf(name: string): { readonly low: number; readonly high: nu
  * The kind of a value by its name, or undefined where any word will do. `<1-4096>` is a whole number in that
  * range.
  */
-export function kindOf(name: string): Kind | undefined {
-  const known = kinds[name]
-  const range = known ? undefined : rangeOf(name)
+export function findValueType(name: string): ValueType | undefined {
+  const known = VALUE_TYPES[name]
+  const range = known ? undefined : parseRangeName(name)
   if (!range) return known
   const { low, high } = range
   return {
     accepts: (word) => /^\d{1,15}$/.test(word) && Number(word) >= low && Number(word) <= high,
-    is: `a number from ${low} to ${high}`,
+    expected: `a number from ${low} to ${high}`,
   }
 }
 

@@ -1,37 +1,37 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { EXIT } from '../../src/model/messages/exit.ts'
-import { carryOut, useNames } from '../lib/command.ts'
-import { asLine } from '../lib/shell-words.ts'
-import { type Grade, State } from './common.tsx'
+import { runConsoleCommand, useCompletions } from '../lib/command.ts'
+import { joinShellWords } from '../lib/shell-words.ts'
+import { StatusBadge, type StatusLevel } from './common.tsx'
 
-interface Field {
+interface ActionField {
   readonly label: string
   /** Until the reader types another. */
   readonly value?: string
   readonly hint?: string
   /** What it may be; or after which words of `netq` that is to be asked for. */
-  readonly names?: readonly string[]
-  readonly after?: readonly string[]
+  readonly suggestions?: readonly string[]
+  readonly completeAfter?: readonly string[]
   /** It may stay empty. */
   readonly optional?: true
 }
 
-type Values = Readonly<Record<string, string>>
+type FieldValues = Readonly<Record<string, string>>
 
 /** Something that an administrator can do: a command of `netq`, with its fields. */
-export interface Action {
+export interface AdminAction {
   /** An order: `Make 10.0.0.6 the master`. */
   readonly title: string
   /** What is to be known before; one sentence or two. */
-  readonly about?: string
-  readonly fields?: Readonly<Record<string, Field>>
+  readonly description?: string
+  readonly fields?: Readonly<Record<string, ActionField>>
   /** What is typed after `netq`. */
-  words(values: Values): readonly string[]
+  toWords(values: FieldValues): readonly string[]
   /**
    * How the command says what it would do before it does it: it is told so by this word (`dry-run`), or does
    * no more without this one (`yes`). Absent: it cannot.
    */
-  readonly plans?: 'dry-run' | 'yes'
+  readonly preview?: 'dry-run' | 'yes'
 }
 
 /** What a command says, as its `json` has it (model/messages/progress.ts). */
@@ -41,9 +41,9 @@ interface Step {
   readonly sentence: string
 }
 
-interface Run {
+interface ActionRun {
   /** Whether nothing is changed by it. */
-  readonly isPlan: boolean
+  readonly isPreview: boolean
   readonly steps: readonly Step[]
   /** Undefined: it goes on. */
   readonly exit?: number
@@ -53,86 +53,88 @@ interface Run {
 const [DRY_RUN, NOT_CONFIRMED] = ['dry-run', 'not-confirmed']
 
 /** Whether a plan has ended with a way to carry it out. */
-const isPossible = ({ steps, exit }: Run) =>
+const isConfirmable = ({ steps, exit }: ActionRun) =>
   exit === EXIT.success
     ? steps.some(({ code }) => code === DRY_RUN)
     : steps.some(({ code }) => code === NOT_CONFIRMED)
 
-const ENDS: Readonly<Record<number, readonly [Grade, string]>> = {
+const OUTCOME_LABELS: Readonly<Record<number, readonly [StatusLevel, string]>> = {
   [EXIT.success]: ['good', 'Done'],
   [EXIT.negative]: ['bad', 'Not done'],
   [EXIT.indeterminate]: ['unknown', 'Not known to be done'],
   [EXIT.failed]: ['bad', 'Not done'],
 }
 
-interface ActProps {
-  readonly action: Action
-  readonly close: () => void
+interface ActionFormProps {
+  readonly action: AdminAction
+  readonly onClose: () => void
   /** Is called when it is done. */
-  readonly then?: () => void
+  readonly onDone?: () => void
 }
 
 /** One action, from its fields over its plan to how it ended: the steps are those of the command. */
-export function Act({ action, close, then }: ActProps) {
-  const { title, about, fields = {}, plans } = action
+export function ActionForm({ action, onClose, onDone }: ActionFormProps) {
+  const { title, description, fields = {}, preview } = action
   const heading = useRef<HTMLHeadingElement>(null)
-  const [values, setValues] = useState<Values>(() =>
+  const [values, setValues] = useState<FieldValues>(() =>
     Object.fromEntries(Object.entries(fields).map(([name, { value = '' }]) => [name, value])),
   )
-  const [run, setRun] = useState<Run>()
-  const words = action.words(values)
+  const [run, setRun] = useState<ActionRun>()
+  const words = action.toWords(values)
   const start = async (isPlan: boolean) => {
-    setRun({ isPlan, steps: [] })
-    const more = plans && isPlan === (plans === 'dry-run') ? [plans] : []
+    setRun({ isPreview: isPlan, steps: [] })
+    const more = preview && isPlan === (preview === 'dry-run') ? [preview] : []
     const take = (step: Step) =>
-      setRun((before) => before && { ...before, steps: withStep(before.steps, step) })
-    const exit = await carryOut([...words, ...more, 'json'], stepsInto(take)).catch((refusal: Error) => {
-      take({ code: 'unanswered', sentence: refusal.message })
-      return EXIT.indeterminate
-    })
+      setRun((before) => before && { ...before, steps: appendStep(before.steps, step) })
+    const exit = await runConsoleCommand([...words, ...more, 'json'], stepsInto(take)).catch(
+      (refusal: Error) => {
+        take({ code: 'unanswered', sentence: refusal.message })
+        return EXIT.indeterminate
+      },
+    )
     setRun((before) => before && { ...before, exit })
-    if (exit === EXIT.success && !isPlan) then?.()
+    if (exit === EXIT.success && !isPlan) onDone?.()
   }
   useEffect(() => {
     heading.current?.focus()
     // Nothing is to be filled in: what it would do is the first thing to know.
-    if (plans && Object.keys(fields).length === 0) start(true)
+    if (preview && Object.keys(fields).length === 0) start(true)
   }, [])
   const isBusy = run !== undefined && run.exit === undefined
-  const isPlanned = run?.isPlan === true && isPossible(run)
-  const isOver = run !== undefined && !run.isPlan && !isBusy
-  const next = plans && !isPlanned ? 'What would it do?' : title
-  const end = run?.exit === undefined || isPlanned ? undefined : ENDS[run.exit]
+  const isPlanned = run?.isPreview === true && isConfirmable(run)
+  const isOver = run !== undefined && !run.isPreview && !isBusy
+  const next = preview && !isPlanned ? 'What would it do?' : title
+  const end = run?.exit === undefined || isPlanned ? undefined : OUTCOME_LABELS[run.exit]
   return (
     <section class="act" aria-label={title}>
       <div class="title">
         <h2 ref={heading} tabIndex={-1}>
           {title}
         </h2>
-        <button type="button" class="plain" onClick={close}>
+        <button type="button" class="plain" onClick={onClose}>
           Close
         </button>
       </div>
-      {about !== undefined && <p class="quiet">{about}</p>}
+      {description !== undefined && <p class="quiet">{description}</p>}
       <form
         onSubmit={(event) => {
           event.preventDefault()
-          start(plans !== undefined && !isPlanned)
+          start(preview !== undefined && !isPlanned)
         }}
       >
         {Object.entries(fields).map(([name, field]) => (
-          <Input
+          <FieldInput
             key={name}
             field={field}
             value={values[name]!}
             disabled={isBusy}
-            change={(value) => {
+            onChange={(value) => {
               setValues({ ...values, [name]: value })
               setRun(undefined)
             }}
           />
         ))}
-        <code>netq {asLine(words)}</code>
+        <code>netq {joinShellWords(words)}</code>
         {run && (
           <ol class="steps" aria-live="polite" aria-busy={isBusy}>
             {run.steps
@@ -142,10 +144,10 @@ export function Act({ action, close, then }: ActProps) {
               ))}
           </ol>
         )}
-        {isBusy && <p class="quiet busy">{run.isPlan ? 'Asking the servers' : 'At work'}</p>}
-        {end && <State grade={end[0]}>{end[1]}</State>}
+        {isBusy && <p class="quiet busy">{run.isPreview ? 'Asking the servers' : 'At work'}</p>}
+        {end && <StatusBadge level={end[0]}>{end[1]}</StatusBadge>}
         {!isBusy && !isOver && (
-          <button type="submit" class={plans === 'yes' && isPlanned ? 'primary final' : 'primary'}>
+          <button type="submit" class={preview === 'yes' && isPlanned ? 'primary final' : 'primary'}>
             {next}
           </button>
         )}
@@ -154,17 +156,17 @@ export function Act({ action, close, then }: ActProps) {
   )
 }
 
-interface InputProps {
-  readonly field: Field
+interface FieldInputProps {
+  readonly field: ActionField
   readonly value: string
   readonly disabled: boolean
-  readonly change: (value: string) => void
+  readonly onChange: (value: string) => void
 }
 
-function Input({ field, value, disabled, change }: InputProps) {
-  const { label, hint, after, optional = false } = field
-  const asked = useNames(after)
-  const names = field.names ?? asked
+function FieldInput({ field, value, disabled, onChange }: FieldInputProps) {
+  const { label, hint, completeAfter, optional = false } = field
+  const asked = useCompletions(completeAfter)
+  const names = field.suggestions ?? asked
   const list = `names-${label.replaceAll(' ', '-')}`
   return (
     <label>
@@ -177,7 +179,7 @@ function Input({ field, value, disabled, change }: InputProps) {
         autocapitalize="none"
         autocomplete="off"
         spellcheck={false}
-        onInput={(event) => change(event.currentTarget.value)}
+        onInput={(event) => onChange(event.currentTarget.value)}
       />
       {names && (
         <datalist id={list}>
@@ -191,7 +193,7 @@ function Input({ field, value, disabled, change }: InputProps) {
 }
 
 /** A step that says once more what is waited for takes the place of the one before. */
-function withStep(steps: readonly Step[], step: Step): readonly Step[] {
+function appendStep(steps: readonly Step[], step: Step): readonly Step[] {
   const last = steps.at(-1)
   const isSame = last?.code === step.code && last.facts?.server === step.facts?.server
   return isSame && step.facts?.seconds !== undefined ? [...steps.slice(0, -1), step] : [...steps, step]

@@ -1,41 +1,53 @@
 import type { ComponentChildren } from 'preact'
-import { addressOf, go } from '../lib/router.ts'
+import { buildUrl, navigate } from '../lib/router.ts'
 
 /** How something is: each has a shape and a word besides its colour. */
-export type Grade = 'good' | 'coming' | 'bad' | 'unknown'
+export type StatusLevel = 'good' | 'coming' | 'bad' | 'unknown'
 
-const SHAPES: Readonly<Record<Grade, string>> = {
+const ICON_PATHS: Readonly<Record<StatusLevel, string>> = {
   good: 'M4.5 8.3 7 10.800l4.5-5',
   coming: 'M8 4.500V8l2.5 1.5',
   bad: 'M5.5 5.500l5 5m0-5l-5 5',
   unknown: 'M6.2 6.300a1.9 1.9 0 1 1 2.6 1.800q-.8.3-.8 1.100m0 2v.1',
 }
 
-export function Mark({ grade }: { readonly grade: Grade }) {
+export function StatusIcon({ level }: { readonly level: StatusLevel }) {
   return (
-    <svg class={`mark ${grade}`} viewBox="0 0 16 16" aria-hidden="true">
+    <svg class={`mark ${level}`} viewBox="0 0 16 16" aria-hidden="true">
       <circle cx="8" cy="8" r="7" />
-      <path d={SHAPES[grade]} />
+      <path d={ICON_PATHS[level]} />
     </svg>
   )
 }
 
 /** A mark with its word. */
-export function State({ grade, children }: { readonly grade: Grade; readonly children: ComponentChildren }) {
+export function StatusBadge({
+  level,
+  children,
+}: {
+  readonly level: StatusLevel
+  readonly children: ComponentChildren
+}) {
   return (
-    <span class={`state ${grade}`}>
-      <Mark grade={grade} />
+    <span class={`state ${level}`}>
+      <StatusIcon level={level} />
       <span>{children}</span>
     </span>
   )
 }
 
 /** What to know before believing what is below. */
-export function Notes({ notes, grade }: { readonly notes: readonly string[]; readonly grade?: Grade }) {
-  if (notes.length === 0) return null
+export function WarningBanner({
+  messages,
+  level,
+}: {
+  readonly messages: readonly string[]
+  readonly level?: StatusLevel
+}) {
+  if (messages.length === 0) return null
   return (
-    <div class={`notes ${grade ?? 'coming'}`} role="status">
-      {notes.map((note) => (
+    <div class={`notes ${level ?? 'coming'}`} role="status">
+      {messages.map((note) => (
         <p key={note}>{note}</p>
       ))}
     </div>
@@ -43,7 +55,7 @@ export function Notes({ notes, grade }: { readonly notes: readonly string[]; rea
 }
 
 /** An answer takes its time: it is said, after a moment. */
-export function Waiting() {
+export function LoadingIndicator() {
   return (
     <p class="quiet waiting" role="status">
       Waiting for the answer
@@ -60,8 +72,8 @@ interface LinkProps {
 }
 
 /** To another page for the same moment, without loading anything again. */
-export function Link({ to, children, current = false, class: name, title }: LinkProps) {
-  const address = to.includes('?') ? to : addressOf(to)
+export function PageLink({ to, children, current = false, class: name, title }: LinkProps) {
+  const address = to.includes('?') ? to : buildUrl(to)
   return (
     <a
       href={address}
@@ -72,7 +84,7 @@ export function Link({ to, children, current = false, class: name, title }: Link
         // In another tab the browser opens it itself.
         if (event.ctrlKey || event.metaKey || event.shiftKey || event.button !== 0) return
         event.preventDefault()
-        go(address)
+        navigate(address)
         scrollTo(0, 0)
       }}
     >
@@ -83,5 +95,5 @@ export function Link({ to, children, current = false, class: name, title }: Link
 
 /** A host's name, which leads to its page. */
 export function HostLink({ name }: { readonly name: string }) {
-  return <Link to={addressOf('/node', { hostname: name })}>{name}</Link>
+  return <PageLink to={buildUrl('/node', { hostname: name })}>{name}</PageLink>
 }

@@ -1,86 +1,90 @@
 import { Component } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { type Grade, HostLink, State } from './common.tsx'
+import { HostLink, StatusBadge, type StatusLevel } from './common.tsx'
 
 /** A cell as it is shown, and as it is sorted. */
-export interface Cell {
+export interface TableCell {
   readonly text: string
-  readonly order: string | number
+  readonly sortKey: string | number
   /** What is shown when one points at it, if that is more. */
   readonly title?: string
-  readonly grade?: Grade
+  readonly level?: StatusLevel
   /** Its text is the name of a host, which has a page. */
   readonly isHost?: boolean
 }
 
 /** A row, by its columns: a cell is made when it is looked at, as few of 50,000 rows ever are. */
-export type Line = (column: number) => Cell
+export type LazyRow = (column: number) => TableCell
 
 /** A row whose cells are there. */
-export const lineWith =
-  (cells: readonly Cell[]): Line =>
+export const toLazyRow =
+  (cells: readonly TableCell[]): LazyRow =>
   (column) =>
     cells[column]!
 
-export interface TableProps {
+export interface DataTableProps {
   readonly name: string
-  readonly heads: readonly string[]
-  readonly rows: readonly Line[]
+  readonly headers: readonly string[]
+  readonly rows: readonly LazyRow[]
   /** The head that rows are sorted by, after a minus where the largest comes first; empty: as they came. */
   readonly sort: string
   readonly onSort: (sort: string) => void
 }
 
 /** In pixels, as in style.css: only the rows that can be seen are made, of 50,000 as of five. */
-const ROW = 34
+const ROW_HEIGHT_PX = 34
 /** Rows that are made above and below of those, and how many come at a time. */
-const MORE = 16
-const STEP = 8
+const OVERSCAN_ROWS = 16
+const SCROLL_STEP_ROWS = 8
 /** The width of a column is that of its longest cell, in letters, up to this. */
-const WIDEST = 44
+const MAX_COLUMN_CHARS = 44
 /** Of so many rows, spread over all, the longest cells are looked for. */
-const LOOKED_AT = 500
+const WIDTH_SAMPLE_ROWS = 500
 /** What stands beside the text of a cell: its space, and of a judged one its mark; of a head, the arrow. */
-const BESIDE = { plain: 3, judged: 5, head: 5 }
+const PADDING_CHARS = { plain: 3, badge: 5, header: 5 }
 /** In this order a column of what is judged is sorted: what is wrong is looked for. */
-const GRADES: readonly (Grade | undefined)[] = ['bad', 'coming', 'unknown', undefined, 'good']
+const LEVEL_SORT_ORDER: readonly (StatusLevel | undefined)[] = ['bad', 'coming', 'unknown', undefined, 'good']
 
 const collator = new Intl.Collator('en', { numeric: true })
-const compare = (a: Cell, b: Cell) =>
-  GRADES.indexOf(a.grade) - GRADES.indexOf(b.grade) ||
-  (typeof a.order === 'number' && typeof b.order === 'number'
-    ? a.order - b.order
-    : collator.compare(String(a.order), String(b.order)))
+const compareCells = (a: TableCell, b: TableCell) =>
+  LEVEL_SORT_ORDER.indexOf(a.level) - LEVEL_SORT_ORDER.indexOf(b.level) ||
+  (typeof a.sortKey === 'number' && typeof b.sortKey === 'number'
+    ? a.sortKey - b.sortKey
+    : collator.compare(String(a.sortKey), String(b.sortKey)))
 
 /** The name of a field as people say it: `peer hostname`. */
-export const spoken = (field: string) =>
+export const humanizeField = (field: string) =>
   field.replace(/(?<=[a-z\d])[A-Z](?![A-Z])/g, (letter) => ` ${letter.toLowerCase()}`)
 
 /** How wide a cell has to be for all of it to be seen, in letters. */
-const widthOf = ({ text, grade }: Cell) => text.length + (grade ? BESIDE.judged : BESIDE.plain)
+const measureCell = ({ text, level }: TableCell) =>
+  text.length + (level ? PADDING_CHARS.badge : PADDING_CHARS.plain)
 
-export function Table({ name, heads, rows, sort, onSort }: TableProps) {
+export function DataTable({ name, headers, rows, sort, onSort }: DataTableProps) {
   const box = useRef<HTMLDivElement>(null)
   const [seen, setSeen] = useState({ first: 0, count: 40 })
-  const column = heads.indexOf(sort.replace(/^-/, ''))
+  const column = headers.indexOf(sort.replace(/^-/, ''))
   const sorted = useMemo(() => {
     if (column < 0) return rows
     const direction = sort.startsWith('-') ? -1 : 1
     const cells = rows.map((row) => ({ row, cell: row(column) }))
-    return cells.sort((a, b) => direction * compare(a.cell, b.cell)).map(({ row }) => row)
+    return cells.sort((a, b) => direction * compareCells(a.cell, b.cell)).map(({ row }) => row)
   }, [rows, sort, column])
   const widths = useMemo(() => {
-    const every = Math.ceil(rows.length / LOOKED_AT)
+    const every = Math.ceil(rows.length / WIDTH_SAMPLE_ROWS)
     const some = rows.filter((_, i) => i % every === 0)
-    return heads.map((head, i) => {
-      const widest = some.reduce((most, row) => Math.max(most, widthOf(row(i))), 0)
-      return Math.max(spoken(head).length + BESIDE.head, Math.min(WIDEST, widest))
+    return headers.map((head, i) => {
+      const widest = some.reduce((most, row) => Math.max(most, measureCell(row(i))), 0)
+      return Math.max(humanizeField(head).length + PADDING_CHARS.header, Math.min(MAX_COLUMN_CHARS, widest))
     })
-  }, [heads, rows])
+  }, [headers, rows])
   const look = () => {
     const { scrollTop = 0, clientHeight = 0 } = box.current ?? {}
-    const first = Math.max(0, Math.floor(scrollTop / ROW / STEP) * STEP - MORE)
-    const count = Math.ceil(clientHeight / ROW) + 2 * MORE + STEP
+    const first = Math.max(
+      0,
+      Math.floor(scrollTop / ROW_HEIGHT_PX / SCROLL_STEP_ROWS) * SCROLL_STEP_ROWS - OVERSCAN_ROWS,
+    )
+    const count = Math.ceil(clientHeight / ROW_HEIGHT_PX) + 2 * OVERSCAN_ROWS + SCROLL_STEP_ROWS
     setSeen((before) => (before.first === first && before.count === count ? before : { first, count }))
   }
   useEffect(look, [rows])
@@ -99,58 +103,64 @@ export function Table({ name, heads, rows, sort, onSort }: TableProps) {
         style={{ width: `${widths.reduce((sum, one) => sum + one, 0)}ch` }}
       >
         <colgroup>
-          {heads.map((head, i) => (
+          {headers.map((head, i) => (
             <col key={head} style={{ width: `${widths[i]!}ch` }} />
           ))}
         </colgroup>
         <thead>
           <tr>
-            {heads.map((head, i) => (
-              <th key={head} scope="col" aria-sort={sortOf(sort, i === column)}>
+            {headers.map((head, i) => (
+              <th key={head} scope="col" aria-sort={toAriaSort(sort, i === column)}>
                 <button type="button" onClick={() => onSort(sort === head ? `-${head}` : head)}>
-                  {spoken(head)}
+                  {humanizeField(head)}
                 </button>
               </th>
             ))}
           </tr>
         </thead>
         <tbody>
-          {first > 0 && <tr key="above" style={{ height: `${first * ROW}px` }} />}
+          {first > 0 && <tr key="above" style={{ height: `${first * ROW_HEIGHT_PX}px` }} />}
           {shown.map((row, i) => (
             // By its place: what stays in view while one scrolls is not made again.
-            <Shown key={first + i} row={row} index={first + i} heads={heads} widths={widths} />
+            <TableRow key={first + i} row={row} index={first + i} headers={headers} widths={widths} />
           ))}
-          {below > 0 && <tr key="below" style={{ height: `${below * ROW}px` }} />}
+          {below > 0 && <tr key="below" style={{ height: `${below * ROW_HEIGHT_PX}px` }} />}
         </tbody>
       </table>
     </section>
   )
 }
 
-interface ShownProps {
-  readonly row: Line
+interface TableRowProps {
+  readonly row: LazyRow
   readonly index: number
-  readonly heads: readonly string[]
+  readonly headers: readonly string[]
   /** In letters. */
   readonly widths: readonly number[]
 }
 
-class Shown extends Component<ShownProps> {
-  override shouldComponentUpdate(next: ShownProps): boolean {
+class TableRow extends Component<TableRowProps> {
+  override shouldComponentUpdate(next: TableRowProps): boolean {
     // The widths are made anew whenever the heads or the rows are others.
     return next.row !== this.props.row || next.widths !== this.props.widths
   }
 
-  render({ row, index, heads, widths }: ShownProps) {
+  render({ row, index, headers, widths }: TableRowProps) {
     return (
       <tr aria-rowindex={index + 2}>
-        {heads.map((head, i) => {
+        {headers.map((head, i) => {
           const cell = row(i)
-          const { text, title, grade, isHost } = cell
-          const isCut = widthOf(cell) > widths[i]!
+          const { text, title, level, isHost } = cell
+          const isCut = measureCell(cell) > widths[i]!
           return (
             <td key={head} title={title ?? (isCut ? text : undefined)}>
-              {grade ? <State grade={grade}>{text}</State> : isHost ? <HostLink name={text} /> : text}
+              {level ? (
+                <StatusBadge level={level}>{text}</StatusBadge>
+              ) : isHost ? (
+                <HostLink name={text} />
+              ) : (
+                text
+              )}
             </td>
           )
         })}
@@ -159,5 +169,5 @@ class Shown extends Component<ShownProps> {
   }
 }
 
-const sortOf = (sort: string, isColumn: boolean) =>
+const toAriaSort = (sort: string, isColumn: boolean) =>
   isColumn ? (sort.startsWith('-') ? 'descending' : 'ascending') : 'none'

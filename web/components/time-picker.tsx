@@ -1,21 +1,21 @@
 import { useEffect, useState } from 'preact/hooks'
 import { parseDuration, parseTime } from '../../src/text/parse/time.ts'
-import { addressOf, go, lasting, useAddress } from '../lib/router.ts'
+import { buildUrl, navigate, toAbsoluteTime, useLocation } from '../lib/router.ts'
 
 /** How long ago, from the left end of the slider to the right one: the nearer, the finer. */
-const STOPS = ['1w', '3d', '1d', '12h', '6h', '3h', '2h', '1h', '30m', '15m', '5m', 'now']
-const NOW = STOPS.length - 1
+const SLIDER_STOPS = ['1w', '3d', '1d', '12h', '6h', '3h', '2h', '1h', '30m', '15m', '5m', 'now']
+const NOW_STOP = SLIDER_STOPS.length - 1
 
 /** The moment that every page is about: the same words as after `around` in a command, or by a slider. */
-export function Moment() {
-  const { path, around, query } = useAddress()
+export function TimePicker() {
+  const { path, around, search } = useLocation()
   const [text, setText] = useState(around ?? '')
   useEffect(() => setText(around ?? ''), [around])
   const show = (moment: string) => {
-    const { around: _, ...words } = Object.fromEntries(query)
-    go(addressOf(path, words, moment === 'now' ? '' : lasting(moment)))
+    const { around: _, ...words } = Object.fromEntries(search)
+    navigate(buildUrl(path, words, moment === 'now' ? '' : toAbsoluteTime(moment)))
   }
-  const stop = stopOf(text)
+  const stop = findNearestStop(text)
   return (
     <form
       class={around === undefined ? 'moment' : 'moment past'}
@@ -27,12 +27,12 @@ export function Moment() {
       <input
         type="range"
         min="0"
-        max={NOW}
+        max={NOW_STOP}
         value={stop}
         aria-label="How long ago"
-        aria-valuetext={STOPS[stop]}
-        onInput={(event) => setText(STOPS[event.currentTarget.valueAsNumber]!)}
-        onChange={(event) => show(STOPS[event.currentTarget.valueAsNumber]!)}
+        aria-valuetext={SLIDER_STOPS[stop]}
+        onInput={(event) => setText(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
+        onChange={(event) => show(SLIDER_STOPS[event.currentTarget.valueAsNumber]!)}
       />
       <label>
         <span>Time</span>
@@ -56,10 +56,10 @@ export function Moment() {
 }
 
 /** The stop of the slider that is next to a moment; that of now for one whose time is not known here. */
-function stopOf(moment: string): number {
+function findNearestStop(moment: string): number {
   const now = Date.now()
   const ago = now - (parseTime(moment || 'now', now) ?? now)
-  const far = STOPS.map((stop) =>
+  const far = SLIDER_STOPS.map((stop) =>
     Math.abs(Math.log1p(parseDuration(stop) ?? 0) - Math.log1p(Math.max(0, ago))),
   )
   return far.indexOf(Math.min(...far))

@@ -1,11 +1,11 @@
 import { useEffect, useState } from 'preact/hooks'
-import { useAddress } from './router.ts'
+import { useLocation } from './router.ts'
 
 /** Who has not answered by then is silent, in milliseconds: an answer about the past takes its time. */
-const ANSWER_MS = 60_000
+const DEFAULT_TIMEOUT_MS = 60_000
 
 /** Why there is no answer, in a sentence. */
-export class Refusal extends Error {
+export class FetchError extends Error {
   /** Of HTTP; 0: nobody answered. */
   readonly status: number
 
@@ -17,40 +17,47 @@ export class Refusal extends Error {
 
 let onLoggedOut = () => {}
 /** Is called when the server does not know the session any more. */
-export const whenLoggedOut = (then: () => void) => {
+export const setLogoutHandler = (then: () => void) => {
   onLoggedOut = then
 }
 
 /** The JSON that this server answers. Throws a Refusal. */
-export async function ask<T>(path: string, init: RequestInit = {}, ms = ANSWER_MS): Promise<T> {
-  const response = await fetched(path, { ...init, signal: AbortSignal.timeout(ms) })
+export async function fetchConsoleJson<T>(
+  path: string,
+  init: RequestInit = {},
+  ms = DEFAULT_TIMEOUT_MS,
+): Promise<T> {
+  const response = await fetchOrThrow(path, { ...init, signal: AbortSignal.timeout(ms) })
   const answer = await response.json().catch(() => undefined)
-  if (answer === undefined) throw new Refusal(response.status, `${location.host} cannot answer.`)
+  if (answer === undefined) throw new FetchError(response.status, `${location.host} cannot answer.`)
   return answer as T
 }
 
 /** The answer of this server, which may still be coming. Throws a Refusal. */
-export async function fetched(path: string, init: RequestInit): Promise<Response> {
+export async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> {
   const response = await fetch(path, init).catch(() => undefined)
-  if (!response) throw new Refusal(0, `${location.host} does not answer.`)
+  if (!response) throw new FetchError(0, `${location.host} does not answer.`)
   if (response.ok) return response
   if (response.status === 401) onLoggedOut()
   const { detail } = ((await response.json().catch(() => undefined)) ?? {}) as { detail?: unknown }
-  throw new Refusal(response.status, typeof detail === 'string' ? detail : `${location.host} cannot answer.`)
+  throw new FetchError(
+    response.status,
+    typeof detail === 'string' ? detail : `${location.host} cannot answer.`,
+  )
 }
 
-export interface Asked<T> {
-  readonly answer?: T
-  readonly refusal?: Refusal
+export interface FetchState<T> {
+  readonly data?: T
+  readonly error?: FetchError
   /** Whether another answer is on its way. */
-  readonly waiting: boolean
+  readonly loading: boolean
 }
 
 /** When what is on the page was asked for: an entry for each answer that is not asked for again by itself. */
 const asked = new Set<{ readonly at: number }>()
 
 /** How old the oldest of them is, in milliseconds; undefined: there is none. */
-export const ageOfAnswers = () =>
+export const getOldestDataAgeMs = () =>
   asked.size === 0 ? undefined : performance.now() - Math.min(...[...asked].map(({ at }) => at))
 
 /**
@@ -58,20 +65,22 @@ export const ageOfAnswers = () =>
  * page once more. Undefined: nothing is asked.
  * @param round another one asks once more
  */
-export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
-  const [answered, setAnswered] = useState<Asked<T> & Partial<Record<'to' | 'path', string | undefined>>>({
-    waiting: true,
+export function useFetch<T>(path: string | undefined, round = 0): FetchState<T> {
+  const [answered, setAnswered] = useState<
+    FetchState<T> & Partial<Record<'to' | 'path', string | undefined>>
+  >({
+    loading: true,
   })
-  const { visit } = useAddress()
+  const { visit } = useLocation()
   const question = path && `${visit} ${path}`
   useEffect(() => {
     if (path === undefined) return
     const own = { at: performance.now() }
     asked.add(own)
-    const take = (one: Asked<T>) => asked.has(own) && setAnswered({ ...one, to: question, path })
-    ask<T>(path).then(
-      (answer) => take({ answer, waiting: false }),
-      (refusal: Refusal) => take({ refusal, waiting: false }),
+    const take = (one: FetchState<T>) => asked.has(own) && setAnswered({ ...one, to: question, path })
+    fetchConsoleJson<T>(path).then(
+      (answer) => take({ data: answer, loading: false }),
+      (refusal: FetchError) => take({ error: refusal, loading: false }),
     )
     return () => {
       asked.delete(own)
@@ -79,27 +88,27 @@ export function useAnswer<T>(path: string | undefined, round = 0): Asked<T> {
   }, [question, round])
   if (answered.to === question) return answered
   // What was answered before stays until the next answer is there, but never for another node or moment.
-  return { ...(answered.path === path ? answered : {}), waiting: path !== undefined }
+  return { ...(answered.path === path ? answered : {}), loading: path !== undefined }
 }
 
-export interface Live<T> {
-  readonly answer?: T
-  readonly refusal?: Refusal
+export interface PollState<T> {
+  readonly data?: T
+  readonly error?: FetchError
   /** How old the answer is, in milliseconds. */
-  readonly age: number
+  readonly ageMs: number
 }
 
 /**
  * The answer to a question that is asked again and again.
  * @param asks how, where it is more than one: it is given the answer before
  */
-export function useLive<T>(
+export function usePolling<T>(
   path: string,
   everyMs: number,
   answerMs: number,
-  asks: (before: T | undefined) => Promise<T> = () => ask<T>(path, {}, answerMs),
-): Live<T> {
-  const [live, setLive] = useState<{ answer?: T; refusal?: Refusal; at: number }>({ at: performance.now() })
+  asks: (before: T | undefined) => Promise<T> = () => fetchConsoleJson<T>(path, {}, answerMs),
+): PollState<T> {
+  const [live, setLive] = useState<{ data?: T; error?: FetchError; at: number }>({ at: performance.now() })
   const [now, setNow] = useState(performance.now())
   useEffect(() => {
     let timer: number | undefined
@@ -108,7 +117,7 @@ export function useLive<T>(
     const look = async () => {
       const answered = await asks(last).then(
         (answer) => ({ answer, at: performance.now() }),
-        (refusal: Refusal) => ({ refusal }),
+        (refusal: FetchError) => ({ refusal }),
       )
       if (!wanted) return
       if ('answer' in answered) last = answered.answer
@@ -126,5 +135,5 @@ export function useLive<T>(
   // What was asked before is no answer to another question.
   useEffect(() => () => setLive({ at: performance.now() }), [path])
   const { at, ...rest } = live
-  return { ...rest, age: Math.max(0, now - at) }
+  return { ...rest, ageMs: Math.max(0, now - at) }
 }

@@ -1,25 +1,25 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ConsoleCommand, ConsoleCompletion, ConsoleOutput } from '../../src/model/protocol/console.ts'
-import { ask, fetched, Refusal } from './api.ts'
+import { FetchError, fetchConsoleJson, fetchOrThrow } from './api.ts'
 
-const BROKEN_OFF = 'The answer broke off: whether it was carried out is not known.'
+const INTERRUPTED_MESSAGE = 'The answer broke off: whether it was carried out is not known.'
 
 /**
  * Carries out what is typed after `netq`. Resolves to its exit status. Throws a Refusal.
  * @param take is given what the command says, as it comes
  */
-export async function carryOut(
+export async function runConsoleCommand(
   words: readonly string[],
   take: (said: Exclude<ConsoleOutput, { exit: number }>) => void,
   signal?: AbortSignal,
 ): Promise<number> {
   const body = JSON.stringify({ words } satisfies ConsoleCommand)
-  const response = await fetched('/console/command', { method: 'POST', body, ...(signal && { signal }) })
+  const response = await fetchOrThrow('/console/command', { method: 'POST', body, ...(signal && { signal }) })
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   let rest = ''
   for (;;) {
     const { value, done } = await reader.read().catch(() => ({ value: undefined, done: true }))
-    if (done) throw new Refusal(0, BROKEN_OFF)
+    if (done) throw new FetchError(0, INTERRUPTED_MESSAGE)
     const lines = (rest + value).split('\n')
     rest = lines.pop()!
     for (const line of lines) {
@@ -31,18 +31,18 @@ export async function carryOut(
 }
 
 /** What the last of the words may become; nothing where nobody answers. */
-export async function candidatesFor(words: readonly string[]): Promise<readonly string[]> {
+export async function fetchCompletions(words: readonly string[]): Promise<readonly string[]> {
   const query = new URLSearchParams(words.map((word) => ['word', word]))
-  const answer = ask<ConsoleCompletion>(`/console/completion?${query}`)
+  const answer = fetchConsoleJson<ConsoleCompletion>(`/console/completion?${query}`)
   return answer.then(({ candidates }) => candidates).catch(() => [])
 }
 
 /** The names that may follow these words; undefined: they are not known yet. */
-export function useNames(words: readonly string[] | undefined): readonly string[] | undefined {
+export function useCompletions(words: readonly string[] | undefined): readonly string[] | undefined {
   const [names, setNames] = useState<readonly string[]>()
   const asked = words?.join(' ')
   useEffect(() => {
-    if (asked !== undefined) candidatesFor([...asked.split(' '), '']).then(setNames)
+    if (asked !== undefined) fetchCompletions([...asked.split(' '), '']).then(setNames)
   }, [asked])
   return names
 }

@@ -1,7 +1,7 @@
 import { EPOCH_SECONDS_DESCRIPTION } from '../../src/model/protocol/console.ts'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
-import { type Refusal, useAnswer } from './api.ts'
-import { momentAtVisit, type Words } from './router.ts'
+import { type FetchError, useFetch } from './api.ts'
+import { resolvePageTime, type UrlParams } from './router.ts'
 
 /** What a field or a parameter can be, as the OpenAPI document of the REST API has it. */
 interface Schema {
@@ -12,7 +12,7 @@ interface Schema {
   readonly items?: Schema
 }
 
-export interface Parameter {
+export interface ApiParameter {
   readonly name: string
   readonly required: boolean
   readonly description: string
@@ -20,16 +20,16 @@ export interface Parameter {
 }
 
 /** A question that can be asked of the network: all that the pages know of it, they have from the server. */
-export interface Question {
+export interface ApiQuery {
   readonly name: string
   readonly title: string
   readonly summary: string
-  readonly parameters: readonly Parameter[]
+  readonly parameters: readonly ApiParameter[]
   /** The lists in the answer, and the fields of each of them; what was asked for is the first. */
-  readonly lists: ReadonlyMap<string, Fields>
+  readonly lists: ReadonlyMap<string, FieldSchemas>
 }
 
-export type Fields = Readonly<Record<string, Schema>>
+export type FieldSchemas = Readonly<Record<string, Schema>>
 
 interface OpenApi {
   readonly paths: Readonly<
@@ -39,7 +39,7 @@ interface OpenApi {
         readonly get: {
           readonly operationId: string
           readonly summary: string
-          readonly parameters: readonly Parameter[]
+          readonly parameters: readonly ApiParameter[]
           readonly responses: {
             readonly 200: { readonly content: { readonly 'application/json'?: { readonly schema: Schema } } }
           }
@@ -50,20 +50,20 @@ interface OpenApi {
 }
 
 /** They are others after an upgrade only, and so are the pages then. */
-let questions: readonly Question[] | undefined
+let catalog: readonly ApiQuery[] | undefined
 
 /** Asks the server which questions it answers, unless it has said so. */
-export function useRegistry(): { readonly isKnown: boolean; readonly refusal: Refusal | undefined } {
-  const { answer, refusal } = useAnswer<OpenApi>(questions ? undefined : '/api/v1/openapi.json')
-  questions ??= answer && Object.values(answer.paths).flatMap(({ get }) => questionOf(get) ?? [])
-  return { isKnown: questions !== undefined, refusal }
+export function useQueryCatalog(): { readonly isLoaded: boolean; readonly error: FetchError | undefined } {
+  const { data, error } = useFetch<OpenApi>(catalog ? undefined : '/api/v1/openapi.json')
+  catalog ??= data && Object.values(data.paths).flatMap(({ get }) => toApiQuery(get) ?? [])
+  return { isLoaded: catalog !== undefined, error }
 }
 
 /** The questions that the server answers, for pages that are shown once it has said them (console.tsx). */
-export const allQuestions = () => questions!
+export const getQueryCatalog = () => catalog!
 
 /** Undefined: it is no question, such as the stream of what changes in answers. */
-function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined {
+function toApiQuery(get: OpenApi['paths'][string]['get']): ApiQuery | undefined {
   const { operationId: name, summary, parameters, responses } = get
   const json = responses[200].content['application/json']
   if (!json) return undefined
@@ -78,25 +78,26 @@ function questionOf(get: OpenApi['paths'][string]['get']): Question | undefined 
   }
 }
 
-export const isTime = ({ description = '' }: Schema) => description.includes(EPOCH_SECONDS_DESCRIPTION)
+export const isTimestampField = ({ description = '' }: Schema) =>
+  description.includes(EPOCH_SECONDS_DESCRIPTION)
 
 /** An hour, as where no time is given in a command. */
-const SPAN_MS = 3_600_000
+const DEFAULT_RANGE_MS = 3_600_000
 
 /**
  * The parameters by which a question is asked for the moment of the page, or why it cannot be.
  * @param spanMs how long before that changes and events are asked for, in milliseconds
  */
-export function momentFor(
-  question: Question,
-  given: Words,
+export function toTimeParams(
+  question: ApiQuery,
+  given: UrlParams,
   around: string | undefined,
-  spanMs = SPAN_MS,
-): [Words, string?] {
+  spanMs = DEFAULT_RANGE_MS,
+): [UrlParams, string?] {
   const takes = (name: string) => question.parameters.some((one) => one.name === name)
   if (around === undefined || given.between || given.changes) return [{}]
   if (takes('around')) return [{ around }]
-  const until = takes('between') ? momentAtVisit(around) : undefined
+  const until = takes('between') ? resolvePageTime(around) : undefined
   if (until === undefined) return [{}, `This cannot be asked for ${around}: it is as of now.`]
   return [{ between: formatIsoSeconds(until - spanMs), and: formatIsoSeconds(until) }]
 }

@@ -2,9 +2,9 @@ import { createContext } from 'preact'
 import { useContext } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console.ts'
 
-const nobody: ConsoleSession = { user: '', administers: false, server: '', version: '' }
+const NO_SESSION: ConsoleSession = { user: '', administers: false, server: '', version: '' }
 
 /** Who is logged in: pages show what that person may do. The server decides it. */
-export const Session = createContext(nobody)
+export const SessionContext = createContext(NO_SESSION)
 
-export const useSession = () => useContext(Session)
+export const useSession = () => useContext(SessionContext)

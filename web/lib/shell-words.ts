@@ -1,12 +1,12 @@
 /** What is said of a line whose quotes are not closed. */
-export const OPEN_QUOTE = 'A quote is not closed.'
+export const UNCLOSED_QUOTE_MESSAGE = 'A quote is not closed.'
 
 /**
  * The words of a line, as a shell would part them: spaces count within quotes, and after a backslash. All
  * else is taken as it is: there is no shell.
  * @returns undefined: a quote is not closed
  */
-export function wordsOf(line: string): string[] | undefined {
+export function splitShellWords(line: string): string[] | undefined {
   const words: string[] = []
   let word: string | undefined
   for (let at = 0; at < line.length; at++) {
@@ -25,5 +25,5 @@ export function wordsOf(line: string): string[] | undefined {
 }
 
 /** The line that has these words, for this page as for a shell. */
-export const asLine = (words: readonly string[]) =>
+export const joinShellWords = (words: readonly string[]) =>
   words.map((word) => (/^[\w.:,/@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)).join(' ')

@@ -1,32 +1,42 @@
-import { Link, Notes, Waiting } from '../components/common.tsx'
-import { Table } from '../components/table.tsx'
-import { useAnswer } from '../lib/api.ts'
-import { allQuestions, type Fields } from '../lib/openapi.ts'
-import { addressOf, go, lasting, useAddress, type Words } from '../lib/router.ts'
-import { type Answer, filledOf, linesOf, notesOf, rowsIn } from '../lib/rows.ts'
+import { LoadingIndicator, PageLink, WarningBanner } from '../components/common.tsx'
+import { DataTable } from '../components/table.tsx'
+import { useFetch } from '../lib/api.ts'
+import { type FieldSchemas, getQueryCatalog } from '../lib/openapi.ts'
+import { buildUrl, navigate, toAbsoluteTime, type UrlParams, useLocation } from '../lib/router.ts'
+import {
+  type ApiResponse,
+  getResponseRows,
+  getResponseWarnings,
+  listNonEmptyFields,
+  toLazyRows,
+} from '../lib/rows.ts'
 
 /** What became of a row, as REST calls it, with a sign that says it without a colour. */
-const KINDS: Readonly<Record<string, string>> = { Add: '+ added', Del: '− removed', Update: '~ changed' }
+const CHANGE_LABELS: Readonly<Record<string, string>> = {
+  Add: '+ added',
+  Del: '− removed',
+  Update: '~ changed',
+}
 const SIGNS = [
   ['added', '+'],
   ['removed', '−'],
   ['changed', '~'],
 ] as const
 /** What is told of a difference, in this order. */
-const TOLD = ['difference', 'table', 'hostname', 'what', 'change', 'lastChanged']
-const EARLIER = '1h'
+const COLUMNS = ['difference', 'table', 'hostname', 'what', 'change', 'lastChanged']
+const DEFAULT_FROM = '1h'
 
 /** How the network differs between two moments. Its address has both, and can be sent. */
-export function Compare() {
-  const { path, query, around } = useAddress()
+export function ComparePage() {
+  const { path, search, around } = useLocation()
   const {
-    from = EARLIER,
+    from = DEFAULT_FROM,
     to = around ?? 'now',
     hostname = '',
     table = '',
     sort = '',
-  } = Object.fromEntries(query)
-  const fields = allQuestions()
+  } = Object.fromEntries(search)
+  const fields = getQueryCatalog()
     .find(({ name }) => name === 'diff')
     ?.lists.get('differences')
   const asked = {
@@ -35,64 +45,64 @@ export function Compare() {
     hostname,
     ...(table === '' ? {} : { [table]: 'true' }),
   }
-  const { answer, refusal, waiting } = useAnswer<Answer>(addressOf('/api/v1/diff', asked, ''))
-  const change = (words: Words) => go(addressOf(path, { from, to, hostname, table, sort, ...words }))
-  const tables = answer ? rowsIn(answer, 'tables') : []
-  const rows = (answer ? rowsIn(answer, 'differences') : []).map((row) => ({
+  const { data, error, loading } = useFetch<ApiResponse>(buildUrl('/api/v1/diff', asked, ''))
+  const change = (words: UrlParams) => navigate(buildUrl(path, { from, to, hostname, table, sort, ...words }))
+  const tables = data ? getResponseRows(data, 'tables') : []
+  const rows = (data ? getResponseRows(data, 'differences') : []).map((row) => ({
     ...row,
-    difference: KINDS[String(row.dbState)],
+    difference: CHANGE_LABELS[String(row.dbState)],
   }))
-  const told: Fields = Object.fromEntries(TOLD.map((field) => [field, fields?.[field] ?? {}]))
-  const heads = filledOf(told, rows)
+  const told: FieldSchemas = Object.fromEntries(COLUMNS.map((field) => [field, fields?.[field] ?? {}]))
+  const heads = listNonEmptyFields(told, rows)
   return (
-    <section class="answered" aria-busy={waiting}>
+    <section class="answered" aria-busy={loading}>
       <h1>Compare two moments</h1>
-      <Moments key={query.toString()} from={from} to={to} hostname={hostname} onAsk={change} />
-      {refusal && !waiting && <Notes notes={[refusal.message]} grade="bad" />}
-      {answer && <Notes notes={notesOf(answer, around)} />}
-      {waiting && <Waiting />}
-      {answer && !refusal && tables.length === 0 && (
-        <p>Nothing is different{answer.complete ? '' : ', as far as is known'}.</p>
+      <CompareForm key={search.toString()} from={from} to={to} hostname={hostname} onSubmit={change} />
+      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
+      {loading && <LoadingIndicator />}
+      {data && !error && tables.length === 0 && (
+        <p>Nothing is different{data.complete ? '' : ', as far as is known'}.</p>
       )}
-      {table !== '' && <Link to={addressOf(path, { from, to, hostname })}>All tables</Link>}
+      {table !== '' && <PageLink to={buildUrl(path, { from, to, hostname })}>All tables</PageLink>}
       <ul class="counts-of" aria-label="Tables">
         {tables.map((one) => (
           <li key={one.table}>
-            <Link to={addressOf(path, { from, to, hostname, table: String(one.table) })}>
+            <PageLink to={buildUrl(path, { from, to, hostname, table: String(one.table) })}>
               <strong>{String(one.table)}</strong>
               {SIGNS.filter(([count]) => one[count] !== 0).map(([count, sign]) => (
                 <span key={count}>
                   {sign} {String(one[count])}
                 </span>
               ))}
-            </Link>
+            </PageLink>
           </li>
         ))}
       </ul>
-      {answer?.truncatedResult === true && (
+      {data?.truncatedResult === true && (
         <p>These are the first {rows.length}; a host or a table has fewer.</p>
       )}
       {rows.length > 0 && (
-        <Table
+        <DataTable
           name="Differences"
-          heads={heads}
-          rows={linesOf(told, heads, rows, Date.now())}
+          headers={heads}
+          rows={toLazyRows(told, heads, rows, Date.now())}
           sort={sort}
-          onSort={(wanted) => go(addressOf(path, { from, to, hostname, table, sort: wanted }), false)}
+          onSort={(wanted) => navigate(buildUrl(path, { from, to, hostname, table, sort: wanted }), false)}
         />
       )}
     </section>
   )
 }
 
-interface MomentsProps {
+interface CompareFormProps {
   readonly from: string
   readonly to: string
   readonly hostname: string
-  readonly onAsk: (words: Words) => void
+  readonly onSubmit: (words: UrlParams) => void
 }
 
-function Moments({ onAsk, ...given }: MomentsProps) {
+function CompareForm({ onSubmit, ...given }: CompareFormProps) {
   const fields = [
     { name: 'from', label: 'Earlier', list: 'moments' },
     { name: 'to', label: 'Later', list: 'moments' },
@@ -104,7 +114,7 @@ function Moments({ onAsk, ...given }: MomentsProps) {
       onSubmit={(event) => {
         event.preventDefault()
         const words = Object.fromEntries(new FormData(event.currentTarget)) as Record<'from' | 'to', string>
-        onAsk({ ...words, from: lasting(words.from), to: lasting(words.to) })
+        onSubmit({ ...words, from: toAbsoluteTime(words.from), to: toAbsoluteTime(words.to) })
       }}
     >
       {fields.map(({ name, label, ...more }) => (

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { ConsoleSession } from '../../src/model/protocol/console.ts'
-import { Notes } from '../components/common.tsx'
-import { ask, type Refusal } from '../lib/api.ts'
+import { WarningBanner } from '../components/common.tsx'
+import { type FetchError, fetchConsoleJson } from '../lib/api.ts'
 
 /** With an account of the server. */
-export function LogIn({ then }: { readonly then: (session: ConsoleSession) => void }) {
+export function LoginPage({ onLogin }: { readonly onLogin: (session: ConsoleSession) => void }) {
   const [problem, setProblem] = useState<string>()
   const [busy, setBusy] = useState(false)
   const logIn = async (event: SubmitEvent) => {
@@ -13,9 +13,14 @@ export function LogIn({ then }: { readonly then: (session: ConsoleSession) => vo
     const { user, password } = Object.fromEntries(new FormData(form))
     setBusy(true)
     try {
-      then(await ask('/console/session', { method: 'POST', body: JSON.stringify({ user, password }) }))
+      onLogin(
+        await fetchConsoleJson('/console/session', {
+          method: 'POST',
+          body: JSON.stringify({ user, password }),
+        }),
+      )
     } catch (error) {
-      setProblem((error as Refusal).message)
+      setProblem((error as FetchError).message)
       setBusy(false)
       form.querySelector<HTMLInputElement>('[name=password]')?.select()
     }
@@ -37,7 +42,7 @@ export function LogIn({ then }: { readonly then: (session: ConsoleSession) => vo
         <button type="submit" class="primary" disabled={busy}>
           {busy ? 'Logging in' : 'Log in'}
         </button>
-        <Notes notes={problem === undefined ? [] : [problem]} grade="bad" />
+        <WarningBanner messages={problem === undefined ? [] : [problem]} level="bad" />
       </form>
     </main>
   )

@@ -1,29 +1,39 @@
 import { useMemo } from 'preact/hooks'
 import { formatIsoSeconds } from '../../src/text/parse/time.ts'
-import { Link, Notes, Waiting } from '../components/common.tsx'
-import { spoken, Table } from '../components/table.tsx'
-import { useAnswer } from '../lib/api.ts'
-import { allQuestions, momentFor, type Parameter, type Question } from '../lib/openapi.ts'
-import { addressOf, go, useAddress, type Words } from '../lib/router.ts'
-import { type Answer, csvOf, headsOf, linesOf, notesOf, rowsIn, save } from '../lib/rows.ts'
+import { LoadingIndicator, PageLink, WarningBanner } from '../components/common.tsx'
+import { DataTable, humanizeField } from '../components/table.tsx'
+import { useFetch } from '../lib/api.ts'
+import { type ApiParameter, type ApiQuery, getQueryCatalog, toTimeParams } from '../lib/openapi.ts'
+import { buildUrl, navigate, type UrlParams, useLocation } from '../lib/router.ts'
+import {
+  type ApiResponse,
+  chooseColumns,
+  downloadFile,
+  formatTableCsv,
+  getResponseRows,
+  getResponseWarnings,
+  toLazyRows,
+} from '../lib/rows.ts'
 
 /** What is shown where no question is named. */
-const FIRST = 'agents'
+const DEFAULT_QUERY = 'agents'
 /** Of the page, and no parameter of a question. */
-const OWN = ['find', 'sort', 'columns', 'around']
+const PAGE_PARAMS = ['find', 'sort', 'columns', 'around']
 /** Those that the page asks for itself, or has another way for. */
-const LEFT_OUT = ['around', 'count']
+const HIDDEN_PARAMS = ['around', 'count']
 
-const pathOf = (question: string) => `/network/${question}`
+const toPagePath = (question: string) => `/network/${question}`
 
 /** A table for every question that the server answers about the network. */
-export function Network() {
-  const { path } = useAddress()
+export function NetworkPage() {
+  const { path } = useLocation()
   // A check has a page of its own.
-  const questions = allQuestions().filter(({ name }) => !name.startsWith('check-'))
-  const name = path.split('/')[2] || FIRST
+  const questions = getQueryCatalog().filter(({ name }) => !name.startsWith('check-'))
+  const name = path.split('/')[2] || DEFAULT_QUERY
   const question = questions.find((one) => one.name === name)
-  const inOrder = [...questions].sort((a, b) => Number(b.name === FIRST) - Number(a.name === FIRST))
+  const inOrder = [...questions].sort(
+    (a, b) => Number(b.name === DEFAULT_QUERY) - Number(a.name === DEFAULT_QUERY),
+  )
   return (
     <div class="network">
       <a class="skip" href="#answer">
@@ -31,14 +41,14 @@ export function Network() {
       </a>
       <nav class="questions" aria-label="Questions">
         {inOrder.map((one) => (
-          <Link key={one.name} to={pathOf(one.name)} current={one === question}>
+          <PageLink key={one.name} to={toPagePath(one.name)} current={one === question}>
             {one.title}
-          </Link>
+          </PageLink>
         ))}
       </nav>
       <label class="question">
         Question
-        <select value={name} onChange={(event) => go(addressOf(pathOf(event.currentTarget.value)))}>
+        <select value={name} onChange={(event) => navigate(buildUrl(toPagePath(event.currentTarget.value)))}>
           {inOrder.map((one) => (
             <option key={one.name} value={one.name}>
               {one.title}
@@ -47,43 +57,43 @@ export function Network() {
         </select>
       </label>
       {question ? (
-        <Answered key={name} question={question} />
+        <QueryView key={name} query={question} />
       ) : (
-        <Notes notes={[`There is no question ${name}.`]} />
+        <WarningBanner messages={[`There is no question ${name}.`]} />
       )}
     </div>
   )
 }
 
-function Answered({ question }: { readonly question: Question }) {
-  const { path, query, around } = useAddress()
-  const words = Object.fromEntries(query)
+function QueryView({ query }: { readonly query: ApiQuery }) {
+  const { path, search, around } = useLocation()
+  const words = Object.fromEntries(search)
   const { find = '', sort = '', columns = '' } = words
-  const given = Object.fromEntries(Object.entries(words).filter(([name]) => !OWN.includes(name)))
-  const missing = question.parameters.filter(({ name, required }) => required && !given[name])
-  const [moment, note] = momentFor(question, given, around)
-  const asked = `/api/v1/${question.name}?${new URLSearchParams({ ...given, ...moment })}`
-  const { answer, refusal, waiting } = useAnswer<Answer>(missing.length > 0 ? undefined : asked)
-  const change = (more: Words) => go(addressOf(path, { ...words, ...more }), false)
+  const given = Object.fromEntries(Object.entries(words).filter(([name]) => !PAGE_PARAMS.includes(name)))
+  const missing = query.parameters.filter(({ name, required }) => required && !given[name])
+  const [moment, note] = toTimeParams(query, given, around)
+  const asked = `/api/v1/${query.name}?${new URLSearchParams({ ...given, ...moment })}`
+  const { data, error, loading } = useFetch<ApiResponse>(missing.length > 0 ? undefined : asked)
+  const change = (more: UrlParams) => navigate(buildUrl(path, { ...words, ...more }), false)
   const missed = missing.map(({ name, description }) => `${name} is needed: ${description}.`)
   return (
-    <section class="answered" id="answer" tabIndex={-1} aria-busy={waiting}>
-      <h1>{question.title}</h1>
-      <p class="quiet">{question.summary}</p>
-      <Parameters
-        key={query.toString()}
-        question={question}
-        given={given}
-        onAsk={(asking) => go(addressOf(path, { find, sort, columns, ...asking }))}
+    <section class="answered" id="answer" tabIndex={-1} aria-busy={loading}>
+      <h1>{query.title}</h1>
+      <p class="quiet">{query.summary}</p>
+      <ParameterForm
+        key={search.toString()}
+        query={query}
+        params={given}
+        onSubmit={(asking) => navigate(buildUrl(path, { find, sort, columns, ...asking }))}
       />
-      <Notes notes={[...missed, ...(note === undefined ? [] : [note])]} />
-      {refusal && !waiting && <Notes notes={[refusal.message]} grade="bad" />}
-      {waiting && missing.length === 0 && <Waiting />}
-      {answer && <Notes notes={notesOf(answer, around)} />}
-      {answer && !refusal && missing.length === 0 && (
-        <Records
-          question={question}
-          answer={answer}
+      <WarningBanner messages={[...missed, ...(note === undefined ? [] : [note])]} />
+      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {loading && missing.length === 0 && <LoadingIndicator />}
+      {data && <WarningBanner messages={getResponseWarnings(data, around)} />}
+      {data && !error && missing.length === 0 && (
+        <ResultTable
+          query={query}
+          response={data}
           find={find}
           sort={sort}
           columns={columns.split(',')}
@@ -94,31 +104,31 @@ function Answered({ question }: { readonly question: Question }) {
   )
 }
 
-interface ParametersProps {
-  readonly question: Question
-  readonly given: Words
-  readonly onAsk: (words: Words) => void
+interface ParameterFormProps {
+  readonly query: ApiQuery
+  readonly params: UrlParams
+  readonly onSubmit: (words: UrlParams) => void
 }
 
-function Parameters({ question, given, onAsk }: ParametersProps) {
-  const shown = question.parameters.filter(({ name }) => !LEFT_OUT.includes(name))
+function ParameterForm({ query, params, onSubmit }: ParameterFormProps) {
+  const shown = query.parameters.filter(({ name }) => !HIDDEN_PARAMS.includes(name))
   return (
     <form
       class="parameters"
       onSubmit={(event) => {
         event.preventDefault()
-        onAsk(Object.fromEntries(new FormData(event.currentTarget)) as Words)
+        onSubmit(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
       }}
     >
       {shown.map((parameter) => (
-        <Field key={parameter.name} parameter={parameter} value={given[parameter.name] ?? ''} />
+        <ParameterInput key={parameter.name} parameter={parameter} value={params[parameter.name] ?? ''} />
       ))}
       <button type="submit">Ask</button>
     </form>
   )
 }
 
-function Field({ parameter, value }: { readonly parameter: Parameter; readonly value: string }) {
+function ParameterInput({ parameter, value }: { readonly parameter: ApiParameter; readonly value: string }) {
   const { name, schema, required, description } = parameter
   const id = `parameter-${name}`
   return (
@@ -149,26 +159,26 @@ function Field({ parameter, value }: { readonly parameter: Parameter; readonly v
   )
 }
 
-interface RecordsProps {
-  readonly question: Question
-  readonly answer: Answer
+interface ResultTableProps {
+  readonly query: ApiQuery
+  readonly response: ApiResponse
   /** What a row has to have in it. */
   readonly find: string
   readonly sort: string
   /** The fields that are shown; none: all. */
   readonly columns: readonly string[]
-  readonly onChange: (words: Words) => void
+  readonly onChange: (words: UrlParams) => void
 }
 
-function Records({ question, answer, find, sort, columns, onChange }: RecordsProps) {
-  const [[list = '', fields = {}] = []] = question.lists
-  const records = rowsIn(answer, list)
-  const all = useMemo(() => headsOf(fields, records), [fields, records])
+function ResultTable({ query, response, find, sort, columns, onChange }: ResultTableProps) {
+  const [[list = '', fields = {}] = []] = query.lists
+  const records = getResponseRows(response, list)
+  const all = useMemo(() => chooseColumns(fields, records), [fields, records])
   const chosen = columns.join()
   const { heads, rows } = useMemo(() => {
     const some = all.filter((head) => chosen.split(',').includes(head))
     const heads = some.length > 0 ? some : all
-    return { heads, rows: linesOf(fields, heads, records, Date.now()) }
+    return { heads, rows: toLazyRows(fields, heads, records, Date.now()) }
   }, [fields, records, all, chosen])
   const isLooking = find !== ''
   // All texts are made once, when somebody begins to look for one.
@@ -180,7 +190,7 @@ function Records({ question, answer, find, sort, columns, onChange }: RecordsPro
     const wanted = find.toLowerCase()
     return texts ? rows.filter((_, i) => texts[i]!.includes(wanted)) : rows
   }, [rows, texts, find])
-  const file = `${question.name}-${formatIsoSeconds(Date.now()).replaceAll(':', '')}`
+  const file = `${query.name}-${formatIsoSeconds(Date.now()).replaceAll(':', '')}`
   return (
     <>
       <div class="tools">
@@ -194,21 +204,24 @@ function Records({ question, answer, find, sort, columns, onChange }: RecordsPro
         <span class="quiet" role="status">
           {found.length === rows.length ? rows.length : `${found.length} of ${rows.length}`} rows
         </span>
-        <Columns all={all} shown={heads} choose={(some) => onChange({ columns: some.join() })} />
-        <button type="button" onClick={() => save(`${file}.csv`, 'text/csv', csvOf(heads, found))}>
+        <ColumnPicker all={all} shown={heads} onChange={(some) => onChange({ columns: some.join() })} />
+        <button
+          type="button"
+          onClick={() => downloadFile(`${file}.csv`, 'text/csv', formatTableCsv(heads, found))}
+        >
           CSV
         </button>
         <button
           type="button"
-          onClick={() => save(`${file}.json`, 'application/json', JSON.stringify(answer, null, 2))}
+          onClick={() => downloadFile(`${file}.json`, 'application/json', JSON.stringify(response, null, 2))}
         >
           JSON
         </button>
       </div>
       {found.length > 0 && (
-        <Table
-          name={question.title}
-          heads={heads}
+        <DataTable
+          name={query.title}
+          headers={heads}
           rows={found}
           sort={sort}
           onSort={(wanted) => onChange({ sort: wanted })}
@@ -218,18 +231,18 @@ function Records({ question, answer, find, sort, columns, onChange }: RecordsPro
   )
 }
 
-interface ColumnsProps {
+interface ColumnPickerProps {
   readonly all: readonly string[]
   readonly shown: readonly string[]
   /** Is told the fields that are to be shown; none: all. */
-  readonly choose: (shown: readonly string[]) => void
+  readonly onChange: (shown: readonly string[]) => void
 }
 
 /** Which columns there are, on the page and in the CSV; one is always left. */
-function Columns({ all, shown, choose }: ColumnsProps) {
+function ColumnPicker({ all, shown, onChange }: ColumnPickerProps) {
   const take = (head: string, isShown: boolean) => {
     const some = all.filter((one) => (one === head ? isShown : shown.includes(one)))
-    choose(some.length === all.length ? [] : some)
+    onChange(some.length === all.length ? [] : some)
   }
   return (
     <details class="columns">
@@ -246,7 +259,7 @@ function Columns({ all, shown, choose }: ColumnsProps) {
                 disabled={isShown && shown.length === 1}
                 onChange={(event) => take(head, event.currentTarget.checked)}
               />
-              {spoken(head)}
+              {humanizeField(head)}
             </label>
           )
         })}

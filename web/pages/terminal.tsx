@@ -2,44 +2,44 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { EXIT } from '../../src/model/messages/exit.ts'
 import { colorize } from '../../src/text/format/color.ts'
 import { wrapText } from '../../src/text/format/wrap.ts'
-import { Notes } from '../components/common.tsx'
-import { candidatesFor, carryOut } from '../lib/command.ts'
-import { useAddress } from '../lib/router.ts'
-import { asLine, OPEN_QUOTE, wordsOf } from '../lib/shell-words.ts'
+import { WarningBanner } from '../components/common.tsx'
+import { fetchCompletions, runConsoleCommand } from '../lib/command.ts'
+import { useLocation } from '../lib/router.ts'
+import { joinShellWords, splitShellWords, UNCLOSED_QUOTE_MESSAGE } from '../lib/shell-words.ts'
 
 /** What was typed, and what came of it. */
 interface Entry {
   readonly line: string
-  readonly said: readonly Said[]
+  readonly output: readonly OutputChunk[]
   /** Undefined: it goes on. */
   readonly exit?: number
 }
 
 /** A piece of the standard output, or of the standard error. */
-interface Said {
+interface OutputChunk {
   readonly isError: boolean
   readonly text: string
 }
 
 /** More of an answer is not shown, in letters: the tables of the page Network are for that. */
-const MOST = 500_000
-const TOO_MUCH = '... and more. The page Network has all of it, with a search.\n'
+const MAX_OUTPUT_CHARS = 500_000
+const TRUNCATION_NOTICE = '... and more. The page Network has all of it, with a search.\n'
 
 /** It stays while other pages are looked at, and is gone with the tab: lines may hold secrets. */
-const kept: { entries: readonly Entry[]; lines: string[] } = { entries: [], lines: [] }
+const scrollback: { entries: readonly Entry[]; lines: string[] } = { entries: [], lines: [] }
 
 /** `netq` and nothing else, with the rights of who is logged in. */
-export function Terminal() {
-  const { around } = useAddress()
-  const [entries, setEntries] = useState(() => kept.entries.map(left))
+export function TerminalPage() {
+  const { around } = useLocation()
+  const [entries, setEntries] = useState(() => scrollback.entries.map(markInterrupted))
   const [line, setLine] = useState('')
   const [candidates, setCandidates] = useState<readonly string[]>([])
   /** Which of the lines before is shown: one behind the last is the line that is being typed. */
-  const at = useRef(kept.lines.length)
+  const at = useRef(scrollback.lines.length)
   const input = useRef<HTMLInputElement>(null)
   const screen = useRef<HTMLDivElement>(null)
   const stopping = useRef<AbortController | null>(null)
-  kept.entries = entries
+  scrollback.entries = entries
   const isBusy = entries.some(({ exit }) => exit === undefined)
   useEffect(() => {
     input.current?.scrollIntoView({ block: 'nearest' })
@@ -47,7 +47,7 @@ export function Terminal() {
   useEffect(() => () => stopping.current?.abort(), [])
   const [columns, setColumns] = useState(0)
   useEffect(() => {
-    const measure = () => setColumns(columnsOf(screen.current!))
+    const measure = () => setColumns(measureColumns(screen.current!))
     measure()
     addEventListener('resize', measure)
     return () => removeEventListener('resize', measure)
@@ -60,37 +60,40 @@ export function Terminal() {
     setCandidates([])
     setLine('')
     if (typed === '') return
-    kept.lines = [...kept.lines.filter((one) => one !== typed), typed]
-    at.current = kept.lines.length
-    const words = wordsOf(typed)
-    setEntries((before) => [...before, { line: typed, said: [] }])
-    if (!words) return last((entry) => ({ ...withText(entry, OPEN_QUOTE), exit: EXIT.failed }))
+    scrollback.lines = [...scrollback.lines.filter((one) => one !== typed), typed]
+    at.current = scrollback.lines.length
+    const words = splitShellWords(typed)
+    setEntries((before) => [...before, { line: typed, output: [] }])
+    if (!words)
+      return last((entry) => ({ ...appendOutput(entry, UNCLOSED_QUOTE_MESSAGE), exit: EXIT.failed }))
     stopping.current = new AbortController()
-    const exit = await carryOut(
+    const exit = await runConsoleCommand(
       words[0] === 'netq' ? words.slice(1) : words,
       (said) =>
-        last((entry) => ('out' in said ? withText(entry, said.out, false) : withText(entry, said.err))),
+        last((entry) =>
+          'out' in said ? appendOutput(entry, said.out, false) : appendOutput(entry, said.err),
+        ),
       stopping.current.signal,
     ).catch((refusal: Error) => {
-      last((entry) => withText(entry, stopping.current?.signal.aborted ? '^C' : refusal.message))
+      last((entry) => appendOutput(entry, stopping.current?.signal.aborted ? '^C' : refusal.message))
       return EXIT.indeterminate
     })
     last((entry) => ({ ...entry, exit }))
   }
   const complete = async () => {
-    const words = wordsOf(line)
+    const words = splitShellWords(line)
     if (!words) return
     const typed = /\s$/.test(line) || words.length === 0 ? '' : words.pop()!
     const before = words[0] === 'netq' ? words.slice(1) : words
-    const found = await candidatesFor([...before, typed])
-    const common = found.reduce(commonStart, found[0] ?? typed)
+    const found = await fetchCompletions([...before, typed])
+    const common = found.reduce(commonPrefix, found[0] ?? typed)
     const isOne = found.length === 1
-    if (isOne || common.length > typed.length) setLine(lineWith(words, common) + (isOne ? ' ' : ''))
+    if (isOne || common.length > typed.length) setLine(buildLine(words, common) + (isOne ? ' ' : ''))
     setCandidates(isOne ? [] : found)
   }
   const recall = (step: number) => {
-    at.current = Math.min(kept.lines.length, Math.max(0, at.current + step))
-    setLine(kept.lines[at.current] ?? '')
+    at.current = Math.min(scrollback.lines.length, Math.max(0, at.current + step))
+    setLine(scrollback.lines[at.current] ?? '')
   }
   const press = (event: KeyboardEvent) => {
     const isCopying = String(getSelection()) !== ''
@@ -114,7 +117,9 @@ export function Terminal() {
         <span class="quiet">netq, with your rights on this server</span>
       </div>
       {around !== undefined && (
-        <Notes notes={[`What you type is about now. For then, add to the line: around ${around}`]} />
+        <WarningBanner
+          messages={[`What you type is about now. For then, add to the line: around ${around}`]}
+        />
       )}
       {/* biome-ignore lint/a11y/noStaticElementInteractions lint/a11y/useKeyWithClickEvents: a click beside the line leads to it */}
       <div
@@ -130,7 +135,7 @@ export function Terminal() {
             </p>
           )}
           {entries.map((entry, i) => (
-            <Answer key={i} entry={entry} columns={columns} />
+            <EntryView key={i} entry={entry} columns={columns} />
           ))}
         </div>
         <form
@@ -160,9 +165,9 @@ export function Terminal() {
                 <button
                   type="button"
                   onClick={() => {
-                    const words = wordsOf(line) ?? []
+                    const words = splitShellWords(line) ?? []
                     if (!/\s$/.test(line)) words.pop()
-                    setLine(`${lineWith(words, word)} `)
+                    setLine(`${buildLine(words, word)} `)
                     setCandidates([])
                     input.current?.focus()
                   }}
@@ -178,16 +183,16 @@ export function Terminal() {
   )
 }
 
-function Answer({
-  entry: { line, said, exit },
+function EntryView({
+  entry: { line, output, exit },
   columns,
 }: {
   readonly entry: Entry
   readonly columns: number
 }) {
   const text = useMemo(
-    () => said.map((one) => colorize(wrapText(one.text, columns))).join(''),
-    [said, columns],
+    () => output.map((one) => colorize(wrapText(one.text, columns))).join(''),
+    [output, columns],
   )
   return (
     <>
@@ -206,30 +211,32 @@ function Answer({
 }
 
 /** One that went on when the page was left was given up then. */
-const left = (entry: Entry): Entry =>
-  entry.exit === undefined ? { ...withText(entry, '^C'), exit: EXIT.indeterminate } : entry
+const markInterrupted = (entry: Entry): Entry =>
+  entry.exit === undefined ? { ...appendOutput(entry, '^C'), exit: EXIT.indeterminate } : entry
 
 /** The same with what was said after it. */
-function withText(entry: Entry, text: string, isError = true): Entry {
-  const last = entry.said.at(-1)
-  if (!last || last.isError !== isError) return { ...entry, said: [...entry.said, { isError, text }] }
-  if (last.text.length > MOST) return entry
+function appendOutput(entry: Entry, text: string, isError = true): Entry {
+  const last = entry.output.at(-1)
+  if (!last || last.isError !== isError) return { ...entry, output: [...entry.output, { isError, text }] }
+  if (last.text.length > MAX_OUTPUT_CHARS) return entry
   const whole = last.text + text
   const shown =
-    whole.length > MOST ? `${whole.slice(0, whole.lastIndexOf('\n', MOST) + 1)}${TOO_MUCH}` : whole
-  return { ...entry, said: [...entry.said.slice(0, -1), { isError, text: shown }] }
+    whole.length > MAX_OUTPUT_CHARS
+      ? `${whole.slice(0, whole.lastIndexOf('\n', MAX_OUTPUT_CHARS) + 1)}${TRUNCATION_NOTICE}`
+      : whole
+  return { ...entry, output: [...entry.output.slice(0, -1), { isError, text: shown }] }
 }
 
-const lineWith = (words: readonly string[], last: string) => asLine([...words, last])
+const buildLine = (words: readonly string[], last: string) => joinShellWords([...words, last])
 
-function commonStart(a: string, b: string): string {
+function commonPrefix(a: string, b: string): string {
   let end = 0
   while (end < a.length && a[end] === b[end]) end++
   return a.slice(0, end)
 }
 
 /** How many letters stand in a line. */
-function columnsOf(screen: HTMLElement): number {
+function measureColumns(screen: HTMLElement): number {
   const probe = document.createElement('pre')
   probe.textContent = 'm'.repeat(100)
   probe.className = 'probe'

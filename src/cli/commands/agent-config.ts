@@ -12,15 +12,27 @@ import type { QueryArguments } from '../../tables/core/table.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatTable } from '../../text/format/table.ts'
-import type { Context } from '../core/command.ts'
-import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
-import { agentJson, readAgent, remarks, serverStatus } from './agent-status.ts'
+import type { CommandContext } from '../core/command.ts'
+import {
+  formatConfigError,
+  formatWriteError,
+  getNodePaths,
+  readAgentConfig,
+  reportBadConfig,
+  requireRoot,
+} from './agent-files.ts'
+import {
+  getConnectionStatus,
+  listAgentWarnings,
+  readLocalAgentState,
+  toAgentStateJson,
+} from './agent-status.ts'
 
 /** The mode of a file that holds a secret. */
-const OWN_ONLY = 0o600
+const SECRET_FILE_MODE = 0o600
 
 /** `netq config add server ...` */
-export async function addServers(args: QueryArguments, context: Context): Promise<number> {
+export async function addAgentServers(args: QueryArguments, context: CommandContext): Promise<number> {
   const checked = validateServers(String(args.server).split(' '), 'agent')
   if ('problem' in checked) throw new UserError(checked.problem)
   const port = args.port === true ? Number(args['1025-65535']) : undefined
@@ -50,32 +62,32 @@ export async function addServers(args: QueryArguments, context: Context): Promis
     ...(port === undefined ? {} : { port }),
     ...(vrf === undefined ? {} : { vrf }),
   }
-  return change(context, `config add server ${words.join(' ')}`, wanted, token)
+  return updateServers(context, `config add server ${words.join(' ')}`, wanted, token)
 }
 
 /** `netq config del server` */
-export function deleteServers(_args: QueryArguments, context: Context): Promise<number> {
-  return change(context, 'config del server', {})
+export function deleteAgentServers(_args: QueryArguments, context: CommandContext): Promise<number> {
+  return updateServers(context, 'config del server', {})
 }
 
-async function change(
-  context: Context,
+async function updateServers(
+  context: CommandContext,
   command: string,
   wanted: AgentServers,
   token?: string,
 ): Promise<number> {
   const { io } = context
-  const paths = pathsOf(context)
-  mustBeRoot(paths, command)
+  const paths = getNodePaths(context)
+  requireRoot(paths, command)
   let changed: boolean
   // All that a full disk prevents comes first: the token takes its place once the servers are written.
   const fresh = `${paths.agentToken}.new`
   try {
-    if (token !== undefined) replaceFile(fresh, `${token}\n`, OWN_ONLY)
+    if (token !== undefined) replaceFile(fresh, `${token}\n`, SECRET_FILE_MODE)
     changed = await writeAgentServers(paths, wanted)
   } catch (error) {
     rmSync(fresh, { force: true })
-    await io.err(`${refusalOf(error, paths)}\n`)
+    await io.err(`${formatWriteError(error, paths)}\n`)
     return EXIT.negative
   }
   if (token !== undefined) publishFile(fresh, paths.agentToken)
@@ -87,9 +99,9 @@ async function change(
   // On a node it is netqd that asks the servers for `netq show`, and it reads at its start which.
   const answers = (await services.running('netqd')) !== undefined
   const status = answers
-    ? await perform(io, 'Restarting netqd', () => services.restart('netqd'))
+    ? await runWithProgress(io, 'Restarting netqd', () => services.restart('netqd'))
     : EXIT.success
-  return status | (await tellWhatIsUsed(paths, wanted, { brief: answers, changed }, context))
+  return status | (await reportEffectiveServers(paths, wanted, { brief: answers, changed }, context))
 }
 
 /**
@@ -97,18 +109,18 @@ async function change(
  * @param said `brief`: nothing is said if it is: the restart of netqd is then all that there is to say, as on
  * the page; `changed`: whether anything was written
  */
-async function tellWhatIsUsed(
+async function reportEffectiveServers(
   paths: Paths,
   wanted: AgentServers,
   { brief, changed }: Readonly<Record<'brief' | 'changed', boolean>>,
-  { io }: Context,
+  { io }: CommandContext,
 ): Promise<number> {
   let agent: NetqConfig['agent']
   try {
     agent = (await readNetqConfig(paths)).agent
   } catch (error) {
     const said = changed ? 'That is written, but netq-agent' : 'netq-agent'
-    await io.err(`${said} will refuse its configuration:\n${sentencesOf(error)}\n`)
+    await io.err(`${said} will refuse its configuration:\n${formatConfigError(error)}\n`)
     return EXIT.negative
   }
   const asWanted =
@@ -132,23 +144,23 @@ async function tellWhatIsUsed(
 }
 
 /** `netq config show server [json]` */
-export async function showServers(args: QueryArguments, context: Context): Promise<number> {
+export async function showAgentServers(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
-  const paths = pathsOf(context)
+  const paths = getNodePaths(context)
   let agent: NetqConfig['agent']
   try {
-    agent = await configuredAgent(paths, 'config show server')
+    agent = await readAgentConfig(paths, 'config show server')
   } catch (error) {
-    return unusable(error, args, io)
+    return reportBadConfig(error, args, io)
   }
-  const view = readAgent(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
+  const view = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
   const { port, vrf } = agent
-  const servers = agent.servers.map((server) => ({ server, port, vrf, ...serverStatus(view, server) }))
+  const servers = agent.servers.map((server) => ({ server, port, vrf, ...getConnectionStatus(view, server) }))
   if (args.json) {
     const seconds = (ms: number | undefined) => (ms === undefined ? null : ms / 1000)
     const json = {
       servers: servers.map(({ lastTried, ...row }) => ({ ...row, lastTried: seconds(lastTried) })),
-      agent: agentJson(view),
+      agent: toAgentStateJson(view),
     }
     await io.out(`${toSafeJson(json, 4)}\n`)
     return EXIT.success
@@ -156,28 +168,28 @@ export async function showServers(args: QueryArguments, context: Context): Promi
   const now = Date.now()
   const tried = (at: number | undefined) => (at === undefined ? '-' : `${formatAge(now - at)} ago`)
   const rows = servers.map((row) => [row.server, String(row.port), row.vrf, row.status, tried(row.lastTried)])
-  const lines = remarks(view, agent.servers, now).map((line) => `${line}\n`)
+  const lines = listAgentWarnings(view, agent.servers, now).map((line) => `${line}\n`)
   await io.out(formatTable(['Server', 'Port', 'Vrf', 'Status', 'Last Tried'], rows) + lines.join(''))
   return EXIT.success
 }
 
 /** `netq config (start|stop|status|restart) agent` */
-export async function controlAgent(args: QueryArguments, context: Context): Promise<number> {
+export async function controlAgent(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
-  const paths = pathsOf(context)
+  const paths = getNodePaths(context)
   const services = createSupervisor(paths)
   const name: ServiceName = 'netq-agent'
   const verb = (['start', 'stop', 'restart'] as const).find((word) => args[word] === true)
-  if (verb !== undefined) mustBeRoot(paths, `config ${verb} agent`)
+  if (verb !== undefined) requireRoot(paths, `config ${verb} agent`)
   const running = await services.running(name)
-  if (args.restart) return launch(paths, io, 'Restarting', () => services.restart(name))
+  if (args.restart) return launchAgent(paths, io, 'Restarting', () => services.restart(name))
   if (args.start) {
-    if (!running) return launch(paths, io, 'Starting', () => services.start(name))
+    if (!running) return launchAgent(paths, io, 'Starting', () => services.start(name))
     await io.out(`netq-agent is running already (pid ${running.pid}).\n`)
     return EXIT.success
   }
   if (args.stop) {
-    if (running) return perform(io, 'Stopping netq-agent', () => services.stop(name))
+    if (running) return runWithProgress(io, 'Stopping netq-agent', () => services.stop(name))
     await io.out('netq-agent is not running.\n')
     return EXIT.success
   }
@@ -185,10 +197,10 @@ export async function controlAgent(args: QueryArguments, context: Context): Prom
     await io.out('netq-agent is not running. To start it: netq config start agent\n')
     return EXIT.negative
   }
-  const { status } = readAgent(paths, running.pid)
+  const { status } = readLocalAgentState(paths, running.pid)
   const since = status ? `: ${status.sentence} (for ${formatAge(Date.now() - status.since)})` : ''
   const lines = [`netq-agent is running (pid ${running.pid})${since}`]
-  if (status) lines.push(...remarks({ status }, status.servers, Date.now()))
+  if (status) lines.push(...listAgentWarnings({ status }, status.servers, Date.now()))
   await io.out(`${lines.join('\n')}\n`)
   return EXIT.success
 }
@@ -197,26 +209,28 @@ export async function controlAgent(args: QueryArguments, context: Context): Prom
  * Starts the agent, and believes it only once the agent has spoken or has lived for a while. With a
  * configuration that the agent would refuse nothing is done, so that a running one goes on.
  */
-async function launch(
+async function launchAgent(
   paths: Paths,
-  io: Context['io'],
+  io: CommandContext['io'],
   doing: string,
   action: () => Promise<void>,
 ): Promise<number> {
   try {
     await readNetqConfig(paths)
   } catch (error) {
-    await io.err(`${sentencesOf(error)}\nNothing was started or stopped. Correct the configuration first.\n`)
+    await io.err(
+      `${formatConfigError(error)}\nNothing was started or stopped. Correct the configuration first.\n`,
+    )
     return EXIT.negative
   }
-  return perform(io, `${doing} netq-agent`, async () => {
+  return runWithProgress(io, `${doing} netq-agent`, async () => {
     await action()
     const services = createSupervisor(paths)
-    for (const end = Date.now() + settledMs; Date.now() < end; ) {
+    for (const end = Date.now() + STARTUP_WAIT_MS; Date.now() < end; ) {
       const running = await services.running('netq-agent')
       if (!running)
         throw new Error(`netq-agent ended at once. Why is at the end of ${paths.logs['netq-agent']}`)
-      if (readAgent(paths, running.pid).status) return
+      if (readLocalAgentState(paths, running.pid).status) return
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
   })
@@ -226,10 +240,14 @@ async function launch(
  * An agent speaks as soon as it has got over all that it checks at its start. One that lives for so long and
  * is silent is believed, too: with 1 s, one that was about to end was a success on a busy machine.
  */
-const settledMs = 10_000
+const STARTUP_WAIT_MS = 10_000
 
 /** Says what it does before it does it, and how it went on the same line. */
-async function perform(io: Context['io'], what: string, action: () => Promise<void>): Promise<number> {
+async function runWithProgress(
+  io: CommandContext['io'],
+  what: string,
+  action: () => Promise<void>,
+): Promise<number> {
   await io.out(`${what}... `)
   try {
     await action()

@@ -5,18 +5,25 @@ import { createSupervisor } from '../../platform/daemon/supervisor.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { formatTable } from '../../text/format/table.ts'
-import type { Context } from '../core/command.ts'
-import { configuredAgent, mustBeRoot, pathsOf, refusalOf, sentencesOf, unusable } from './agent-files.ts'
-import { readAgent } from './agent-status.ts'
+import type { CommandContext } from '../core/command.ts'
+import {
+  formatConfigError,
+  formatWriteError,
+  getNodePaths,
+  readAgentConfig,
+  reportBadConfig,
+  requireRoot,
+} from './agent-files.ts'
+import { readLocalAgentState } from './agent-status.ts'
 
 /** `netq config show agent [json]`: by the keys of netq.yml, with what holds where it has none. */
-export async function showSettings(args: QueryArguments, context: Context): Promise<number> {
+export async function showAgentSettings(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
   let agent: NetqConfig['agent']
   try {
-    agent = await configuredAgent(pathsOf(context), 'config show agent')
+    agent = await readAgentConfig(getNodePaths(context), 'config show agent')
   } catch (error) {
-    return unusable(error, args, io)
+    return reportBadConfig(error, args, io)
   }
   const keyIn = (name: string) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const rows = Object.entries(agent).map(([name, value]) => [keyIn(name), [value].flat().join(', ')])
@@ -26,13 +33,13 @@ export async function showSettings(args: QueryArguments, context: Context): Prom
 }
 
 /** `netq config (add|del) [agent] stats` */
-export async function setStats(args: QueryArguments, context: Context): Promise<number> {
+export async function setAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
-  const paths = pathsOf(context)
+  const paths = getNodePaths(context)
   const on = args.add === true
-  mustBeRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
+  requireRoot(paths, `config ${on ? 'add' : 'del'} agent stats`)
   if (
-    !(await written(
+    !(await applySetting(
       context,
       () => writeAgentStats(paths, on),
       ({ stats }) => stats === on,
@@ -46,46 +53,48 @@ export async function setStats(args: QueryArguments, context: Context): Promise<
 }
 
 /** `netq config (add|del) agent loglevel ...` */
-export async function setLogLevel(args: QueryArguments, context: Context): Promise<number> {
-  const paths = pathsOf(context)
-  const level = LEVELS.find((one) => args[one])
-  const wanted = level ?? DEFAULT
-  mustBeRoot(paths, `config add agent loglevel ${wanted}`)
+export async function setAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
+  const paths = getNodePaths(context)
+  const level = LOG_LEVELS.find((one) => args[one])
+  const wanted = level ?? DEFAULT_LOG_LEVEL
+  requireRoot(paths, `config add agent loglevel ${wanted}`)
   const write = () => writeAgentLogLevel(paths, level)
-  if (!(await written(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.negative
+  if (!(await applySetting(context, write, ({ logLevel }) => logLevel === wanted))) return EXIT.negative
   await context.io.out(`netq-agent logs from ${wanted} on; one that runs does so within 2 s\n`)
   return EXIT.success
 }
 
 /** `netq config show agent loglevel [json]` */
-export async function showLogLevel(args: QueryArguments, context: Context): Promise<number> {
-  const { logLevel } = await configuredAgent(pathsOf(context), 'config show agent loglevel')
+export async function showAgentLogLevel(args: QueryArguments, context: CommandContext): Promise<number> {
+  const { logLevel } = await readAgentConfig(getNodePaths(context), 'config show agent loglevel')
   const text = args.json ? JSON.stringify({ loglevel: logLevel }, null, 4) : `Log level: ${logLevel}`
   await context.io.out(`${text}\n`)
   return EXIT.success
 }
 
-const LEVELS = ['debug', 'info', 'warning', 'error'] as const
-const DEFAULT = 'info'
+const LOG_LEVELS = ['debug', 'info', 'warning', 'error'] as const
+const DEFAULT_LOG_LEVEL = 'info'
 
 /** Changes netq.yml; false, and said why, where that fails or is not what the agent reads then. */
-async function written(
-  context: Context,
+async function applySetting(
+  context: CommandContext,
   write: () => Promise<boolean>,
   isSo: (agent: NetqConfig['agent']) => boolean,
 ): Promise<boolean> {
   const { io } = context
-  const paths = pathsOf(context)
+  const paths = getNodePaths(context)
   try {
     await write()
   } catch (error) {
-    await io.err(`${refusalOf(error, paths)}\n`)
+    await io.err(`${formatWriteError(error, paths)}\n`)
     return false
   }
   try {
     if (isSo((await readNetqConfig(paths)).agent)) return true
   } catch (error) {
-    await io.err(`That is written, but netq-agent will refuse its configuration:\n${sentencesOf(error)}\n`)
+    await io.err(
+      `That is written, but netq-agent will refuse its configuration:\n${formatConfigError(error)}\n`,
+    )
     return false
   }
   await io.err(
@@ -95,26 +104,26 @@ async function written(
 }
 
 /** `netq config show agent stats [json]` */
-export async function showStats(args: QueryArguments, context: Context): Promise<number> {
+export async function showAgentStats(args: QueryArguments, context: CommandContext): Promise<number> {
   const { io } = context
-  const paths = pathsOf(context)
+  const paths = getNodePaths(context)
   let configured: NetqConfig['agent']['stats']
   try {
-    configured = (await configuredAgent(paths, 'config show agent stats')).stats
+    configured = (await readAgentConfig(paths, 'config show agent stats')).stats
   } catch (error) {
-    return unusable(error, args, io)
+    return reportBadConfig(error, args, io)
   }
-  const { status } = readAgent(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
+  const { status } = readLocalAgentState(paths, (await createSupervisor(paths).running('netq-agent'))?.pid)
   const collecting = status?.stats === true
   if (args.json) {
     await io.out(`${JSON.stringify({ stats: { configured, collecting } }, null, 4)}\n`)
     return EXIT.success
   }
-  await io.out(`Interface statistics: ${sentence(configured, collecting)}\n`)
+  await io.out(`Interface statistics: ${describeStats(configured, collecting)}\n`)
   return EXIT.success
 }
 
-function sentence(configured: boolean, collecting: boolean): string {
+function describeStats(configured: boolean, collecting: boolean): string {
   if (configured && collecting) return 'collected every 15 s'
   if (configured) return 'configured, and not collected before: netq config restart agent'
   return collecting

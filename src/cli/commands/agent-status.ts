@@ -9,7 +9,7 @@ import { convertTimesToSeconds } from '../../text/format/json-times.ts'
 import { pluralize } from '../../text/format/plural.ts'
 
 /** How the agent of a node is, as far as can be known from outside. */
-export interface AgentView {
+export interface LocalAgentState {
   /** Undefined: it does not run. */
   readonly pid?: number
   /** What the running agent said of itself; undefined if it has said nothing yet. */
@@ -19,10 +19,10 @@ export interface AgentView {
 }
 
 /** An agent says something whenever it asks the other servers; two missed are too old to be believed. */
-const believedMs = 2 * HEALTHY_PROBE_INTERVAL_MS
+const MAX_STATUS_AGE_MS = 2 * HEALTHY_PROBE_INTERVAL_MS
 
 /** @param pid of the running agent; what an earlier one left behind does not count */
-export function readAgent(paths: Paths, pid: number | undefined): AgentView {
+export function readLocalAgentState(paths: Paths, pid: number | undefined): LocalAgentState {
   if (pid === undefined) return {}
   try {
     // A damaged file says nothing; the agent rewrites it.
@@ -35,13 +35,16 @@ export function readAgent(paths: Paths, pid: number | undefined): AgentView {
 }
 
 /** How the agent gets on with one server, and when it last tried, ms since the epoch. */
-export interface ServerStatus {
+export interface AgentConnectionStatus {
   readonly status: string
   readonly lastTried?: number
 }
 
 /** One server as a line of `netq config show server`. */
-export function serverStatus({ pid, status, newerFormat }: AgentView, server: string): ServerStatus {
+export function getConnectionStatus(
+  { pid, status, newerFormat }: LocalAgentState,
+  server: string,
+): AgentConnectionStatus {
   if (pid === undefined) return { status: 'agent not running' }
   if (newerFormat !== undefined)
     return {
@@ -64,13 +67,17 @@ export function serverStatus({ pid, status, newerFormat }: AgentView, server: st
 }
 
 /** The agent itself in JSON. */
-export function agentJson({ pid, status }: AgentView): object {
+export function toAgentStateJson({ pid, status }: LocalAgentState): object {
   const points = ['updated', 'since', 'heard', 'at']
   return { running: pid !== undefined, ...(convertTimesToSeconds(status, points) as object | undefined) }
 }
 
 /** What there is to say of the agent besides its servers; each without a line end. */
-export function remarks({ status }: AgentView, servers: readonly string[], now: number): string[] {
+export function listAgentWarnings(
+  { status }: LocalAgentState,
+  servers: readonly string[],
+  now: number,
+): string[] {
   if (!status) return []
   const said: string[] = []
   if ([...status.servers].sort().join() !== [...servers].sort().join()) {
@@ -82,7 +89,7 @@ export function remarks({ status }: AgentView, servers: readonly string[], now: 
   }
   if (status.secure === false)
     said.push(`What ${status.master} is sent goes in clear text: it offers no TLS that reaches this node`)
-  said.push(...spoolRemarks(status))
+  said.push(...describeSpool(status))
   if (status.spoolProblem !== undefined) said.push(`The spool is in trouble: ${status.spoolProblem}`)
   if (status.state === 'searching') {
     said.push(
@@ -100,14 +107,14 @@ export function remarks({ status }: AgentView, servers: readonly string[], now: 
       `Nothing has been taken of this node for ${formatAge(now - status.since)}: what changes is kept in the spool and sent later`,
     )
   }
-  if (now - status.updated > believedMs) {
+  if (now - status.updated > MAX_STATUS_AGE_MS) {
     said.push(`netq-agent said this ${formatAge(now - status.updated)} ago, and nothing since: it may hang`)
   }
   return said
 }
 
 /** What is in the spool: what no master has yet, and what is kept although the master has it. */
-function spoolRemarks({ spooledBatches, spooledBytes, waitingBatches, inCluster }: AgentStatus): string[] {
+function describeSpool({ spooledBatches, spooledBytes, waitingBatches, inCluster }: AgentStatus): string[] {
   if (spooledBatches === 0) return []
   if (waitingBatches > 0)
     return [

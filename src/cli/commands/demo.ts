@@ -3,16 +3,16 @@
  * is built. It is kept out of the grammar, where it would shadow a host named `demo`.
  */
 import { INSTALLATION_KIND } from '../../platform/installation.ts'
-import type { Command } from '../core/command.ts'
+import type { CliCommand } from '../core/command.ts'
 
 /** The Debian packages have no demo: it would compete with their services for the ports. */
 export const hasDemo = INSTALLATION_KIND !== 'debian'
 
-export const demoCommand: Command = {
+export const demoCommand: CliCommand = {
   usage: 'demo',
-  shown: ['demo [--check|--fabric|--fresh]', 'demo --start <server>'],
+  displayUsage: ['demo [--check|--fabric|--fresh]', 'demo --start <server>'],
   summary: 'Run three telemetry servers and an agent on this machine; --check tests failover and restore',
-  where: 'here',
+  handledBy: 'here',
   async run() {
     throw new Error(
       hasDemo

@@ -6,20 +6,20 @@ import { replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import type { Context } from '../core/command.ts'
-import { askJson } from '../core/request-json.ts'
+import type { CommandContext } from '../core/command.ts'
+import { fetchQueryJson } from '../core/request-json.ts'
 
-interface Answer {
+interface SqlResponse {
   readonly columns: readonly SqlColumn[]
   readonly query: readonly Readonly<Record<string, unknown>>[]
   readonly truncatedResult: boolean
 }
 
 /** With what every file of Parquet begins (parquet.apache.org/docs/file-format). */
-const MAGIC = 'PAR1'
+const PARQUET_MAGIC = 'PAR1'
 
 /** What each type is in Parquet, and how a value of JSON becomes one of it. */
-const IN_PARQUET = {
+const PARQUET_TYPES = {
   text: { type: 'STRING', of: String },
   integer: { type: 'INT64', of: (value) => BigInt(value as number) },
   real: { type: 'DOUBLE', of: Number },
@@ -35,7 +35,7 @@ const IN_PARQUET = {
  */
 export async function writeParquet(
   { file, parquet: _, ...args }: QueryArguments,
-  context: Context,
+  context: CommandContext,
 ): Promise<number> {
   const path = String(file)
   const refused = (why: string, what: string) => new UserError(`${why}, so nothing was written. ${what}`)
@@ -46,9 +46,9 @@ export async function writeParquet(
       throw refused(`${path} cannot be written (${errorMessage(error)})`, 'Name another file.')
     }
   }
-  if (!writing(() => isFree(path)))
+  if (!writing(() => isSafeToOverwrite(path)))
     throw refused(`${path} is there, and is no file of Parquet`, 'Name another file.')
-  const answer = await askJson<Answer>('query', args, context)
+  const answer = await fetchQueryJson<SqlResponse>('query', args, context)
   if (typeof answer === 'number') return answer
   const { columns, query: rows, truncatedResult, notes = [] } = answer
   if (truncatedResult) throw refused('The answer is not complete', 'Name hosts, fields or a shorter time.')
@@ -56,8 +56,8 @@ export async function writeParquet(
   const bytes = parquetWriteBuffer({
     columnData: columns.map(({ name, type }) => ({
       name,
-      type: IN_PARQUET[type].type,
-      data: rows.map((row) => (row[name] === null ? null : IN_PARQUET[type].of(row[name]))),
+      type: PARQUET_TYPES[type].type,
+      data: rows.map((row) => (row[name] === null ? null : PARQUET_TYPES[type].of(row[name]))),
     })),
     kvMetadata: [{ key: 'netq.notes', value: notes.map(({ sentence }) => sentence).join('\n') }],
   })
@@ -67,13 +67,13 @@ export async function writeParquet(
 }
 
 /** Whether nothing is lost but an earlier answer. Throws where its folder is not there. */
-function isFree(path: string): boolean {
+function isSafeToOverwrite(path: string): boolean {
   lstatSync(dirname(path))
   const there = lstatSync(path, { throwIfNoEntry: false })
   if (!there?.isFile()) return !there
-  const [file, first] = [openSync(path, 'r'), Buffer.alloc(MAGIC.length)]
+  const [file, first] = [openSync(path, 'r'), Buffer.alloc(PARQUET_MAGIC.length)]
   try {
-    return readSync(file, first) === 0 || first.toString() === MAGIC
+    return readSync(file, first) === 0 || first.toString() === PARQUET_MAGIC
   } finally {
     closeSync(file)
   }

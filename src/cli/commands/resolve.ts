@@ -2,16 +2,16 @@ import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { annotateAddresses } from '../../text/net/annotate.ts'
-import type { Context } from '../core/command.ts'
-import { written } from '../core/io.ts'
-import { askJson } from '../core/request-json.ts'
+import type { CommandContext } from '../core/command.ts'
+import { writeToStream } from '../core/io.ts'
+import { fetchQueryJson } from '../core/request-json.ts'
 
 /** Addresses in one question: netqd takes one of 64 KB. */
-const AT_ONCE = 1000
+const ADDRESSES_PER_QUERY = 1000
 /** Who has an address is asked again after this, in milliseconds: the text may be a log that goes on. */
-const KNOWN_MS = 60_000
+const CACHE_TTL_MS = 60_000
 
-interface Owner {
+interface AddressOwner {
   readonly address: string
   readonly hostname: string
   readonly interface: string
@@ -21,64 +21,64 @@ interface Owner {
  * `... | netq resolve`: what comes in goes out, with the names that the network has for its addresses. Bytes
  * that are no address stay as they are, whatever they mean; and all do where no server answers.
  */
-export async function resolve(args: QueryArguments, context: Context): Promise<number> {
+export async function resolve(args: QueryArguments, context: CommandContext): Promise<number> {
   if (process.stdin.isTTY)
     throw new Error('this takes a text and names the addresses in it. For example: ip route | netq resolve')
-  const names = new Names(args, context)
+  const names = new AddressAnnotator(args, context)
   let rest = ''
   for await (const part of process.stdin) {
     const text = rest + Buffer.from(part).toString('latin1')
     const end = text.lastIndexOf('\n') + 1
     rest = text.slice(end)
-    if (end > 0) await written(process.stdout, await names.into(text.slice(0, end)))
+    if (end > 0) await writeToStream(process.stdout, await names.annotate(text.slice(0, end)))
   }
-  await written(process.stdout, await names.into(rest))
+  await writeToStream(process.stdout, await names.annotate(rest))
   return names.status
 }
 
-class Names {
+class AddressAnnotator {
   /** How the questions ended. */
   status: number = EXIT.success
   private readonly args: QueryArguments
-  private readonly context: Context
+  private readonly context: CommandContext
   /** By address; '' where nobody has it. */
-  private readonly known = new Map<string, string>()
-  private readonly said = new Set<string>()
-  private since = performance.now()
+  private readonly cache = new Map<string, string>()
+  private readonly printedWarnings = new Set<string>()
+  private cacheClearedAt = performance.now()
 
-  constructor(args: QueryArguments, context: Context) {
+  constructor(args: QueryArguments, context: CommandContext) {
     this.args = args
     this.context = context
   }
 
   /** @param text a letter a byte, as the result has them */
-  async into(text: string): Promise<Buffer> {
-    if (performance.now() - this.since > KNOWN_MS) {
-      this.known.clear()
-      this.since = performance.now()
+  async annotate(text: string): Promise<Buffer> {
+    if (performance.now() - this.cacheClearedAt > CACHE_TTL_MS) {
+      this.cache.clear()
+      this.cacheClearedAt = performance.now()
     }
     const asked = new Set<string>()
-    annotateAddresses(text, (address) => void (this.known.has(address) || asked.add(address)))
+    annotateAddresses(text, (address) => void (this.cache.has(address) || asked.add(address)))
     const addresses = [...asked]
-    for (let i = 0; i < addresses.length && this.status === EXIT.success; i += AT_ONCE)
-      await this.learn(addresses.slice(i, i + AT_ONCE))
+    for (let i = 0; i < addresses.length && this.status === EXIT.success; i += ADDRESSES_PER_QUERY)
+      await this.fetchOwners(addresses.slice(i, i + ADDRESSES_PER_QUERY))
     return Buffer.from(
-      annotateAddresses(text, (address) => this.known.get(address) || undefined),
+      annotateAddresses(text, (address) => this.cache.get(address) || undefined),
       'latin1',
     )
   }
 
-  private async learn(addresses: readonly string[]): Promise<void> {
+  private async fetchOwners(addresses: readonly string[]): Promise<void> {
     const { io } = this.context
     // What is to be known of all answers is said once, though its ages go on.
     const err = async (text: string) => {
       const timeless = text.replace(/\b\d+[dhms]\b:?/g, '')
-      if (this.said.has(timeless)) return
-      this.said.add(timeless)
+      if (this.printedWarnings.has(timeless)) return
+      this.printedWarnings.add(timeless)
       await io.err(text)
     }
     const args = { ...this.args, addresses: addresses.join(',') }
-    const answer = await askJson<{ owners: readonly Owner[] }>('resolve', args, {
+    const answer = await fetchQueryJson<{ owners: readonly AddressOwner[] }>('resolve', args, {
       ...this.context,
       io: { ...io, err },
     })
@@ -87,12 +87,12 @@ class Names {
       return
     }
     const byAddress = Map.groupBy(answer.owners, ({ address }) => address)
-    for (const address of addresses) this.known.set(address, ownerText(byAddress.get(address) ?? []))
+    for (const address of addresses) this.cache.set(address, formatOwners(byAddress.get(address) ?? []))
   }
 }
 
 /** `leaf01:vlan10`, or `leaf01:vlan10 and 3 more`, in bytes as the text has them. */
-function ownerText([first, ...more]: readonly Owner[]): string {
+function formatOwners([first, ...more]: readonly AddressOwner[]): string {
   if (!first) return ''
   const name = toPrintable(`${first.hostname}:${first.interface}`)
   return Buffer.from(more.length > 0 ? `${name} and ${more.length} more` : name).toString('latin1')

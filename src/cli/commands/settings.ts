@@ -3,18 +3,18 @@ import { UserError } from '../../model/messages/exit.ts'
 import { checkNames } from '../../model/queries/check-specs.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { parseDuration, parseTime } from '../../text/parse/time.ts'
-import type { Administering } from '../core/command.ts'
+import type { AdminCommandSpec } from '../core/command.ts'
 
-const checkMeant = (word: unknown) => (word === 'mlag' ? 'clag' : word)
+const toCanonicalCheck = (word: unknown) => (word === 'mlag' ? 'clag' : word)
 
 /** What the servers keep under a name that an operator gave it. */
-export const keptCommands: readonly Administering[] = [
+export const settingCommands: readonly AdminCommandSpec[] = [
   {
     usage: 'config ts add api-token <name>',
     summary: 'Make a token for the REST API of all servers; it is shown this once',
-    values: { name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' } },
+    values: { name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' } },
     examples: ['netq config ts add api-token dashboard'],
-    changes: true,
+    mutates: true,
     request: (args) => ({ path: '/v1/tokens/add', body: { name: args.name } }),
   },
   {
@@ -25,16 +25,18 @@ export const keptCommands: readonly Administering[] = [
   {
     usage: 'config ts del api-token <name>',
     summary: 'Delete a token for the REST API: no server takes it any more',
-    values: { name: { about: 'one of them', names: 'tokens' } },
-    changes: true,
+    values: { name: { description: 'one of them', completeFrom: 'tokens' } },
+    mutates: true,
     request: (args) => ({ path: '/v1/tokens/delete', body: { name: args.name } }),
   },
   {
     usage: 'config ts add moment <name> [<time>]',
     summary: 'Name this moment, or a past one: the name can stand wherever a time can',
-    values: { name: { about: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' } },
+    values: {
+      name: { description: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' },
+    },
     examples: ['netq config ts add moment before-upgrade', 'netq config ts add moment outage 2h'],
-    changes: true,
+    mutates: true,
     request({ name, time }) {
       const at = typeof time === 'string' ? { time: parseTime(time, Date.now()) } : {}
       return { path: '/v1/moments/add', body: { name, ...at } }
@@ -44,9 +46,11 @@ export const keptCommands: readonly Administering[] = [
     // As the past is kept, only the moment has to be.
     usage: 'check all save <name>',
     summary: 'Name this moment, to hold the network against it later: netq check all against <name>',
-    values: { name: { about: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' } },
+    values: {
+      name: { description: 'up to 64 letters, digits, dots, dashes, underscores; the first is a letter' },
+    },
     examples: ['netq check all save before-upgrade'],
-    changes: true,
+    mutates: true,
     request: ({ name }) => ({ path: '/v1/moments/add', body: { name } }),
   },
   {
@@ -57,8 +61,8 @@ export const keptCommands: readonly Administering[] = [
   {
     usage: 'config ts del moment <name>',
     summary: 'Delete the name of a moment; the past stays as it is',
-    values: { name: { about: 'one of them', names: 'moments' } },
-    changes: true,
+    values: { name: { description: 'one of them', completeFrom: 'moments' } },
+    mutates: true,
     request: (args) => ({ path: '/v1/moments/delete', body: { name: args.name } }),
   },
   {
@@ -66,22 +70,22 @@ export const keptCommands: readonly Administering[] = [
       'config ts add suppression <name> check <check> [include <tests>] [hostname <hostname>] [about <text>] [for <span>]',
     summary: 'Have a check not count known failures, for a while or until they change',
     values: {
-      name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
-      check: { about: 'one of the checks', choices: checkNames },
+      name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
+      check: { description: 'one of the checks', choices: checkNames },
       text: {
-        about: "what fails, or why; a pattern or /regex/, also of one column: swp51, 'peerName=swp5*'",
+        description: "what fails, or why; a pattern or /regex/, also of one column: swp51, 'peerName=swp5*'",
       },
     },
     examples: [
       'netq config ts add suppression maintenance check bgp hostname leaf01 for 2h',
       "netq config ts add suppression spare-links check interfaces about 'swp3*'",
     ],
-    changes: true,
+    mutates: true,
     request: ({ name, check, tests, hostname, text, span }) => ({
       path: '/v1/suppressions/add',
       body: {
         name,
-        check: checkMeant(check),
+        check: toCanonicalCheck(check),
         tests,
         hostname,
         about: text,
@@ -97,8 +101,8 @@ export const keptCommands: readonly Administering[] = [
   {
     usage: 'config ts del suppression <name>',
     summary: 'Have these failures count again',
-    values: { name: { about: 'one of them', names: 'suppressions' } },
-    changes: true,
+    values: { name: { description: 'one of them', completeFrom: 'suppressions' } },
+    mutates: true,
     request: (args) => ({ path: '/v1/suppressions/delete', body: { name: args.name } }),
   },
   {
@@ -106,19 +110,19 @@ export const keptCommands: readonly Administering[] = [
       'config ts add validation <name> type <check> every <span> [include <tests>|exclude <tests>] [hostnames <hostnames>]',
     summary: 'Have the servers make a check again and again, and tell when it fails',
     values: {
-      name: { about: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
-      check: { about: 'one of the checks', choices: checkNames },
+      name: { description: 'what it is for: 1 to 64 letters, digits, dots, dashes, underscores' },
+      check: { description: 'one of the checks', choices: checkNames },
     },
     examples: [
       'netq config ts add validation peering type bgp every 5m',
       'netq config ts add validation leafs type mtu every 1h include 0 hostnames leaf01,leaf02',
     ],
-    changes: true,
+    mutates: true,
     request: ({ name, check, span, include, exclude, tests, hostnames }) => ({
       path: '/v1/validations/add',
       body: {
         name,
-        check: checkMeant(check),
+        check: toCanonicalCheck(check),
         every: parseDuration(String(span)),
         args: { include, exclude, tests, hostnames },
       },
@@ -132,20 +136,20 @@ export const keptCommands: readonly Administering[] = [
   {
     usage: 'config ts del validation <name>',
     summary: 'Have the servers not make this check by themselves any more',
-    values: { name: { about: 'one of them', names: 'validations' } },
-    changes: true,
+    values: { name: { description: 'one of them', completeFrom: 'validations' } },
+    mutates: true,
     request: (args) => ({ path: '/v1/validations/delete', body: { name: args.name } }),
   },
   {
     usage: 'config ts add blueprint <file>',
     summary: 'Say how the cables should be, for check topology: a graph in DOT, or JSON',
-    values: { file: { about: 'a path; edges are as in "leaf01":"swp51" -- "spine01":"swp1"' } },
+    values: { file: { description: 'a path; edges are as in "leaf01":"swp51" -- "spine01":"swp1"' } },
     examples: ['netq config ts add blueprint topology.dot'],
-    changes: true,
+    mutates: true,
     readsFile: true,
     request: ({ file }) => ({
       path: '/v1/blueprint/add',
-      body: { file, text: fileNamed(String(file)) },
+      body: { file, text: readUserFile(String(file)) },
     }),
   },
   {
@@ -156,7 +160,7 @@ export const keptCommands: readonly Administering[] = [
   {
     usage: 'config ts del blueprint',
     summary: 'Forget how the cables should be',
-    changes: true,
+    mutates: true,
     request: () => ({ path: '/v1/blueprint/delete' }),
   },
   {
@@ -167,7 +171,7 @@ export const keptCommands: readonly Administering[] = [
 ]
 
 /** Throws a sentence if it cannot be read. */
-function fileNamed(path: string): string {
+function readUserFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {

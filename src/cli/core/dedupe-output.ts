@@ -1,29 +1,29 @@
-import type { Io } from './io.ts'
+import type { CommandIo } from './io.ts'
 
 /**
  * What was said before a question is not said again after the answer: the daemon, asked a second time with
  * the operator's consent, begins with its plan once more. What has changed meanwhile is another line, and is
  * said.
  */
-export class Said {
-  private readonly io: Io
+export class OutputDeduper {
+  private readonly io: CommandIo
   private readonly decoder = new TextDecoder()
   private readonly lines: string[] = []
-  private rest = ''
+  private partialLine = ''
 
-  constructor(io: Io) {
+  constructor(io: CommandIo) {
     this.io = io
   }
 
   /** For the first answer, which is kept. */
-  readonly before: Io['out'] = async (text, goesOn) => {
-    this.lines.push(...this.take(text, goesOn))
+  readonly record: CommandIo['out'] = async (text, goesOn) => {
+    this.lines.push(...this.takeLines(text, goesOn))
     await this.io.out(text, goesOn)
   }
 
   /** For the second: lines of the first are left out, each as often as it was said. */
-  readonly after: Io['out'] = async (text, goesOn = false) => {
-    const unsaid = this.take(text, goesOn).filter((line) => {
+  readonly printUnseen: CommandIo['out'] = async (text, goesOn = false) => {
+    const unsaid = this.takeLines(text, goesOn).filter((line) => {
       const at = this.lines.indexOf(line)
       if (at >= 0) this.lines.splice(at, 1)
       return at < 0
@@ -32,10 +32,10 @@ export class Said {
   }
 
   /** The lines that are whole now, with their ends; at the end of a text, what is left of it too. */
-  private take(text: string | Uint8Array, goesOn = false): string[] {
-    this.rest += typeof text === 'string' ? text : this.decoder.decode(text, { stream: goesOn })
-    const lines = this.rest.split(/(?<=\n)/)
-    this.rest = goesOn && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
+  private takeLines(text: string | Uint8Array, goesOn = false): string[] {
+    this.partialLine += typeof text === 'string' ? text : this.decoder.decode(text, { stream: goesOn })
+    const lines = this.partialLine.split(/(?<=\n)/)
+    this.partialLine = goesOn && !lines.at(-1)!.endsWith('\n') ? lines.pop()! : ''
     return lines.filter((line) => line !== '')
   }
 }

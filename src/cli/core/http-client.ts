@@ -4,11 +4,11 @@ import { EXIT_HEADER, WARNING_HEADER } from '../../model/protocol/local-api.ts'
 import { errorMessage } from '../../platform/log.ts'
 
 /** An answer of a daemon as it comes in. */
-export interface Answer {
+export interface DaemonResponse {
   readonly status: number
-  readonly type: string
+  readonly contentType: string
   /** What the operator should know besides. */
-  readonly note?: string
+  readonly warning?: string
   /** The exit status of the command, if not 0. */
   readonly exit?: number
   /** Whether the answer itself tells where it ends; else only its last line can. */
@@ -18,26 +18,26 @@ export interface Answer {
 }
 
 /** No answer at all; the message completes `ts01: ...`. */
-export class NoAnswer extends Error {
+export class DaemonConnectError extends Error {
   /** Whether the socket is not there, or not for this user. */
-  readonly closed: boolean
+  readonly inaccessible: boolean
   /** Whether there is nobody who could have been asked. */
-  readonly idle: boolean
+  readonly notRunning: boolean
 
   constructor(message: string, { closed = false, idle = false } = {}) {
     super(message)
-    this.closed = closed
-    this.idle = idle
+    this.inaccessible = closed
+    this.notRunning = idle
   }
 }
 
 /** The answer began, and did not end. */
-export class BrokenOff extends Error {}
+export class TruncatedResponseError extends Error {}
 
 /**
  * How long a daemon may work on an answer, in milliseconds: 100,000 routes take netqd 5 s on a busy machine.
  */
-const AT_WORK_MS = 60_000
+const PROCESSING_TIMEOUT_MS = 60_000
 
 /**
  * POSTs JSON to a daemon's unix socket. The few lines of HTTP that this takes are written here because
@@ -53,7 +53,7 @@ export async function post(
   json: unknown,
   firstByteMs: number,
   session?: string,
-): Promise<Answer> {
+): Promise<DaemonResponse> {
   const body = Buffer.from(JSON.stringify(json))
   const socket = connect(socketPath)
   const head = [
@@ -66,19 +66,19 @@ export async function post(
     ...(session === undefined ? [] : [`Authorization: Bearer ${session}`]),
   ]
   const late = (ms: number) =>
-    setTimeout(() => socket.destroy(new NoAnswer(`no answer within ${ms / 1000} s`)), ms)
+    setTimeout(() => socket.destroy(new DaemonConnectError(`no answer within ${ms / 1000} s`)), ms)
   let timer = late(firstByteMs)
   socket.write(Buffer.concat([Buffer.from(`${head.join('\r\n')}\r\n\r\n`), body]))
-  const source = new Source(socket)
+  const source = new SocketReader(socket)
   try {
-    let first = await source.until('\r\n\r\n')
+    let first = await source.readUntil('\r\n\r\n')
     if (/^HTTP\/1\.1 102 /.test(first)) {
       clearTimeout(timer)
-      timer = late(AT_WORK_MS)
-      first = await source.until('\r\n\r\n')
+      timer = late(PROCESSING_TIMEOUT_MS)
+      first = await source.readUntil('\r\n\r\n')
     }
     const status = Number(/^HTTP\/1\.[01] (\d{3})/.exec(first)?.[1] ?? Number.NaN)
-    if (Number.isNaN(status)) throw new NoAnswer('what it answered is not HTTP')
+    if (Number.isNaN(status)) throw new DaemonConnectError('what it answered is not HTTP')
     const field = (name: string) => new RegExp(`^${name}: *(.*?) *$`, 'im').exec(first)?.[1]
     const digits = field('content-length')
     const length = digits === undefined ? undefined : Number(digits)
@@ -87,54 +87,56 @@ export async function post(
     const chunked = /chunked/i.test(field('transfer-encoding') ?? '')
     return {
       status,
-      type: field('content-type') ?? '',
-      ...(note === undefined ? {} : { note: decodeURIComponent(note) }),
+      contentType: field('content-type') ?? '',
+      ...(note === undefined ? {} : { warning: decodeURIComponent(note) }),
       ...(exit === undefined ? {} : { exit: Number(exit) }),
       delimited: chunked || length !== undefined,
-      body: whole(socket, chunked ? source.chunks() : source.bytes(length)),
+      body: readBodyAndClose(socket, chunked ? source.readChunks() : source.readBytes(length)),
     }
   } catch (error) {
     socket.destroy()
-    throw error instanceof NoAnswer ? error : noAnswerOf(error, socketPath)
+    throw error instanceof DaemonConnectError ? error : toConnectError(error, socketPath)
   } finally {
     clearTimeout(timer)
   }
 }
 
-function noAnswerOf(error: unknown, socketPath: string): NoAnswer {
+function toConnectError(error: unknown, socketPath: string): DaemonConnectError {
   const { code = '' } = error as NodeJS.ErrnoException
-  return new NoAnswer(reasonOf(error, socketPath), {
+  return new DaemonConnectError(describeSocketError(error, socketPath), {
     closed: ['EACCES', 'EPERM', 'ENOENT'].includes(code),
     idle: ['ENOENT', 'ECONNREFUSED'].includes(code),
   })
 }
 
-function reasonOf(error: unknown, socketPath: string): string {
+function describeSocketError(error: unknown, socketPath: string): string {
   const { code, message } = error as NodeJS.ErrnoException
   if (code === 'ENOENT') return `not running: there is no ${socketPath}`
   if (code === 'ECONNREFUSED') return `not running: nobody listens on ${socketPath}`
   if (code === 'EACCES' || code === 'EPERM') return `permission denied on ${socketPath}: try it with sudo`
   if (code === 'EAGAIN') return `too busy to take another question on ${socketPath}`
-  if (code === 'ECONNRESET' || code === 'EPIPE' || error instanceof BrokenOff)
+  if (code === 'ECONNRESET' || code === 'EPIPE' || error instanceof TruncatedResponseError)
     return 'it hung up without an answer'
   return message
 }
 
 /** The same parts, after which the connection is closed; whatever ends them early is a BrokenOff. */
-async function* whole(socket: Socket, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* readBodyAndClose(socket: Socket, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   try {
     yield* parts
   } catch (error) {
-    throw error instanceof BrokenOff ? error : new BrokenOff(`the answer broke off (${errorMessage(error)})`)
+    throw error instanceof TruncatedResponseError
+      ? error
+      : new TruncatedResponseError(`the answer broke off (${errorMessage(error)})`)
   } finally {
     socket.destroy()
   }
 }
 
 /** The bytes of a connection, in the portions in which they are asked for. */
-class Source {
+class SocketReader {
   private readonly socket: Socket
-  private rest: Buffer = Buffer.alloc(0)
+  private buffered: Buffer = Buffer.alloc(0)
   private failure: Error | undefined
   private ended = false
   private wake: () => void = () => {}
@@ -148,52 +150,52 @@ class Source {
   }
 
   /** The text before a mark, which is left out. */
-  async until(mark: string): Promise<string> {
+  async readUntil(mark: string): Promise<string> {
     for (;;) {
-      const end = this.rest.indexOf(mark)
+      const end = this.buffered.indexOf(mark)
       if (end >= 0) {
-        const text = this.rest.toString('latin1', 0, end)
-        this.rest = this.rest.subarray(end + mark.length)
+        const text = this.buffered.toString('latin1', 0, end)
+        this.buffered = this.buffered.subarray(end + mark.length)
         return text
       }
-      if (!(await this.more())) throw new BrokenOff('the answer broke off')
+      if (!(await this.fill())) throw new TruncatedResponseError('the answer broke off')
     }
   }
 
   /** This many bytes as they come; undefined: all until the end of the connection. */
-  async *bytes(length: number | undefined): AsyncGenerator<Buffer> {
+  async *readBytes(length: number | undefined): AsyncGenerator<Buffer> {
     let left = length ?? Number.POSITIVE_INFINITY
     while (left > 0) {
-      if (this.rest.length === 0 && !(await this.more())) {
+      if (this.buffered.length === 0 && !(await this.fill())) {
         if (length === undefined) return
-        throw new BrokenOff('the answer broke off')
+        throw new TruncatedResponseError('the answer broke off')
       }
-      const part = this.rest.subarray(0, left)
-      this.rest = this.rest.subarray(part.length)
+      const part = this.buffered.subarray(0, left)
+      this.buffered = this.buffered.subarray(part.length)
       left -= part.length
       yield part
     }
   }
 
   /** The content of a chunked body. */
-  async *chunks(): AsyncGenerator<Buffer> {
+  async *readChunks(): AsyncGenerator<Buffer> {
     for (;;) {
-      const size = Number.parseInt(await this.until('\r\n'), 16)
-      if (Number.isNaN(size)) throw new BrokenOff('the answer is garbled')
+      const size = Number.parseInt(await this.readUntil('\r\n'), 16)
+      if (Number.isNaN(size)) throw new TruncatedResponseError('the answer is garbled')
       if (size === 0) return
-      yield* this.bytes(size)
-      await this.until('\r\n')
+      yield* this.readBytes(size)
+      await this.readUntil('\r\n')
     }
   }
 
   /**
    * Whether there was more. The socket's own iterator would do, but it costs a tenth of the start-up time.
    */
-  private async more(): Promise<boolean> {
+  private async fill(): Promise<boolean> {
     for (;;) {
       const next = this.socket.read() as Buffer | null
       if (next) {
-        this.rest = this.rest.length === 0 ? next : Buffer.concat([this.rest, next])
+        this.buffered = this.buffered.length === 0 ? next : Buffer.concat([this.buffered, next])
         return true
       }
       if (this.failure) throw this.failure

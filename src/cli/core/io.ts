@@ -5,7 +5,7 @@ import { TextWrapper } from '../../text/format/wrap.ts'
  * Where a command writes. Text is written as it is, but for a terminal, which it is made to fit: a line ends
  * with its own `\n`.
  */
-export interface Io {
+export interface CommandIo {
   /** @param goesOn the text is a part, wherever it ends, and more of it comes */
   out(text: string | Uint8Array, goesOn?: boolean): Promise<void>
   err(text: string): Promise<void>
@@ -14,14 +14,18 @@ export interface Io {
 }
 
 /** This process's own outputs. */
-export function processIo(): Io {
+export function createProcessIo(): CommandIo {
   const { stdout, stderr } = process
   return {
-    out: stdout.isTTY ? terminal(stdout, (text) => written(stdout, text)) : (text) => written(stdout, text),
-    err: stderr.isTTY ? terminal(stderr, (text) => written(stderr, text)) : (text) => written(stderr, text),
+    out: stdout.isTTY
+      ? createTerminalWriter(stdout, (text) => writeToStream(stdout, text))
+      : (text) => writeToStream(stdout, text),
+    err: stderr.isTTY
+      ? createTerminalWriter(stderr, (text) => writeToStream(stderr, text))
+      : (text) => writeToStream(stderr, text),
     confirm: async (question) => {
       if (!process.stdin.isTTY) return undefined
-      await written(stdout, `${question} [y/N] `)
+      await writeToStream(stdout, `${question} [y/N] `)
       const answer = await new Promise<string>((resolve) => {
         process.stdin.once('data', (data) => resolve(String(data)))
         process.stdin.once('end', () => resolve(''))
@@ -36,7 +40,7 @@ export function processIo(): Io {
  * Resolves once it is written. Whoever reads it may go away (`netq ... | head`): then there is nothing more
  * to do and nothing to say, and the process ends as other programs do, with the status of a broken pipe.
  */
-export function written(stream: NodeJS.WriteStream, text: string | Uint8Array): Promise<void> {
+export function writeToStream(stream: NodeJS.WriteStream, text: string | Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => {
     if (stream.listenerCount('error') === 0) stream.on('error', () => {})
     stream.write(text, (error) => {
@@ -48,7 +52,10 @@ export function written(stream: NodeJS.WriteStream, text: string | Uint8Array): 
 }
 
 /** Text made to fit this terminal, in colours where it has some and NO_COLOR does not refuse them. */
-export function terminal(stream: NodeJS.WriteStream, write: (text: string) => Promise<void>): Io['out'] {
+export function createTerminalWriter(
+  stream: NodeJS.WriteStream,
+  write: (text: string) => Promise<void>,
+): CommandIo['out'] {
   // 0 where the terminal does not tell how wide it is.
   const fitter = new TextWrapper(stream.columns)
   const decoder = new TextDecoder()

@@ -1,21 +1,21 @@
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { type Io, terminal, written } from './io.ts'
+import { type CommandIo, createTerminalWriter, writeToStream } from './io.ts'
 
 /**
  * Runs what shows something. What is too long for the terminal is shown by the pager, as git does it: less,
  * or what PAGER names; `PAGER=cat` is none. Notes of the answer come with it, or they would be scrolled away.
  */
-export async function paged(
-  round: (io: Io) => Promise<number>,
-  io: Io,
+export async function runWithPager(
+  round: (io: CommandIo) => Promise<number>,
+  io: CommandIo,
   env: NodeJS.ProcessEnv,
 ): Promise<number> {
   const { stdout, stderr } = process
-  const command = pagerOf(env)
+  const command = choosePager(env)
   if (!stdout.isTTY || command === undefined) return round(io)
   const pager = new Pager(command, stdout.rows, env)
-  const out = terminal(stdout, (text) => pager.write(text))
+  const out = createTerminalWriter(stdout, (text) => pager.write(text))
   try {
     return await round({ ...io, out, ...(stderr.isTTY ? { err: out } : {}) })
   } finally {
@@ -27,7 +27,7 @@ export async function paged(
  * Undefined: none is wanted. Root gets less whatever PAGER says, and less starts nothing for anybody: who may
  * do no more than `sudo netq` would have a shell otherwise.
  */
-function pagerOf({ PAGER: asked = 'less' }: NodeJS.ProcessEnv): string | undefined {
+function choosePager({ PAGER: asked = 'less' }: NodeJS.ProcessEnv): string | undefined {
   if (['', 'cat'].includes(asked)) return undefined
   return process.getuid?.() === 0 ? 'less' : asked
 }
@@ -37,7 +37,7 @@ class Pager {
   private readonly command: string
   private readonly rows: number
   private readonly env: NodeJS.ProcessEnv
-  private held: string | undefined = ''
+  private buffered: string | undefined = ''
   private child: { readonly process: ChildProcess; readonly ended: Promise<unknown> } | undefined
 
   constructor(command: string, rows: number, env: NodeJS.ProcessEnv) {
@@ -47,26 +47,26 @@ class Pager {
   }
 
   async write(text: string): Promise<void> {
-    if (this.held === undefined) return this.pass(text)
-    this.held += text
+    if (this.buffered === undefined) return this.forward(text)
+    this.buffered += text
     // The prompt needs a line.
-    if (this.held.split('\n').length <= this.rows) return
+    if (this.buffered.split('\n').length <= this.rows) return
     await this.start()
-    await this.release()
+    await this.flush()
   }
 
   async end(): Promise<void> {
-    await this.release()
+    await this.flush()
     if (!this.child) return
     this.child.process.stdin!.end()
     await this.child.ended
-    process.off('SIGINT', stay)
+    process.off('SIGINT', ignoreSignal)
   }
 
-  private async release(): Promise<void> {
-    const { held = '' } = this
-    this.held = undefined
-    if (held !== '') await this.pass(held)
+  private async flush(): Promise<void> {
+    const { buffered = '' } = this
+    this.buffered = undefined
+    if (buffered !== '') await this.forward(buffered)
   }
 
   private async start(): Promise<void> {
@@ -85,15 +85,15 @@ class Pager {
     // Whoever has seen enough ends the pager, and the rest is read by nobody.
     child.stdin.on('error', () => {})
     this.child = { process: child, ended: once(child, 'close') }
-    process.on('SIGINT', stay)
+    process.on('SIGINT', ignoreSignal)
   }
 
-  private pass(text: string): Promise<void> {
-    if (!this.child) return written(process.stdout, text)
+  private forward(text: string): Promise<void> {
+    if (!this.child) return writeToStream(process.stdout, text)
     const { stdin } = this.child.process
     return new Promise((resolve) => stdin!.write(text, () => resolve()))
   }
 }
 
 /** Ctrl-C is the pager's: without netq the shell would read the keys of the pager, too. */
-const stay = () => {}
+const ignoreSignal = () => {}

@@ -1,10 +1,10 @@
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import type { ParsedProblem } from '../../text/parse/problem.ts'
-import type { Io } from './io.ts'
+import type { CommandIo } from './io.ts'
 
 /** Of a plan that was not confirmed. */
-export const notSure: ParsedProblem = {
+export const NOT_CONFIRMED_ERROR: ParsedProblem = {
   code: 'not-confirmed',
   facts: {},
   sentence: 'Nothing was changed. To do it, add the word: yes',
@@ -16,8 +16,8 @@ export const notSure: ParsedProblem = {
  * @param by who says it, before the sentence
  * @returns the exit status
  */
-export async function refuse(
-  io: Io,
+export async function printCommandError(
+  io: CommandIo,
   args: QueryArguments,
   refused: ParsedProblem,
   exit: number,

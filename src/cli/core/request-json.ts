@@ -1,10 +1,10 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import type { Context } from './command.ts'
+import type { CommandContext } from './command.ts'
 import { ask } from './request.ts'
 
 /** What every answer in JSON may have besides. */
-interface Noted {
+interface WithWarnings {
   readonly notes?: readonly { readonly sentence: string }[]
 }
 
@@ -13,14 +13,14 @@ interface Noted {
  * people: it goes to `io.err`, a line at a time.
  * @returns the answer; or, where the question ends with another exit status than 0, that
  */
-export async function askJson<T>(
+export async function fetchQueryJson<T>(
   question: string,
   args: QueryArguments,
-  context: Context,
-): Promise<(T & Noted) | number> {
+  context: CommandContext,
+): Promise<(T & WithWarnings) | number> {
   const { io, commands } = context
-  const command = commands.find((one) => 'question' in one && one.question === question)
-  if (command?.where !== 'netqd') throw new Error('there is no question for that')
+  const command = commands.find((one) => 'question' in one && one.queryName === question)
+  if (command?.handledBy !== 'netqd') throw new Error('there is no question for that')
   const parts: Buffer[] = []
   const out = async (part: string | Uint8Array) => void parts.push(Buffer.from(part))
   const asJson = {
@@ -33,7 +33,7 @@ export async function askJson<T>(
   const status = await ask(asJson, args, { ...context, io: { ...io, out } })
   // An answer that has the status 1 says in its notes what is not known.
   if (status !== EXIT.success && (status !== EXIT.negative || parts.length === 0)) return status
-  const answer = JSON.parse(Buffer.concat(parts).toString()) as T & Noted
+  const answer = JSON.parse(Buffer.concat(parts).toString()) as T & WithWarnings
   for (const { sentence } of answer.notes ?? []) await io.err(`${sentence}\n`)
   return status === EXIT.success ? answer : status
 }

@@ -9,28 +9,28 @@ import { resolvePaths } from '../../platform/paths.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { ensurePeriod } from '../../text/format/punctuate.ts'
 import { type ParsedProblem, parseProblem } from '../../text/parse/problem.ts'
-import type { Command, Context } from './command.ts'
-import { Said } from './dedupe-output.ts'
-import { type Answer, BrokenOff, NoAnswer, post } from './http-client.ts'
-import { notSure, refuse } from './report-error.ts'
-import { type Place, placeNamed, titleOf } from './targets.ts'
+import type { CliCommand, CommandContext } from './command.ts'
+import { OutputDeduper } from './dedupe-output.ts'
+import { DaemonConnectError, type DaemonResponse, post, TruncatedResponseError } from './http-client.ts'
+import { NOT_CONFIRMED_ERROR, printCommandError } from './report-error.ts'
+import { type CliTarget, formatTarget, getTargetByName } from './targets.ts'
 
-type RemoteCommand = Extract<Command, { where: 'netqd' | 'cts-auth' }>
+type RemoteCommand = Extract<CliCommand, { where: 'netqd' | 'cts-auth' }>
 
 /** How long a daemon may take to begin its answer. */
-const firstByteMs = 5000
+const FIRST_BYTE_TIMEOUT_MS = 5000
 const NEWLINE = 10
 
 /** How long a daemon may take to be there again when it says that it restarts. */
-const startsAnewMs = 15_000
+const RESTART_WAIT_MS = 15_000
 
 /** Why a server gave no answer. */
-interface Failure {
-  readonly place: Place
+interface RequestFailure {
+  readonly target: CliTarget
   /** In one sentence without a full stop. */
-  readonly why: string
+  readonly reason: string
   /** Whether there was nobody who could have been asked. */
-  readonly idle: boolean
+  readonly notRunning: boolean
 }
 
 /**
@@ -38,102 +38,117 @@ interface Failure {
  * A server that cannot be reached, or that says that it cannot answer (5xx), is passed over, and that is
  * said; a command that changes something goes to the first server only.
  */
-export async function ask(command: RemoteCommand, args: QueryArguments, context: Context): Promise<number> {
-  if (!command.confirms || args.yes) return askOnce(command, args, context)
+export async function ask(
+  command: RemoteCommand,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<number> {
+  if (!command.needsConfirmation || args.yes) return sendCommand(command, args, context)
   const { io } = context
   if (args.json) {
     // A program is not asked: it says `yes`, or learns what would be done.
-    const status = await askOnce(command, args, context)
-    return status === EXIT_NEEDS_CONFIRMATION ? refuse(io, args, notSure, EXIT.negative) : status
+    const status = await sendCommand(command, args, context)
+    return status === EXIT_NEEDS_CONFIRMATION
+      ? printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
+      : status
   }
-  const said = new Said(io)
-  const status = await askOnce(command, args, { ...context, io: { ...io, out: said.before } })
+  const said = new OutputDeduper(io)
+  const status = await sendCommand(command, args, { ...context, io: { ...io, out: said.record } })
   if (status !== EXIT_NEEDS_CONFIRMATION) return status
   const sure = await io.confirm('Go on?')
-  if (sure) return askOnce(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.after } })
-  if (sure === undefined) return refuse(io, args, notSure, EXIT.negative)
+  if (sure)
+    return sendCommand(command, { ...args, yes: true }, { ...context, io: { ...io, out: said.printUnseen } })
+  if (sure === undefined) return printCommandError(io, args, NOT_CONFIRMED_ERROR, EXIT.negative)
   await io.err('Nothing was changed.\n')
   return EXIT.negative
 }
 
-async function askOnce(command: RemoteCommand, args: QueryArguments, context: Context): Promise<number> {
-  const { io, places, on } = context
-  const session = command.changes ? context.session : undefined
-  const candidates = on === undefined ? places.servers : [placeNamed(places, on)]
-  const servers = command.changes ? candidates.slice(0, 1) : candidates
+async function sendCommand(
+  command: RemoteCommand,
+  args: QueryArguments,
+  context: CommandContext,
+): Promise<number> {
+  const { io, targets, on } = context
+  const session = command.mutates ? context.session : undefined
+  const candidates = on === undefined ? targets.servers : [getTargetByName(targets, on)]
+  const servers = command.mutates ? candidates.slice(0, 1) : candidates
   const { path, body } = command.request(args)
-  const failures: Failure[] = []
+  const failures: RequestFailure[] = []
   for (const place of servers) {
     const paths = resolvePaths(place.root)
-    const own = command.where === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
+    const own = command.handledBy === 'netqd' ? paths.netqdSocket : paths.ctsAuthSocket
     // Who asks by the console has the rights of the session, and not those of this process.
-    const sockets = command.changes && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
-    let answer: Answer
+    const sockets = command.mutates && context.session === undefined ? [paths.ctsAdminSocket, own] : [own]
+    let answer: DaemonResponse
     try {
-      answer = await postAgain(sockets, (to) =>
-        post(to, path, body, command.withinMs ?? firstByteMs, session),
+      answer = await postWithRetry(sockets, (to) =>
+        post(to, path, body, command.timeoutMs ?? FIRST_BYTE_TIMEOUT_MS, session),
       )
     } catch (error) {
-      if (!(error instanceof NoAnswer)) throw error
-      failures.push({ place, why: error.message, idle: error.idle })
+      if (!(error instanceof DaemonConnectError)) throw error
+      failures.push({ target: place, reason: error.message, notRunning: error.notRunning })
       continue
     }
     if (answer.status < 400) {
-      if (failures.length > 0) await io.err(failures.map((failure) => noteOf(failure, place)).join(''))
-      if (answer.note !== undefined) await io.err(`${answer.note}\n`)
-      return show(answer, context, command, titleOf(place))
+      if (failures.length > 0)
+        await io.err(failures.map((failure) => formatFallbackWarning(failure, place)).join(''))
+      if (answer.warning !== undefined) await io.err(`${answer.warning}\n`)
+      return printResponse(answer, context, command, formatTarget(place))
     }
-    const refusal = await refusalOf(answer)
-    if (!command.unanswered && (answer.status < 500 || servers.length === 1))
-      return refuse(
+    const refusal = await readErrorResponse(answer)
+    if (!command.onUnreachable && (answer.status < 500 || servers.length === 1))
+      return printCommandError(
         io,
         args,
         { ...refusal, sentence: ensurePeriod(refusal.sentence) },
         answer.exit ?? (answer.status < 500 ? EXIT.negative : EXIT.failed),
       )
-    failures.push({ place, why: refusal.sentence, idle: false })
+    failures.push({ target: place, reason: refusal.sentence, notRunning: false })
   }
-  const problem = whyOf(command, failures)
-  const unknown = command.unanswered?.(problem, args)
+  const problem = formatFailures(command, failures)
+  const unknown = command.onUnreachable?.(problem, args)
   if (unknown) {
     await io.out(unknown.text)
     return unknown.status
   }
-  const sentence = summaryOf(command, failures, context)
+  const sentence = formatUnreachableError(command, failures, context)
   const exit = mayHaveChanged(command, failures) ? EXIT.indeterminate : EXIT.failed
-  return refuse(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
+  return printCommandError(io, args, { code: 'unanswered', facts: { problem }, sentence }, exit, 'netq: ')
 }
 
 /** Asks the daemon that listens there. Throws NoAnswer. */
-type Send = (socket: string) => Promise<Answer>
+type Send = (socket: string) => Promise<DaemonResponse>
 
 /** A daemon that restarts with what it was told is asked again; nobody else has to know. */
-async function postAgain(sockets: readonly string[], send: Send): Promise<Answer> {
-  let answer = await postToFirst(sockets, send)
+async function postWithRetry(sockets: readonly string[], send: Send): Promise<DaemonResponse> {
+  let answer = await postToFirstAccessible(sockets, send)
   for (
-    const end = performance.now() + startsAnewMs;
+    const end = performance.now() + RESTART_WAIT_MS;
     answer.status === HTTP_RETRY_STATUS && performance.now() < end;
   ) {
     for await (const _ of answer.body);
-    answer = await untilThere(end, () => postToFirst(sockets, send))
+    answer = await retryUntil(end, () => postToFirstAccessible(sockets, send))
   }
   return answer
 }
 
 /** The status of an answer to who may not change anything. */
-const REFUSED = 403
+const HTTP_FORBIDDEN = 403
 
 /**
  * On the first socket that is for this user. Who may not use the one for administrators is refused on the
  * other, in cts-auth's words and with a line in its log; a cts-auth of build f0105f5 has only the other.
  */
-async function postToFirst([socket = '', ...others]: readonly string[], send: Send): Promise<Answer> {
+async function postToFirstAccessible(
+  [socket = '', ...others]: readonly string[],
+  send: Send,
+): Promise<DaemonResponse> {
   try {
     return await send(socket)
   } catch (error) {
-    if (!(error instanceof NoAnswer) || !error.closed || others.length === 0) throw error
-    const answer = await postToFirst(others, send)
-    if (answer.status !== REFUSED || !error.idle) return answer
+    if (!(error instanceof DaemonConnectError) || !error.inaccessible || others.length === 0) throw error
+    const answer = await postToFirstAccessible(others, send)
+    if (answer.status !== HTTP_FORBIDDEN || !error.notRunning) return answer
     // A cts-auth that starts opens one after the other: root was refused where it asked in between.
     const again = await send(socket).catch(() => undefined)
     if (!again) return answer
@@ -146,43 +161,43 @@ async function postToFirst([socket = '', ...others]: readonly string[], send: Se
  * The first answer that there is until `end`, the time in milliseconds; then it throws what the last attempt
  * threw.
  */
-async function untilThere(end: number, attempt: () => Promise<Answer>): Promise<Answer> {
+async function retryUntil(end: number, attempt: () => Promise<DaemonResponse>): Promise<DaemonResponse> {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, 100))
     try {
       return await attempt()
     } catch (error) {
-      if (!(error instanceof NoAnswer) || performance.now() > end) throw error
+      if (!(error instanceof DaemonConnectError) || performance.now() > end) throw error
     }
   }
 }
 
-function noteOf(failure: Failure, answered: Place): string {
-  return `${failure.place.name} does not answer (${failure.why}); this is ${answered.name}'s answer.\n`
+function formatFallbackWarning(failure: RequestFailure, answered: CliTarget): string {
+  return `${failure.target.name} does not answer (${failure.reason}); this is ${answered.name}'s answer.\n`
 }
 
 /** Why there is no answer, in one sentence without a full stop. */
-function whyOf(command: RemoteCommand, failures: readonly Failure[]): string {
+function formatFailures(command: RemoteCommand, failures: readonly RequestFailure[]): string {
   const each = failures.map(
-    ({ place, why }) => `${command.where} on ${titleOf(place)} does not answer (${why})`,
+    ({ target, reason }) => `${command.handledBy} on ${formatTarget(target)} does not answer (${reason})`,
   )
   return each.join(', ')
 }
 
 /** Whether a change may have been made by a daemon that did not live to say so. */
-function mayHaveChanged(command: RemoteCommand, failures: readonly Failure[]): boolean {
-  return command.changes === true && !failures.every(({ idle }) => idle)
+function mayHaveChanged(command: RemoteCommand, failures: readonly RequestFailure[]): boolean {
+  return command.mutates === true && !failures.every(({ notRunning }) => notRunning)
 }
 
 /** How what hosts several servers is started, or one of them that was killed. */
-function startOf(place: Place | undefined): string {
+function formatDemoHint(place: CliTarget | undefined): string {
   const start = `To start the demo: ${formatDemoCommand(process.env)}`
   if (place?.address === undefined) return start
   return `To start it again in the demo: ${formatDemoCommand(process.env, `--start ${place.name}`)}. ${start}`
 }
 
 /** What shows whether these have changed anything; of the others it has the same name (shownBy). */
-const SHOWN: Readonly<Record<string, string>> = {
+const VERIFY_COMMANDS: Readonly<Record<string, string>> = {
   decommission: 'show agents',
   'check all save': 'config ts show moment',
   'config ts accept agent': 'config ts show enrolment',
@@ -194,7 +209,7 @@ const SHOWN: Readonly<Record<string, string>> = {
 }
 
 /** `config ts show limits` for `config ts set limit`; what has no screen of its own is about the servers. */
-function shownBy({ usage }: RemoteCommand, commands: readonly Command[]): string {
+function findVerifyCommand({ usage }: RemoteCommand, commands: readonly CliCommand[]): string {
   const fixed = (line: string) => /^[^[(<]*/.exec(line)![0].trim()
   const [, , third, fourth] = fixed(usage).split(' ')
   const screens = commands.map((command) => fixed(command.usage))
@@ -202,35 +217,41 @@ function shownBy({ usage }: RemoteCommand, commands: readonly Command[]): string
     const beginning = `config ts show ${name}`
     return screens.find((screen) => screen === beginning || screen === `${beginning}s`) ?? []
   })
-  return SHOWN[fixed(usage)] ?? called[0] ?? 'config ts show server'
+  return VERIFY_COMMANDS[fixed(usage)] ?? called[0] ?? 'config ts show server'
 }
 
 /** Why there is no answer, and what to do. */
-function summaryOf(command: RemoteCommand, failures: readonly Failure[], context: Context): string {
+function formatUnreachableError(
+  command: RemoteCommand,
+  failures: readonly RequestFailure[],
+  context: CommandContext,
+): string {
   const { commands } = context
-  const { named, demo } = context.places
-  const daemon = command.where
+  const { isDemo, canStartDemo } = context.targets
+  const daemon = command.handledBy
   const only = failures.length === 1 ? failures[0] : undefined
   const lines = only
-    ? [`${daemon} on ${titleOf(only.place)} does not answer (${only.why}).`]
+    ? [`${daemon} on ${formatTarget(only.target)} does not answer (${only.reason}).`]
     : [
         `${daemon} does not answer on any server:`,
-        ...failures.map((failure) => `  ${titleOf(failure.place)}: ${failure.why}`),
+        ...failures.map((failure) => `  ${formatTarget(failure.target)}: ${failure.reason}`),
       ]
-  const idle = failures.every(({ idle }) => idle)
+  const idle = failures.every(({ notRunning }) => notRunning)
   if (mayHaveChanged(command, failures)) {
-    lines.push(`Whether anything was changed is not known. To see it: netq ${shownBy(command, commands)}`)
-  } else if (command.changes) lines.push('Nothing was changed.')
+    lines.push(
+      `Whether anything was changed is not known. To see it: netq ${findVerifyCommand(command, commands)}`,
+    )
+  } else if (command.mutates) lines.push('Nothing was changed.')
   // One that cannot start says there why: systemd keeps its socket, and starts it again and again.
-  if (!idle && only) lines.push(`Its log may say why: ${resolvePaths(only.place.root).logs[daemon]}`)
-  if (idle && named) lines.push(startOf(only?.place))
-  else if (idle && demo)
+  if (!idle && only) lines.push(`Its log may say why: ${resolvePaths(only.target.root).logs[daemon]}`)
+  if (idle && isDemo) lines.push(formatDemoHint(only?.target))
+  else if (idle && canStartDemo)
     lines.push(`Type it on a telemetry server, or start a demo here: ${formatDemoCommand(process.env)}`)
   else if (idle) lines.push(`Type it on a telemetry server, or start it here: systemctl start ${daemon}`)
   return lines.join('\n')
 }
 
-async function refusalOf(answer: Answer): Promise<ParsedProblem> {
+async function readErrorResponse(answer: DaemonResponse): Promise<ParsedProblem> {
   const parts: Buffer[] = []
   try {
     for await (const part of answer.body) parts.push(part)
@@ -245,9 +266,9 @@ async function refusalOf(answer: Answer): Promise<ParsedProblem> {
 /**
  * Shows an answer but for the mark at its end; the exit status is the mark's, or 0 for an answer without one.
  */
-async function show(
-  answer: Answer,
-  context: Context,
+async function printResponse(
+  answer: DaemonResponse,
+  context: CommandContext,
   command: RemoteCommand,
   title: string,
 ): Promise<number> {
@@ -268,11 +289,11 @@ async function show(
       held = bytes.subarray(end)
     }
   } catch (error) {
-    if (!(error instanceof BrokenOff)) throw error
+    if (!(error instanceof TruncatedResponseError)) throw error
     why = error.message
   }
   // JSON comes as fastify sends it, without the end of its line: the shell's prompt would stand behind it.
-  await io.out(answer.type.includes('json') && last !== NEWLINE ? '\n' : '')
+  await io.out(answer.contentType.includes('json') && last !== NEWLINE ? '\n' : '')
   const mark = held.subarray(0, start.length).equals(start)
     ? held.subarray(start.length).toString()
     : undefined
@@ -280,5 +301,5 @@ async function show(
   if (status !== undefined) return Number(status)
   if (answer.delimited && why === '' && held.length === 0) return answer.exit ?? EXIT.success
   await io.err(`netq: ${why || 'the answer broke off'}: what ${title} has said above is not all of it.\n`)
-  return command.changes ? EXIT.indeterminate : EXIT.failed
+  return command.mutates ? EXIT.indeterminate : EXIT.failed
 }

@@ -4,20 +4,20 @@ import { belongsToAnotherUser, findDemoDirectory, INSTALLATION_KIND } from '../.
 import { errorMessage } from '../../platform/log.ts'
 
 /** The root folder of a server or node; what it is called, where one machine hosts several. */
-export interface Place {
+export interface CliTarget {
   readonly root: string
   readonly name?: string
   readonly address?: string
 }
 
-export interface Places {
+export interface CliTargets {
   /** In the order in which they are asked. */
-  readonly servers: readonly Place[]
-  readonly node: Place
+  readonly servers: readonly CliTarget[]
+  readonly node: CliTarget
   /** Whether this machine hosts several servers, so that `--on` names one. */
-  readonly named: boolean
+  readonly isDemo: boolean
   /** Whether a demo can be started here. */
-  readonly demo?: boolean
+  readonly canStartDemo?: boolean
 }
 
 /**
@@ -25,55 +25,57 @@ export interface Places {
  * is a file that lists the servers and the node that this machine hosts; it counts where NETQ_ROOT is unset.
  * Throws one sentence if that file is damaged.
  */
-export function readPlaces(env: NodeJS.ProcessEnv): Places {
-  const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultPlacesFile(env)
+export function readCliTargets(env: NodeJS.ProcessEnv): CliTargets {
+  const file = env.NETQ_ROOT ? undefined : env.NETQ_DEMO || findDefaultTargetsFile(env)
   const text = file === undefined ? undefined : readFileIfExists(file)
   if (file === undefined || text === undefined) {
     const here = { root: resolve(env.NETQ_ROOT || '/') }
-    return { servers: [here], node: here, named: false, demo: file !== undefined }
+    return { servers: [here], node: here, isDemo: false, canStartDemo: file !== undefined }
   }
   try {
     const json = JSON.parse(text) as { servers?: unknown; node?: unknown }
     if (!Array.isArray(json.servers) || json.servers.length === 0) throw new Error('it lists no servers')
-    const servers = json.servers.map((entry) => placeFrom(entry, file))
-    return { servers, node: placeFrom(json.node, file), named: true }
+    const servers = json.servers.map((entry) => parseTarget(entry, file))
+    return { servers, node: parseTarget(json.node, file), isDemo: true }
   } catch (error) {
     throw new Error(`${file} is damaged (${errorMessage(error)}): start the demo again, or set NETQ_ROOT.`)
   }
 }
 
 /** The file of this user's demo, for the npm package. In a checkout, `bin/netq` sets NETQ_DEMO. */
-function findDefaultPlacesFile(env: NodeJS.ProcessEnv): string | undefined {
+function findDefaultTargetsFile(env: NodeJS.ProcessEnv): string | undefined {
   if (INSTALLATION_KIND !== 'npm') return undefined
   const directory = findDemoDirectory(env)
   return belongsToAnotherUser(directory) ? undefined : join(directory, 'places.json')
 }
 
-function placeFrom(entry: unknown, file: string): Place {
+function parseTarget(entry: unknown, file: string): CliTarget {
   const { name, root, address } = (entry ?? {}) as Record<string, unknown>
   if (typeof name !== 'string' || typeof root !== 'string') throw new Error('a place needs a name and a root')
   return { name, root: resolve(dirname(file), root), ...(typeof address === 'string' ? { address } : {}) }
 }
 
 /** The names that `--on` takes. */
-export function namesOf(places: Places): string[] {
-  return places.named ? [...new Set([...places.servers, places.node].map((place) => place.name!))] : []
+export function listTargetNames(places: CliTargets): string[] {
+  return places.isDemo ? [...new Set([...places.servers, places.node].map((place) => place.name!))] : []
 }
 
 /** The place that `--on` names. Throws one sentence where there is none. */
-export function placeNamed(places: Places, on: string): Place {
-  if (!places.named) {
+export function getTargetByName(places: CliTargets, on: string): CliTarget {
+  if (!places.isDemo) {
     throw new Error(
       '`--on` chooses among the servers of a demo, and none runs here: leave it out, or run the command on that server.',
     )
   }
   const place = [...places.servers, places.node].find((entry) => entry.name === on)
   if (place) return place
-  throw new Error(`\`--on\` does not know ${JSON.stringify(on)}: it takes ${namesOf(places).join(', ')}.`)
+  throw new Error(
+    `\`--on\` does not know ${JSON.stringify(on)}: it takes ${listTargetNames(places).join(', ')}.`,
+  )
 }
 
 /** `ts01 (127.0.0.5)`, or `this server` where it is the only one. */
-export function titleOf(place: Place): string {
+export function formatTarget(place: CliTarget): string {
   if (place.name === undefined) return 'this server'
   return place.address ? `${place.name} (${place.address})` : place.name
 }

@@ -3,16 +3,16 @@ import { colorize } from '../../text/format/color.ts'
 import { formatAge } from '../../text/format/duration.ts'
 import { wrapText } from '../../text/format/wrap.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import type { Io } from './io.ts'
+import type { CommandIo } from './io.ts'
 
 /** An answer that has not come within this is said to be late, in milliseconds. */
-const LATE_MS = 2000
+const SLOW_RESPONSE_MS = 2000
 /** Another screen than the one that the shell is on, without a cursor; and back. */
-const ENTER = '\x1b[?1049h\x1b[?25l'
-const LEAVE = '\x1b[?25h\x1b[?1049l'
+const ENTER_ALT_SCREEN = '\x1b[?1049h\x1b[?25l'
+const LEAVE_ALT_SCREEN = '\x1b[?25h\x1b[?1049l'
 const [HOME, CLEAR_LINE, CLEAR_BELOW] = ['\x1b[H', '\x1b[K', '\x1b[J']
 
-interface Answered {
+interface RunOutput {
   readonly text: string
   readonly status: number
   /** performance.now() */
@@ -29,8 +29,8 @@ interface Answered {
 export async function watch(
   title: string,
   everyMs: number,
-  round: (io: Io) => Promise<number>,
-  io: Io,
+  round: (io: CommandIo) => Promise<number>,
+  io: CommandIo,
 ): Promise<number> {
   const { stdout } = process
   const drawn = stdout.isTTY === true
@@ -44,20 +44,21 @@ export async function watch(
   const ended = new Promise<void>((resolve) => {
     wake = resolve
   })
-  let good: Answered | undefined
-  let last: Answered = { text: '', status: EXIT.success, at: performance.now() }
+  let good: RunOutput | undefined
+  let last: RunOutput = { text: '', status: EXIT.success, at: performance.now() }
   let begun = 0
   const draw = () => {
-    if (drawn && !stopped) stdout.write(screenOf({ title, good, last, begun }, stdout))
+    if (drawn && !stopped)
+      stdout.write(renderScreen({ title, lastGood: good, last, startedAt: begun }, stdout))
   }
   const ticking = setInterval(() => {
-    if (begun > 0 && performance.now() - begun > LATE_MS) draw()
+    if (begun > 0 && performance.now() - begun > SLOW_RESPONSE_MS) draw()
   }, 1000)
-  if (drawn) stdout.write(ENTER)
+  if (drawn) stdout.write(ENTER_ALT_SCREEN)
   try {
     while (!stopped) {
       begun = performance.now()
-      const answer = await Promise.race([oneRound(round), ended])
+      const answer = await Promise.race([captureOutput(round), ended])
       begun = 0
       if (!answer) break
       last = answer
@@ -73,7 +74,7 @@ export async function watch(
     }
   } finally {
     clearInterval(ticking)
-    if (drawn) stdout.write(LEAVE)
+    if (drawn) stdout.write(LEAVE_ALT_SCREEN)
     for (const signal of signals) process.off(signal, stop)
   }
   // A round that still waits for its answer would keep the process.
@@ -81,7 +82,7 @@ export async function watch(
   return last.status
 }
 
-async function oneRound(round: (io: Io) => Promise<number>): Promise<Answered> {
+async function captureOutput(round: (io: CommandIo) => Promise<number>): Promise<RunOutput> {
   const parts: (string | Uint8Array)[] = []
   const take = async (text: string | Uint8Array) => {
     parts.push(text)
@@ -94,24 +95,32 @@ async function oneRound(round: (io: Io) => Promise<number>): Promise<Answered> {
   }
 }
 
-interface Seen {
+interface WatchState {
   readonly title: string
-  readonly good: Answered | undefined
-  readonly last: Answered
+  readonly lastGood: RunOutput | undefined
+  readonly last: RunOutput
   /** When the round began that is under way; 0: none is. */
-  readonly begun: number
+  readonly startedAt: number
 }
 
 /** What is drawn: never more lines than the terminal has, and how many are left out is said. */
-function screenOf({ title, good, last, begun }: Seen, terminal: NodeJS.WriteStream): string {
+function renderScreen(
+  { title, lastGood, last, startedAt }: WatchState,
+  terminal: NodeJS.WriteStream,
+): string {
   const { columns, rows } = terminal
   const now = performance.now()
   const failed = last.status === EXIT.failed
-  const late = begun > 0 && now - begun > LATE_MS ? `no answer yet for ${formatAge(now - begun)}` : undefined
+  const late =
+    startedAt > 0 && now - startedAt > SLOW_RESPONSE_MS
+      ? `no answer yet for ${formatAge(now - startedAt)}`
+      : undefined
   const why = late ?? (failed ? last.text.trim() : undefined)
   const old =
-    good && why !== undefined ? `OLD: this was answered ${formatAge(now - good.at)} ago; now: ${why}\n` : ''
-  const shown = good ? old + good.text : last.text || `${why ?? ''}\n`
+    lastGood && why !== undefined
+      ? `OLD: this was answered ${formatAge(now - lastGood.at)} ago; now: ${why}\n`
+      : ''
+  const shown = lastGood ? old + lastGood.text : last.text || `${why ?? ''}\n`
   const head = `${title}    ${formatIsoSeconds(Date.now())}    Ctrl-C ends\n\n`
   const text = wrapText(head + shown, columns).trimEnd()
   const lines = (terminal.hasColors() ? colorize(text) : text).split('\n')

@@ -2,15 +2,15 @@ import type { CompletionNames, ShowRequest } from '../../model/protocol/local-ap
 import { COMPLETION_QUERY, SNAPSHOT_ARGUMENT } from '../../model/queries/specs.ts'
 import { resolvePaths } from '../../platform/paths.ts'
 import { toPrintable } from '../../text/format/table.ts'
-import { type Command, grammarOf, valueIn } from '../core/command.ts'
-import { namesOf, type Place, type Places, placeNamed } from '../core/targets.ts'
-import { begunBy } from './match.ts'
+import { type CliCommand, getGrammar, getValueHelp } from '../core/command.ts'
+import { type CliTarget, type CliTargets, getTargetByName, listTargetNames } from '../core/targets.ts'
+import { findPartialMatches } from './match.ts'
 
 /** The word by which the scripts below ask the program itself, which knows the grammar. */
-export const completionWord = '__complete'
+export const COMPLETE_SUBCOMMAND = '__complete'
 
 /** What `netq completion bash` and `netq completion zsh` print. */
-export const scripts = {
+export const COMPLETION_SCRIPTS = {
   bash: `# Completion of netq for bash. To use it: source <(netq completion bash)
 _netq() {
   local word last= name begun rest=$COMP_LINE words=() IFS=$'\\n'
@@ -23,10 +23,10 @@ _netq() {
   COMPREPLY=()
   # Within quotes, as SQL is, bash replaces all after the first, and as it is.
   if [[ \${words[-1]} == [\\'\\"]* ]]; then
-    mapfile -t COMPREPLY < <("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null)
+    mapfile -t COMPREPLY < <("\${words[0]}" ${COMPLETE_SUBCOMMAND} "\${words[@]:1}" 2>/dev/null)
     return
   fi
-  for name in $("\${words[0]}" ${completionWord} "\${words[@]:1}" 2>/dev/null); do
+  for name in $("\${words[0]}" ${COMPLETE_SUBCOMMAND} "\${words[@]:1}" 2>/dev/null); do
     COMPREPLY+=("$(printf %q "\${name#"$begun"}")")
   done
 }
@@ -36,7 +36,7 @@ complete -F _netq netq
 # Completion of netq for zsh. To use it, after compinit: source <(netq completion zsh)
 _netq() {
   local -a names
-  names=("\${(@f)$("\${words[1]}" ${completionWord} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
+  names=("\${(@f)$("\${words[1]}" ${COMPLETE_SUBCOMMAND} "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
   compadd -- "\${(@)names:#}"
 }
 if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
@@ -46,16 +46,16 @@ if [ "$funcstack[1]" = _netq ]; then _netq "$@"; else compdef _netq netq; fi
 /**
  * Nobody waits longer at a prompt, in milliseconds; without the names the keywords are offered all the same.
  */
-const NAMES_MS = 1000
+const LOOKUP_TIMEOUT_MS = 1000
 
 /**
  * What the last of the words may become; it may be empty. The words are those after `netq`, as bash splits
  * them: `--on=ts02` comes as three. Keywords come from the grammar; names from the daemons, if they answer.
  */
-export async function complete(
-  commands: readonly Command[],
+export async function completeCommandLine(
+  commands: readonly CliCommand[],
   words: readonly string[],
-  places: Places,
+  places: CliTargets,
 ): Promise<string[]> {
   const [, quote, typed = ''] = /^(['"])?(.*)$/s.exec(words.at(-1) ?? '')!
   if (quote && typed.includes(quote)) return []
@@ -73,22 +73,26 @@ export async function complete(
       // What cannot be printed cannot be typed either, and would drive the terminal.
       (candidate) => candidate.startsWith(start) && toPrintable(candidate) === candidate,
     )
-  if (naming) return starting(namesOf(places), typed === '=' ? '' : typed)
-  if (typed.startsWith('-')) return starting([...(places.named ? ['--on'] : []), '--help', '--watch'], typed)
-  const place = on === '' ? places.servers[0]! : placeNamed(places, on)
-  const begun = begunBy(commands, before, ({ outcome }) => outcome.words.length + outcome.values.length > 0)
-  const keywords = begun.flatMap(({ outcome }) => outcome.words).sort()
+  if (naming) return starting(listTargetNames(places), typed === '=' ? '' : typed)
+  if (typed.startsWith('-')) return starting([...(places.isDemo ? ['--on'] : []), '--help', '--watch'], typed)
+  const place = on === '' ? places.servers[0]! : getTargetByName(places, on)
+  const begun = findPartialMatches(
+    commands,
+    before,
+    ({ outcome }) => outcome.expectedKeywords.length + outcome.expectedValues.length > 0,
+  )
+  const keywords = begun.flatMap(({ outcome }) => outcome.expectedKeywords).sort()
   const questions = new Map<string, Promise<readonly string[]>>()
   for (const { command, outcome } of begun) {
-    for (const value of outcome.values) {
+    for (const value of outcome.expectedValues) {
       const name = value.slice(1, -1)
-      const { choices, isList } = valueIn(command, name) ?? {}
+      const { choices, isList } = getValueHelp(command, name) ?? {}
       const others = isList ? typed.slice(0, typed.lastIndexOf(',') + 1) : ''
       const last = typed.slice(others.length)
-      const question = choices ? undefined : questionOf({ command, name, before, typed: last })
+      const question = choices ? undefined : planLookup({ command, name, before, typed: last })
       const key = question ? others + JSON.stringify(question) : value
       if (questions.has(key)) continue
-      const answered = question ? answerTo(question, place) : Promise.resolve(choices ?? [])
+      const answered = question ? fetchNames(question, place) : Promise.resolve(choices ?? [])
       questions.set(
         key,
         answered.then((names) => names.map((one) => others + one)),
@@ -101,21 +105,21 @@ export async function complete(
   return starting([...keywords, ...names.filter(isSafe)], typed)
 }
 
-type Question =
+type NameLookup =
   | { readonly daemon: 'netqd'; readonly body: ShowRequest }
   | { readonly daemon: 'cts-auth'; readonly path: string; readonly of: string }
 
-interface Asked {
-  readonly command: Command
+interface ValuePosition {
+  readonly command: CliCommand
   readonly name: string
   readonly before: readonly string[]
   readonly typed: string
 }
 
 /** What is to be asked for the names that a value may be; undefined: nothing. */
-function questionOf({ command, name, before, typed }: Asked): Question | undefined {
-  const names = valueIn(command, name)?.names
-  if (names === 'hosts') return netqd({ prefix: typed })
+function planLookup({ command, name, before, typed }: ValuePosition): NameLookup | undefined {
+  const names = getValueHelp(command, name)?.completeFrom
+  if (names === 'hosts') return toNetqdLookup({ prefix: typed })
   const kept = [
     'servers',
     'backups',
@@ -126,20 +130,20 @@ function questionOf({ command, name, before, typed }: Asked): Question | undefin
     'asking',
   ] as const
   // These are wherever times are asked, so also on nodes, where there is no cts-auth.
-  if (names === 'moments') return netqd({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
+  if (names === 'moments') return toNetqdLookup({ prefix: typed, argument: SNAPSHOT_ARGUMENT })
   const ofServers = kept.find((one) => one === names)
   if (ofServers) return { daemon: 'cts-auth', path: '/v1/names', of: ofServers }
   const path = '/v1/notifier/names'
   if (names === 'chosen') return { daemon: 'cts-auth', path, of: before.at(-1)! }
   if (names) return { daemon: 'cts-auth', path, of: names }
-  if (!('question' in command) || command.question === undefined) return undefined
-  const { takesHostname, beginnings } = grammarOf(command)
+  if (!('question' in command) || command.queryName === undefined) return undefined
+  const { takesHostname, prefixes } = getGrammar(command)
   const [first = ''] = before
-  const hostname = takesHostname && !beginnings[0]!.startsWith(first) ? first : undefined
-  return netqd({ prefix: typed, of: command.question, argument: name }, hostname)
+  const hostname = takesHostname && !prefixes[0]!.startsWith(first) ? first : undefined
+  return toNetqdLookup({ prefix: typed, of: command.queryName, argument: name }, hostname)
 }
 
-function netqd(args: ShowRequest['args'], hostname?: string): Question {
+function toNetqdLookup(args: ShowRequest['args'], hostname?: string): NameLookup {
   return {
     daemon: 'netqd',
     body: { question: COMPLETION_QUERY, args, ...(hostname === undefined ? {} : { hostname }) },
@@ -147,14 +151,14 @@ function netqd(args: ShowRequest['args'], hostname?: string): Question {
 }
 
 /** Nothing where the daemon does not answer, or knows no such names: a prompt is no place for a complaint. */
-async function answerTo(question: Question, place: Place): Promise<readonly string[]> {
+async function fetchNames(question: NameLookup, place: CliTarget): Promise<readonly string[]> {
   const { post } = await import('../core/http-client.ts')
   const paths = resolvePaths(place.root)
   try {
     const fromNetqd = question.daemon === 'netqd'
     const answer = fromNetqd
-      ? await post(paths.netqdSocket, '/v1/show', question.body, NAMES_MS)
-      : await post(paths.ctsAuthSocket, question.path, {}, NAMES_MS)
+      ? await post(paths.netqdSocket, '/v1/show', question.body, LOOKUP_TIMEOUT_MS)
+      : await post(paths.ctsAuthSocket, question.path, {}, LOOKUP_TIMEOUT_MS)
     const parts: Buffer[] = []
     for await (const part of answer.body) parts.push(part)
     if (answer.status !== 200) return []
@@ -166,6 +170,6 @@ async function answerTo(question: Question, place: Place): Promise<readonly stri
 }
 
 /** Whether a host of this name has reported to the servers, as far as the one at this place answers. */
-export async function isHost(name: string, place: Place): Promise<boolean> {
-  return (await answerTo(netqd({ prefix: name }), place)).includes(name)
+export async function isReportingHost(name: string, place: CliTarget): Promise<boolean> {
+  return (await fetchNames(toNetqdLookup({ prefix: name }), place)).includes(name)
 }

@@ -1,17 +1,17 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
-import type { Context } from '../core/command.ts'
+import type { CommandContext } from '../core/command.ts'
 
 interface Example {
-  readonly about: string
+  readonly title: string
   /** What is typed, without `netq`, and what it tells. */
   readonly steps: readonly (readonly [words: string, tells: string])[]
 }
 
 /** By the topics of `netq example`. */
-export const EXAMPLES: Readonly<Record<string, Example>> = {
+export const EXAMPLE_TOPICS: Readonly<Record<string, Example>> = {
   startup: {
-    about: 'Have a node report to the telemetry servers, and see that it does',
+    title: 'Have a node report to the telemetry servers, and see that it does',
     steps: [
       ['config add server 10.0.0.5 10.0.0.6 10.0.0.7', 'on the node: the three servers, or the one'],
       ['config restart agent', 'the agent uses them from now on'],
@@ -20,7 +20,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'ha-setup': {
-    about: 'Make a cluster of three telemetry servers',
+    title: 'Make a cluster of three telemetry servers',
     steps: [
       [
         'config ts add server 10.0.0.5 10.0.0.6 10.0.0.7',
@@ -32,7 +32,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'check bgp': {
-    about: 'Find out why a BGP session is down',
+    title: 'Find out why a BGP session is down',
     steps: [
       ['check bgp', 'which sessions are not right, and which could not be judged'],
       ['check bgp explain', 'since when each is not, and what changed before'],
@@ -43,7 +43,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'check upgrade': {
-    about: 'Find out whether a change of the network did harm',
+    title: 'Find out whether a change of the network did harm',
     steps: [
       ['check all save before-upgrade', 'before it; any time does as well, such as 2h'],
       ['check all against before-upgrade', 'after it: what fails since, what has healed, what is as it was'],
@@ -51,7 +51,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'check schedule': {
-    about: 'Have the servers check by themselves, and tell when something fails',
+    title: 'Have the servers check by themselves, and tell when something fails',
     steps: [
       ['show validation', 'what came of every check the last time; each is made every hour'],
       ['config ts add validation peering type bgp every 5m', 'more often, and with a notification'],
@@ -60,7 +60,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'check mtu': {
-    about: 'Find links whose ends have different MTUs',
+    title: 'Find links whose ends have different MTUs',
     steps: [
       ['check mtu', 'every link whose ends differ'],
       ['leaf01 show interfaces swp51', 'one end of it, with its MTU'],
@@ -68,7 +68,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'find-duplicates': {
-    about: 'Find an address that two nodes have',
+    title: 'Find an address that two nodes have',
     steps: [
       ['check addresses', 'all that are there twice'],
       ['show ip addresses 10.0.0.11', 'who has this one'],
@@ -77,7 +77,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   'find-origin': {
-    about: 'Find out where a route or a MAC address comes from',
+    title: 'Find out where a route or a MAC address comes from',
     steps: [
       ['show ip routes 10.1.13.0/24 origin', 'the nodes that have it as their own'],
       ['show macs 00:02:00:00:00:11 origin', 'the node whose interface it is'],
@@ -87,7 +87,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   resolve: {
-    about: 'Read whose the addresses in the output of other programs are',
+    title: 'Read whose the addresses in the output of other programs are',
     steps: [
       ['resolve', 'at the end of a pipe: ip route | netq resolve'],
       ['resolve vrf red', 'the same, for the addresses of a VRF'],
@@ -95,7 +95,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   trace: {
-    about: 'Find out where packets go, and where they get lost',
+    title: 'Find out where packets go, and where they get lost',
     steps: [
       ['trace 10.1.13.101 from server01', 'every way to that address, and where one ends before it'],
       ['trace 10.1.13.101 from 10.1.11.101 bidir', 'there and back'],
@@ -105,7 +105,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   past: {
-    about: 'Find out how it was, and what changed since',
+    title: 'Find out how it was, and what changed since',
     steps: [
       ['leaf01 show bgp around 2h', 'how it was 2 hours ago; every show and check takes this'],
       ['show events level error between 1d and now', 'what went wrong since yesterday'],
@@ -117,7 +117,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   query: {
-    about: 'Ask what no other command answers, in SQL',
+    title: 'Ask what no other command answers, in SQL',
     steps: [
       [`query "select hostname, peerName, reason from bgp where state = 'failed'"`, 'any table as it is now'],
       ['query show tables', 'the tables; each has one of its changes besides, such as bgp_changes'],
@@ -131,7 +131,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   regexp: {
-    about: 'Ask of several nodes or interfaces at once, by patterns as in a shell, in quotes',
+    title: 'Ask of several nodes or interfaces at once, by patterns as in a shell, in quotes',
     steps: [
       ["'leaf*' show interfaces", 'of all nodes whose names begin with leaf'],
       ["'leaf0[1-3]' show bgp", 'of leaf01, leaf02 and leaf03'],
@@ -139,7 +139,7 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     ],
   },
   stats: {
-    about: 'See what interfaces count, and how fast',
+    title: 'See what interfaces count, and how fast',
     steps: [
       ['config add agent stats', 'on the node, and then: netq config restart agent'],
       ['leaf01 show interface-stats swp1', 'its rates of the last 5 minutes'],
@@ -148,20 +148,20 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
   },
 }
 
-const TOPICS = Object.keys(EXAMPLES)
+const TOPICS = Object.keys(EXAMPLE_TOPICS)
 
 /** `netq example [<topic>]` */
-export async function example(args: QueryArguments, { io }: Context): Promise<number> {
+export async function printExample(args: QueryArguments, { io }: CommandContext): Promise<number> {
   const topic = TOPICS.find((one) => one.split(' ').every((word) => args[word]))
   if (topic === undefined) {
     const width = Math.max(...TOPICS.map((one) => one.length))
-    const lines = TOPICS.map((one) => `netq example ${one.padEnd(width)}  ${EXAMPLES[one]!.about}\n`)
+    const lines = TOPICS.map((one) => `netq example ${one.padEnd(width)}  ${EXAMPLE_TOPICS[one]!.title}\n`)
     await io.out(lines.join(''))
     return EXIT.success
   }
-  const { about, steps } = EXAMPLES[topic]!
-  await io.out(`${about}:\n${steps.map(([words, tells]) => `\n  netq ${words}\n      ${tells}\n`).join('')}`)
+  const { title, steps } = EXAMPLE_TOPICS[topic]!
+  await io.out(`${title}:\n${steps.map(([words, tells]) => `\n  netq ${words}\n      ${tells}\n`).join('')}`)
   return EXIT.success
 }
 
-export const exampleUsage = `example [${TOPICS.join('|')}]`
+export const EXAMPLE_USAGE = `example [${TOPICS.join('|')}]`

@@ -1,8 +1,14 @@
 import { EXIT } from '../../model/messages/exit.ts'
 import type { QueryArguments } from '../../tables/core/table.ts'
 import { demoCommand, hasDemo } from '../commands/demo.ts'
-import { type Command, type Context, grammarOf, usageLinesOf, valueIn } from '../core/command.ts'
-import { either, expectedAfter, explainProblem, find, quoted } from './match.ts'
+import {
+  type CliCommand,
+  type CommandContext,
+  formatUsageLines,
+  getGrammar,
+  getValueHelp,
+} from '../core/command.ts'
+import { findCommand, findContinuations, formatUsageProblem, joinAlternatives, quoteWords } from './match.ts'
 
 const DEMO_LINE = '  netq demo                           three servers and an agent on this machine\n'
 
@@ -31,76 +37,82 @@ it was not understood, or nobody answers.
 `
 
 /** The console has only the commands that the daemons answer: none of the node's, and no demo. */
-const offersDemo = (commands: readonly Command[]) => hasDemo && commands.some(({ where }) => where === 'node')
+const offersDemo = (commands: readonly CliCommand[]) =>
+  hasDemo && commands.some(({ handledBy }) => handledBy === 'node')
 
-const listDocumented = (commands: readonly Command[]) =>
+const listDocumented = (commands: readonly CliCommand[]) =>
   offersDemo(commands) ? [...commands, demoCommand] : commands
 
 /** `netq help [<keywords>...]` */
-export async function help(args: QueryArguments, { io, commands }: Context): Promise<number> {
+export async function printHelp(args: QueryArguments, { io, commands }: CommandContext): Promise<number> {
   if (typeof args.keywords !== 'string') {
     await io.out(formatIntro(offersDemo(commands)))
     return EXIT.success
   }
   const keywords = args.keywords.toLowerCase().split(' ')
-  const having = (textOf: (command: Command) => string) =>
+  const having = (textOf: (command: CliCommand) => string) =>
     listDocumented(commands).filter((command) => {
       const text = textOf(command).toLowerCase()
       return keywords.every((keyword) => text.includes(keyword))
     })
-  const named = having((command) => usageLinesOf(command).join(' '))
+  const named = having((command) => formatUsageLines(command).join(' '))
   // Who does not know what a command is called says what it is for.
   const found = named.length > 0 ? named : having(({ summary }) => summary)
-  if (found.length > 0) return show(found, io)
+  if (found.length > 0) return printCommands(found, io)
   await io.err(`netq: no command has ${JSON.stringify(args.keywords)} in it. All commands: netq help list\n`)
   return EXIT.negative
 }
 
 /** `netq help list` */
-export async function helpList(_args: QueryArguments, { io, commands }: Context): Promise<number> {
-  await io.out(`${listDocumented(commands).flatMap(usageLinesOf).join('\n')}\n`)
+export async function printHelpList(
+  _args: QueryArguments,
+  { io, commands }: CommandContext,
+): Promise<number> {
+  await io.out(`${listDocumented(commands).flatMap(formatUsageLines).join('\n')}\n`)
   return EXIT.success
 }
 
 /** `netq help verbose` */
-export function helpVerbose(_args: QueryArguments, { io, commands }: Context): Promise<number> {
-  return show(listDocumented(commands), io)
+export function printVerboseHelp(_args: QueryArguments, { io, commands }: CommandContext): Promise<number> {
+  return printCommands(listDocumented(commands), io)
 }
 
 /** `netq <words> --help`: what the words are the beginning of, and what may follow them. */
-export async function helpAfter(
+export async function printContextHelp(
   words: readonly string[],
-  { io, commands }: Pick<Context, 'io' | 'commands'>,
+  { io, commands }: Pick<CommandContext, 'io' | 'commands'>,
 ): Promise<number> {
   if (words.length === 0) {
     await io.out(formatIntro(offersDemo(commands)))
     return EXIT.success
   }
-  const { begun, next } = expectedAfter(commands, words)
+  const { begun, next } = findContinuations(commands, words)
   if (begun.length === 0) {
-    await io.err(explainProblem(find(commands, words)))
+    await io.err(formatUsageProblem(findCommand(commands, words)))
     return EXIT.failed
   }
-  await show(begun, io)
+  await printCommands(begun, io)
   const line =
-    next.length > 0 ? `After ${quoted(words)} may follow ${either(next)}.` : `${quoted(words)} is complete.`
+    next.length > 0
+      ? `After ${quoteWords(words)} may follow ${joinAlternatives(next)}.`
+      : `${quoteWords(words)} is complete.`
   await io.out(`\n${line}\n`)
   return EXIT.success
 }
 
-async function show(commands: readonly Command[], io: Context['io']): Promise<number> {
-  await io.out(commands.map(describe).join(''))
+async function printCommands(commands: readonly CliCommand[], io: CommandContext['io']): Promise<number> {
+  await io.out(commands.map(formatCommandHelp).join(''))
   return EXIT.success
 }
 
-function describe(command: Command): string {
-  const values = grammarOf(command).values.flatMap((name) => {
-    const about = valueIn(command, name)?.about
+function formatCommandHelp(command: CliCommand): string {
+  const values = getGrammar(command).values.flatMap((name) => {
+    const about = getValueHelp(command, name)?.description
     return about === undefined ? [] : [[`<${name}>`, about] as const]
   })
   const width = Math.max(...values.map(([name]) => name.length))
   const lines = [
-    ...usageLinesOf(command),
+    ...formatUsageLines(command),
     `    ${command.summary}`,
     ...values.map(([name, about]) => `    ${name.padEnd(width)}  ${about}`),
     ...(command.examples ?? []).map((example) => `    e.g. ${example}`),

@@ -1,5 +1,5 @@
 /** What stands beside a command: options, wherever they are, as no other word begins with a dash. */
-export interface Options {
+export interface GlobalOptions {
   /** The words without them. */
   readonly rest: readonly string[]
   /** The name of the place that `--on` names. */
@@ -12,13 +12,13 @@ export interface Options {
 }
 
 /** Seconds between two rounds of `--watch` if none are given. */
-const WATCH_S = 2
+const DEFAULT_WATCH_INTERVAL_S = 2
 
 /**
  * Reads `--on <name>`, `--on=<name>`, `-h`, `--help`, `--version`, `--watch [seconds]`. Throws one sentence
  * if they make no sense.
  */
-export function readOptions(words: readonly string[]): Options {
+export function parseGlobalOptions(words: readonly string[]): GlobalOptions {
   const asked = words.findIndex((word) => word === '-h' || word === '--help')
   const read = asked < 0 ? words : words.slice(0, asked)
   const rest: string[] = []
@@ -30,7 +30,8 @@ export function readOptions(words: readonly string[]): Options {
     if (word === '--on') names.push(read[++index] ?? '')
     else if (word.startsWith('--on=')) names.push(word.slice('--on='.length))
     else if (word === '--version') version = true
-    else if (word === '--watch') watch = /^\d+$/.test(read[index + 1] ?? '') ? Number(read[++index]) : WATCH_S
+    else if (word === '--watch')
+      watch = /^\d+$/.test(read[index + 1] ?? '') ? Number(read[++index]) : DEFAULT_WATCH_INTERVAL_S
     else if (word.startsWith('--watch=')) watch = Number(word.slice('--watch='.length))
     else rest.push(word)
   }

@@ -1,35 +1,35 @@
-import { type Command, grammarOf } from '../core/command.ts'
+import { type CliCommand, getGrammar } from '../core/command.ts'
 
 /* How near what was typed is to what there is. */
 
 /** What stands beside any command (cli/parse/options.ts) and is typed as if it were a word of it. */
-const BESIDE = ['--help', '--version', '--watch']
+const GLOBAL_OPTIONS = ['--help', '--version', '--watch']
 
 /**
  * The word that was meant; undefined where none is near to what was typed.
  * @param part of a word that counts
  */
-export function meantBy(
+export function suggestWord(
   typed: string,
   words: readonly string[],
   part = (word: string) => word,
 ): string | undefined {
   // Elsewhere it is `--json`, and `version`.
   const plain = (word: string) => part(word).replace(/^--?/, '')
-  const near = nearest(typed.replace(/^--?/, ''), [...words, ...BESIDE], plain)
+  const near = findNearestWord(typed.replace(/^--?/, ''), [...words, ...GLOBAL_OPTIONS], plain)
   if (!near) return undefined
   const most = Math.max(1, Math.min(typed.length, plain(near.word).length) / 3)
   return near.distance <= most ? near.word : undefined
 }
 
 /** The word that is the fewest slips away from what was typed, by the part of it that counts. */
-export function nearest(
+export function findNearestWord(
   typed: string,
   words: readonly string[],
   part = (word: string) => word,
 ): { readonly word: string; readonly distance: number } | undefined {
   const [first] = words
-    .map((word) => ({ word, distance: edits(typed, part(word)) }))
+    .map((word) => ({ word, distance: editDistance(typed, part(word)) }))
     .sort((a, b) => a.distance - b.distance)
   return first
 }
@@ -37,30 +37,36 @@ export function nearest(
 /**
  * How far the words are from a command's fixed words, in letters; a word that is merely missing costs little.
  */
-export function distance(command: Command, words: readonly string[], hostnameCost: number): number {
-  const { beginnings: all, takesHostname } = grammarOf(command)
+export function measureCommandDistance(
+  command: CliCommand,
+  words: readonly string[],
+  hostnameCost: number,
+): number {
+  const { prefixes: all, takesHostname } = getGrammar(command)
   const longest = Math.max(...all.map((text) => text.split(' ').length))
   const costs = all
     .map((text) => text.split(' '))
     .filter((path) => path.length === longest)
     .flatMap((path) =>
-      (takesHostname ? [0, 1] : [0]).map((skip) => along(path, words.slice(skip)) + skip * hostnameCost),
+      (takesHostname ? [0, 1] : [0]).map(
+        (skip) => measurePathDistance(path, words.slice(skip)) + skip * hostnameCost,
+      ),
     )
   return Math.min(...costs)
 }
 
-function along(path: readonly string[], words: readonly string[]): number {
+function measurePathDistance(path: readonly string[], words: readonly string[]): number {
   return path.reduce((sum, word, index) => {
     const typed = words[index]
     if (typed === undefined) return sum + 0.1
     if (word.startsWith(typed) && typed !== '') return sum + (word === typed ? 0 : 0.1)
     // Beyond a slip or two one wrong word is as wrong as another.
-    return sum + Math.min(2, edits(typed, word))
+    return sum + Math.min(2, editDistance(typed, word))
   }, 0)
 }
 
 /** Insertions, deletions, replacements and swaps of neighbours that make one word of the other. */
-function edits(from: string, to: string): number {
+function editDistance(from: string, to: string): number {
   const rows: number[][] = [Array.from({ length: to.length + 1 }, (_, column) => column)]
   for (let i = 1; i <= from.length; i++) {
     const row = [i]
@@ -77,21 +83,21 @@ function edits(from: string, to: string): number {
 }
 
 /** How many words of a command may have been left out. */
-const LEFT_OUT = 2
+const MAX_OMITTED_WORDS = 2
 
 /**
  * The beginnings of commands of which some words were typed, in their order, and others left out: `show ip
  * routes` of `show routes`. The fewest left out come first. A last word may be cut short.
  */
-export function fuller(commands: readonly Command[], words: readonly string[]): string[] {
+export function suggestOmittedWords(commands: readonly CliCommand[], words: readonly string[]): string[] {
   const [first = '', second = ''] = words
   if (second.length < 3) return []
   const found = new Map<string, number>()
-  for (const beginning of commands.flatMap((command) => grammarOf(command).beginnings)) {
+  for (const beginning of commands.flatMap((command) => getGrammar(command).prefixes)) {
     const path = beginning.split(' ')
     const leftOut = path.length - 2
     const fits = path.slice(0, -1).includes(first) && path.at(-1)!.startsWith(second)
-    if (fits && leftOut > 0 && leftOut <= LEFT_OUT) found.set(beginning, leftOut)
+    if (fits && leftOut > 0 && leftOut <= MAX_OMITTED_WORDS) found.set(beginning, leftOut)
   }
   return [...found].sort(([, a], [, b]) => a - b).map(([beginning]) => beginning)
 }

@@ -1,6 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import { BadParameters } from '../../grammar/parameters.ts'
+import { InvalidParametersError } from '../../grammar/parameters.ts'
 import { type HttpReply, sendReply, toErrorReply, toProblemReply } from '../../http/reply.ts'
 import { QueryQueues } from '../../http/request-queue.ts'
 import type { ResponseBudget } from '../../http/response-budget.ts'
@@ -86,7 +86,7 @@ class Door {
 
   private refusalOf(error: unknown): HttpReply {
     if (error instanceof Refused) return error.reply
-    if (error instanceof BadParameters)
+    if (error instanceof InvalidParametersError)
       return toProblemReply(createProblem(400, 'bad-parameter', error.message))
     return toErrorReply(error, this.parts.log)
   }

@@ -1,5 +1,5 @@
-import type { Parameter } from '../../grammar/parameters.ts'
-import { rangeOf } from '../../grammar/values.ts'
+import type { UsageParameter } from '../../grammar/parameters.ts'
+import { parseRangeName } from '../../grammar/values.ts'
 import { PROBLEM_CONTENT_TYPE } from '../../model/messages/problem.ts'
 import { VERSION } from '../../version.ts'
 import { unreadableTableSchema } from '../core/collection-warnings.ts'
@@ -97,15 +97,15 @@ function operation({ line, records, parameters }: RestRoute): object {
   }
 }
 
-function parameterOf(parameter: Parameter): object {
-  const { name, required, about } = parameter
-  return { name, in: 'query', required, description: about, schema: schemaOf(parameter) }
+function parameterOf(parameter: UsageParameter): object {
+  const { name, required, description } = parameter
+  return { name, in: 'query', required, description: description, schema: schemaOf(parameter) }
 }
 
-function schemaOf({ values, choices }: Parameter): JsonSchema {
+function schemaOf({ values, choices }: UsageParameter): JsonSchema {
   if (choices.length > 0 && values.length === 0) return { ...stringSchema, enum: choices }
   if (values.length === 0) return { ...booleanSchema, default: false }
-  const range = rangeOf(values[0]!)
+  const range = parseRangeName(values[0]!)
   return range
     ? { type: 'integer', minimum: range.low, maximum: range.high }
     : { ...stringSchema, minLength: 1 }

@@ -1,4 +1,4 @@
-import { BadParameters, type Parameters, parametersOf } from '../../grammar/parameters.ts'
+import { deriveParameters, InvalidParametersError, type UsageParameters } from '../../grammar/parameters.ts'
 import type { QuerySpec } from '../../tables/core/table.ts'
 import type { QueryParams } from '../core/handler.ts'
 import type { ResultSchema } from '../core/json-schema.ts'
@@ -10,7 +10,7 @@ export const REST_PATH_PREFIX = '/api/v1/'
 export interface RestRoute {
   readonly line: QuerySpec
   readonly records: ResultSchema
-  readonly parameters: Parameters
+  readonly parameters: UsageParameters
 }
 
 let all: ReadonlyMap<string, RestRoute> | undefined
@@ -20,7 +20,12 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
   all ??= new Map(
     [...queryHandlers.values()].flatMap(({ name, command }) =>
       command
-        ? [[name, { ...command, parameters: parametersOf(`[<hostname>] ${command.line.usage}`, ['json']) }]]
+        ? [
+            [
+              name,
+              { ...command, parameters: deriveParameters(`[<hostname>] ${command.line.usage}`, ['json']) },
+            ],
+          ]
         : [],
     ),
   )
@@ -31,9 +36,10 @@ export function getRestRoutes(): ReadonlyMap<string, RestRoute> {
 export function parseRestParams({ parameters }: RestRoute, query: URLSearchParams): QueryParams {
   const given = new Map<string, string>()
   for (const [name, text] of query) {
-    if (given.has(name)) throw new BadParameters(`The parameter ${JSON.stringify(name)} is given twice.`)
+    if (given.has(name))
+      throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} is given twice.`)
     given.set(name, text)
   }
-  const { hostname, ...args } = parameters.argumentsOf(given)
+  const { hostname, ...args } = parameters.toArguments(given)
   return { args, inOneLine: true, ...(typeof hostname === 'string' ? { hostname } : {}) }
 }

@@ -7,7 +7,7 @@ import { CtsAuth } from '../../../src/app/cts-auth.ts'
 import { AgentDaemon } from '../../../src/app/netq-agent.ts'
 import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
 import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
-import { readAgent, serverStatus } from '../../../src/cli/commands/agent-status.ts'
+import { getConnectionStatus, readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import {
   readAdminPassword,
   readSecrets,
@@ -105,8 +105,8 @@ test('a newer status file is not interpreted', () => {
   const paths = createRootWith('agent-status', 'notifier-status')
   for (const path of [paths.agentStatus, paths.notifierStatus])
     writeFileSync(path, JSON.stringify({ ...readJson(path), formatVersion: 2 }))
-  const view = readAgent(paths, readJson(paths.agentStatus).pid)
-  expect(serverStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
+  const view = readLocalAgentState(paths, readJson(paths.agentStatus).pid)
+  expect(getConnectionStatus(view, '127.0.0.1').status).toContain('has the newer format version 2')
   expect(readUpstreamServers(paths.agentStatus, ['127.0.0.1'])).toEqual(['127.0.0.1'])
   expect(readNotifierStatus(paths)).toBeUndefined()
 })

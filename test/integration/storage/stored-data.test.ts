@@ -6,7 +6,7 @@ import { allEntriesOf } from '../../../lab/verify/read-log.ts'
 import { AgentSecret } from '../../../src/agent/identity/secret.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
-import { readAgent } from '../../../src/cli/commands/agent-status.ts'
+import { readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import {
   deriveSecrets,
   readAdminPassword,
@@ -232,7 +232,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     expect(readText(paths.agentCommands)).toBe(before)
   },
   'agent-status'(paths) {
-    expect(readAgent(paths, readJson(paths.agentStatus).pid).status).toMatchObject({
+    expect(readLocalAgentState(paths, readJson(paths.agentStatus).pid).status).toMatchObject({
       state: 'searching',
       inCluster: true,
     })

@@ -3,8 +3,8 @@ import { createServer, type RequestListener, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { leafSpine, type Node, neighboursOf, type Sizes } from '../../../lab/fabric/topology.ts'
-import { consoleListener } from '../../../src/console/handler.ts'
-import { Pages } from '../../../src/console/static-files.ts'
+import { createConsoleListener } from '../../../src/console/handler.ts'
+import { StaticFiles } from '../../../src/console/static-files.ts'
 import { CLUSTER } from '../../../src/history/ingest/agent-snapshots.ts'
 import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import type {
@@ -57,8 +57,8 @@ export class MadeUpConsole {
       logIn: async () => ({ ok: false, why: 'somebody is logged in already' }) as const,
       logOut: async () => {},
     }
-    const pages = new Pages(join(import.meta.dirname, '../../../dist/web'))
-    const door = consoleListener({ paths, accounts, pages, log })
+    const pages = new StaticFiles(join(import.meta.dirname, '../../../dist/web'))
+    const door = createConsoleListener({ paths, sessions: accounts, staticFiles: pages, log })
     for (const socket of [paths.netqdSocket, paths.ctsAuthSocket])
       mkdirSync(dirname(socket), { recursive: true })
     await this.listen(createServer(netqd), { path: paths.netqdSocket })

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { commandsAfar, commandsFor } from '../../../src/cli/commands/index.ts'
-import { type Command, grammarOf } from '../../../src/cli/core/command.ts'
+import { buildCommands, buildEmbeddedCommands } from '../../../src/cli/commands/index.ts'
+import { type CliCommand, getGrammar } from '../../../src/cli/core/command.ts'
 import { runAfar } from '../../../src/cli/embedded.ts'
 import { tables } from '../../../src/tables/index.ts'
 
@@ -51,9 +51,9 @@ it('has the help of what can be typed there, and of nothing else', async () => {
 it('reads no file of the server for who types in the console', () => {
   const file = join(root, 'secret')
   writeFileSync(file, 'of the server alone')
-  const reads = (command: Command) => {
+  const reads = (command: CliCommand) => {
     if (!('request' in command)) return false
-    const args = Object.fromEntries(grammarOf(command).values.map((name) => [name, file]))
+    const args = Object.fromEntries(getGrammar(command).values.map((name) => [name, file]))
     try {
       return JSON.stringify(command.request(args)).includes('of the server alone')
     } catch {
@@ -61,9 +61,9 @@ it('reads no file of the server for who types in the console', () => {
       return false
     }
   }
-  expect(commandsAfar(tables).filter(reads)).toEqual([])
+  expect(buildEmbeddedCommands(tables).filter(reads)).toEqual([])
   expect(
-    commandsFor(tables)
+    buildCommands(tables)
       .filter(reads)
       .map(({ usage }) => usage),
   ).toEqual(['config ts add blueprint <file> [json]'])

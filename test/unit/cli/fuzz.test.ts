@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands/index.ts'
-import { expectedAfter, find, following, quoted } from '../../../src/cli/parse/match.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { findCommand, findContinuations, listNextKeywords, quoteWords } from '../../../src/cli/parse/match.ts'
 import { tables } from '../../../src/tables/index.ts'
 
-const commands = commandsFor(tables)
+const commands = buildCommands(tables)
 const keywords = [...new Set(commands.flatMap(({ usage }) => usage.match(/[a-z][\w-]*/g) ?? []))]
 const ODD = ['', '-', '*', '[', '10.0.0.1', '10.0.0.0/99', '2h', '\x1b[2J', 'constructor', '__proto__']
 const anyWord = fc.oneof(
@@ -19,7 +19,7 @@ const anyLine = fc
   .map(([choices, rest]) => {
     const words: string[] = []
     for (const choice of choices) {
-      const next = following(commands, words)
+      const next = listNextKeywords(commands, words)
       if (next.length > 0) words.push(next[choice % next.length]!)
     }
     return [...words, ...rest]
@@ -27,11 +27,11 @@ const anyLine = fc
 
 test('whatever is typed is a command, or is refused in one line that names what was typed', () => {
   const isAnswered = (words: string[]) => {
-    expectedAfter(commands, words)
-    const found = find(commands, words)
+    findContinuations(commands, words)
+    const found = findCommand(commands, words)
     if (!('problem' in found)) return
     expect(found.problem).toMatch(/^\P{Cc}+[.?]$/u)
-    const named = [words, ...words.map((word) => [word])].map(quoted)
+    const named = [words, ...words.map((word) => [word])].map(quoteWords)
     expect(
       named.some((text) => found.problem.includes(text)),
       found.problem,
@@ -47,7 +47,7 @@ test.each([
   ['config ts add validation pairs type mlag every 5m', 'config ts add validation pairs type clag every 5m'],
 ])('netq %s asks the same as netq %s', (...lines) => {
   const [one, other] = lines.map((line) => {
-    const found = find(commands, line.split(' '))
+    const found = findCommand(commands, line.split(' '))
     return 'command' in found && 'request' in found.command ? found.command.request(found.args) : line
   })
   expect(one).toEqual(other)

@@ -1,4 +1,4 @@
-import { commandsFor } from '../../../src/cli/commands/index.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
 import type { Table, TableQuerySpec } from '../../../src/tables/core/table.ts'
 
 const show = (usage: string): TableQuerySpec => ({ name: usage, usage, summary: usage, columns: [] })
@@ -14,7 +14,7 @@ const table = (name: string, usages: readonly string[]): Table => ({
 /**
  * Tables whose lines have all that the notation has; the grammar is tested by them whatever tables there are.
  */
-export const commands = commandsFor([
+export const commands = buildCommands([
   table('link', [
     'show interfaces [<remote-interface>] [state <state>] [count] [json]',
     'show interfaces type (bond|bridge|swp) [state <state>] [count] [json]',

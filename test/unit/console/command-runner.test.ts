@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable, Writable } from 'node:stream'
 import { expect, test } from 'vitest'
-import { Commands } from '../../../src/console/command-runner.ts'
+import { ConsoleCommandRunner } from '../../../src/console/command-runner.ts'
 
 test('an account that reads no answers has four commands at once, and the others have theirs', async () => {
-  const commands = new Commands()
+  const commands = new ConsoleCommandRunner()
   let begun = 0
   /** A line whose answer nobody reads, or one that is read. */
   const typed = (user: string, isRead: boolean) => {

@@ -5,14 +5,14 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { Accounts } from '../../../src/console/sessions.ts'
+import { ConsoleSessionCache } from '../../../src/console/sessions.ts'
 import { OverloadedError } from '../../../src/http/request-queue.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 let root: string
 let ctsAuth: Server
 let asked: number
-let accounts: Accounts
+let accounts: ConsoleSessionCache
 beforeEach(async () => {
   root = mkdtempSync(join(tmpdir(), 'co-'))
   const paths = resolvePaths(root)
@@ -28,7 +28,7 @@ beforeEach(async () => {
   })
   ctsAuth.listen(paths.ctsAuthSocket)
   await once(ctsAuth, 'listening')
-  accounts = new Accounts(paths)
+  accounts = new ConsoleSessionCache(paths)
 })
 afterEach(() => {
   ctsAuth.close()
@@ -37,18 +37,18 @@ afterEach(() => {
 
 test('sessions that are made up keep cts-auth from nothing, nor anybody else from looking', async () => {
   const alice = { user: 'alice', administers: false }
-  expect(await accounts.personOf('known', '10.0.0.8')).toEqual(alice)
+  expect(await accounts.fetchAccount('known', '10.0.0.8')).toEqual(alice)
   const begun = performance.now()
   const madeUp = await Promise.allSettled(
-    Array.from({ length: 1000 }, (_, i) => accounts.personOf(`made up ${i}`, '10.0.0.9')),
+    Array.from({ length: 1000 }, (_, i) => accounts.fetchAccount(`made up ${i}`, '10.0.0.9')),
   )
   // All 1,000 came to it, each on a connection of its own.
   expect(asked).toBeLessThanOrEqual(22 + (4 * (performance.now() - begun)) / 1000)
   expect(madeUp.some((one) => one.status === 'rejected' && one.reason instanceof OverloadedError)).toBe(true)
   expect(madeUp.some((one) => one.status === 'fulfilled' && one.value !== undefined)).toBe(false)
-  expect(await accounts.personOf('known', '10.0.0.8')).toEqual(alice)
+  expect(await accounts.fetchAccount('known', '10.0.0.8')).toEqual(alice)
   // The console was restarted, and knows nobody.
-  expect(await accounts.personOf('of bob', '10.0.0.10')).toBeUndefined()
+  expect(await accounts.fetchAccount('of bob', '10.0.0.10')).toBeUndefined()
   expect(await accounts.logIn('alice', 'secret')).toMatchObject({ ok: true })
-  expect(await accounts.personOf('new', '10.0.0.9')).toEqual(alice)
+  expect(await accounts.fetchAccount('new', '10.0.0.9')).toEqual(alice)
 })

@@ -1,11 +1,11 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { leafSpine, type Sizes } from '../../../lab/fabric/topology.ts'
-import { type Told, wiringOf } from '../../../web/pages/topology/graph.ts'
-import { BOX, layoutOf } from '../../../web/pages/topology/layout.ts'
-import { levelsOf } from '../../../web/pages/topology/tiers.ts'
+import { buildTopologyGraph, type TopologyRows } from '../../../web/pages/topology/graph.ts'
+import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
+import { inferTiers } from '../../../web/pages/topology/tiers.ts'
 
-const nothing: Told = { agents: [], lldp: [], changes: [], down: [], bgp: [], misplaced: [] }
+const nothing: TopologyRows = { agents: [], lldp: [], changes: [], down: [], bgp: [], misplaced: [] }
 const agents = (...names: string[]) => names.map((hostname) => ({ hostname, status: 'Fresh' }))
 const heard = (hostname: string, port: string, peerHostname: string, peerInterface: string) => ({
   ...{ hostname, interface: port, peerHostname, peerInterface },
@@ -22,11 +22,11 @@ function fabric(sizes: Sizes) {
 }
 
 describe('who is wired to whom', () => {
-  const states = (told: Partial<Told>) =>
-    wiringOf({ ...nothing, ...told }).bundles.flatMap(({ between, cables, state }) => [
-      `${between.join('-')} ${state}`,
-      ...cables.map(({ ends, state, why }) =>
-        [...ends.map(({ hostname, port }) => `${hostname}:${port}`), state, why].join(' ').trim(),
+  const states = (told: Partial<TopologyRows>) =>
+    buildTopologyGraph({ ...nothing, ...told }).bundles.flatMap(({ hosts, cables, state }) => [
+      `${hosts.join('-')} ${state}`,
+      ...cables.map(({ ends, state, reason }) =>
+        [...ends.map(({ hostname, port }) => `${hostname}:${port}`), state, reason].join(' ').trim(),
       ),
     ])
 
@@ -79,8 +79,10 @@ describe('who is wired to whom', () => {
     ])
     const old = lldp.map((row) => ({ ...row, current: false }))
     expect(states({ ...told, bgp: [], lldp: old })[0]).toBe('leaf01-spine01 unknown')
-    const { nodes } = wiringOf({ ...nothing, ...told, lldp: [] })
-    expect(nodes.get('leaf01')!.failed).toEqual(['BGP of leaf01 with swp51 failed: Hold Timer Expired'])
+    const { nodes } = buildTopologyGraph({ ...nothing, ...told, lldp: [] })
+    expect(nodes.get('leaf01')!.failedSessions).toEqual([
+      'BGP of leaf01 with swp51 failed: Hold Timer Expired',
+    ])
   })
 
   it('is not decided by one host that makes up neighbours, nor by rows that make no sense', () => {
@@ -88,18 +90,22 @@ describe('who is wired to whom', () => {
     const own = Array.from({ length: 100_000 }, (_, i) => heard('evil', `swp${i}`, 'leaf01', `swp${i}`))
     const odd = [{}, { hostname: 'leaf01', interface: 7, peerHostname: null }] as never[]
     const lldp = [...made, ...own, ...odd, heard('leaf01', 'swp1', 'leaf02', 'swp1')]
-    const { nodes, boasting } = wiringOf({ ...nothing, agents: agents('evil', 'leaf01', 'leaf02'), lldp })
-    expect(boasting).toEqual(['evil'])
+    const { nodes, truncatedHosts } = buildTopologyGraph({
+      ...nothing,
+      agents: agents('evil', 'leaf01', 'leaf02'),
+      lldp,
+    })
+    expect(truncatedHosts).toEqual(['evil'])
     expect(nodes.size).toBeLessThan(600)
   })
 })
 
 describe('the picture', () => {
-  const drawn = (told: Told, width: number) => {
-    const wiring = wiringOf(told)
-    const levels = levelsOf(wiring)
+  const drawn = (told: TopologyRows, width: number) => {
+    const wiring = buildTopologyGraph(told)
+    const levels = inferTiers(wiring)
     const inOrder = new Map([...wiring.nodes.keys()].map((name) => [name, levels.get(name)]))
-    return { levels: inOrder, ...layoutOf(inOrder, wiring.bundles, width) }
+    return { levels: inOrder, ...layOutTopology(inOrder, wiring.bundles, width) }
   }
 
   it.each([
@@ -110,22 +116,22 @@ describe('the picture', () => {
     ['two pairs of switches', { spines: 2, leaves: 2, servers: 0, exits: 0 }, 1232],
     ['switches without a server', { spines: 2, leaves: 6, servers: 0, exits: 0 }, 1232],
   ])('of %s has spines above leaves above servers, and no box on another', (_, sizes, width) => {
-    const { levels, places, box, height } = drawn(fabric(sizes), width)
+    const { levels, positions, nodeWidth, height } = drawn(fabric(sizes), width)
     const roles = { spine: 2, leaf: 1, exit: 1, server: 0 }
     for (const [name, level] of levels)
       expect([name, level]).toEqual([name, roles[name.replace(/\d+/, '') as 'leaf']])
-    const all = [...places.values()]
+    const all = [...positions.values()]
     expect(all).toHaveLength(levels.size)
     for (const { x, y } of all) {
       expect(x).toBeGreaterThanOrEqual(0)
-      expect(x + box).toBeLessThanOrEqual(width)
-      expect(y + BOX).toBeLessThanOrEqual(height)
+      expect(x + nodeWidth).toBeLessThanOrEqual(width)
+      expect(y + NODE_HEIGHT_PX).toBeLessThanOrEqual(height)
     }
     const overlapping = all.filter((a, i) =>
-      all.slice(i + 1).some((b) => Math.abs(a.x - b.x) < box && Math.abs(a.y - b.y) < BOX),
+      all.slice(i + 1).some((b) => Math.abs(a.x - b.x) < nodeWidth && Math.abs(a.y - b.y) < NODE_HEIGHT_PX),
     )
     expect(overlapping).toEqual([])
-    const y = (name: string) => places.get(name)!.y
+    const y = (name: string) => positions.get(name)!.y
     expect(y('spine01')).toBeLessThan(y('leaf01'))
     if (sizes.servers > 0) expect(y('leaf01')).toBeLessThan(y('server01'))
   })
@@ -158,23 +164,24 @@ describe('the picture', () => {
     const cables = fc.array(fc.tuple(node, port, node, port), { maxLength: 30 })
     fc.assert(
       fc.property(cables, fc.constantFrom(0, 20, 358, 1232), (ends, width) => {
-        const { levels, places, height } = drawn(
+        const { levels, positions, height } = drawn(
           { ...nothing, lldp: ends.map((end) => heard(...end)) },
           width,
         )
-        expect([...places.keys()].sort()).toEqual([...levels.keys()].sort())
-        for (const { x, y } of places.values()) expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
+        expect([...positions.keys()].sort()).toEqual([...levels.keys()].sort())
+        for (const { x, y } of positions.values())
+          expect(Math.min(x, y, height - y)).toBeGreaterThanOrEqual(0)
       }),
       { numRuns: 500, examples: [[[['node1', 'swp1', 'node2', 'swp1']], 0]] },
     )
   })
 
   it('has no line of a spine go through the box of another', () => {
-    const { places, box } = drawn(fabric({ spines: 5, leaves: 8, servers: 8, exits: 0 }), 358)
-    const spines = [...places].flatMap(([name, place]) => (name.startsWith('spine') ? [place] : []))
+    const { positions, nodeWidth } = drawn(fabric({ spines: 5, leaves: 8, servers: 8, exits: 0 }), 358)
+    const spines = [...positions].flatMap(([name, place]) => (name.startsWith('spine') ? [place] : []))
     expect(new Set(spines.map(({ y }) => y)).size).toBe(2)
     const crossed = spines.flatMap((upper) =>
-      spines.filter((lower) => lower.y > upper.y && Math.abs(lower.x - upper.x) < box / 2),
+      spines.filter((lower) => lower.y > upper.y && Math.abs(lower.x - upper.x) < nodeWidth / 2),
     )
     expect(crossed).toEqual([])
   })
@@ -192,8 +199,8 @@ describe('the picture', () => {
   })
 
   it('is there of a network of which nobody tells a cable', () => {
-    const { places } = drawn({ ...nothing, agents: agents('leaf01', 'leaf02') }, 1232)
-    expect([...places.keys()]).toEqual(['leaf01', 'leaf02'])
+    const { positions } = drawn({ ...nothing, agents: agents('leaf01', 'leaf02') }, 1232)
+    expect([...positions.keys()]).toEqual(['leaf01', 'leaf02'])
     expect(drawn(nothing, 1232).height).toBe(0)
   })
 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { asLine, wordsOf } from '../../../web/lib/shell-words.ts'
+import { joinShellWords, splitShellWords } from '../../../web/lib/shell-words.ts'
 
 it.each([
   ["  'leaf*' show  interfaces ", ['leaf*', 'show', 'interfaces']],
@@ -9,10 +9,10 @@ it.each([
   ["'open", undefined],
   ['', []],
 ])('parts a line as a shell does, and does no more of what a shell does: %s', (line, words) => {
-  expect(wordsOf(line)).toEqual(words)
+  expect(splitShellWords(line)).toEqual(words)
 })
 
 it('writes words so that they are read as the same', () => {
   const words = ['show', '', 'leaf*', "it's", 'a b', '\\', '"']
-  expect(wordsOf(asLine(words))).toEqual(words)
+  expect(splitShellWords(joinShellWords(words))).toEqual(words)
 })

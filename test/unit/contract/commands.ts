@@ -1,8 +1,8 @@
 import { demoCommand } from '../../../src/cli/commands/demo.ts'
-import { commandsFor } from '../../../src/cli/commands/index.ts'
-import { grammarOf } from '../../../src/cli/core/command.ts'
-import { readOptions } from '../../../src/cli/parse/options.ts'
-import type { Node } from '../../../src/grammar/grammar.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { getGrammar } from '../../../src/cli/core/command.ts'
+import { parseGlobalOptions } from '../../../src/cli/parse/options.ts'
+import type { GrammarNode } from '../../../src/grammar/grammar.ts'
 import { CLUSTER_HEALTH_STATES } from '../../../src/model/cluster/health.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -12,15 +12,19 @@ const FLAGS = ['-h', '--help', '--version', '--on ts01', '--on=ts01', '--watch',
 /** Lists the commands with their options, the flags and the exit statuses. */
 export function listCommandFacts(): string[] {
   return [
-    ...[...commandsFor(tables), demoCommand].flatMap((command) => describeCommand(grammarOf(command).root)),
-    ...FLAGS.filter((flag) => readOptions(flag.split(' ')).rest.length === 0).map((flag) => `flag ${flag}`),
+    ...[...buildCommands(tables), demoCommand].flatMap((command) =>
+      describeCommand(getGrammar(command).root),
+    ),
+    ...FLAGS.filter((flag) => parseGlobalOptions(flag.split(' ')).rest.length === 0).map(
+      (flag) => `flag ${flag}`,
+    ),
     ...Object.entries(EXIT).map(([meaning, status]) => `exit ${meaning}: ${status}`),
     ...CLUSTER_HEALTH_STATES.map((state, index) => `state config ts check: ${index} ${state}`),
   ]
 }
 
 /** One fact for each shortest form of a command, and one for each option. */
-function describeCommand(root: Node): string[] {
+function describeCommand(root: GrammarNode): string[] {
   const nodes = root.kind === 'all' ? root.nodes : [root]
   const keywords = nodes.flatMap((node) => (node.kind === 'word' ? [node.word] : [])).join(' ')
   return [
@@ -30,12 +34,12 @@ function describeCommand(root: Node): string[] {
 }
 
 /** Lists every way to type a node without its optional parts. */
-export function expandRequired(node: Node): string[] {
+export function expandRequired(node: GrammarNode): string[] {
   switch (node.kind) {
     case 'word':
       return [node.word]
     case 'value':
-      return [`<${node.name}>${node.many ? '...' : ''}`]
+      return [`<${node.name}>${node.variadic ? '...' : ''}`]
     case 'one':
       return node.nodes.flatMap(expandRequired)
     case 'any':
@@ -50,7 +54,7 @@ export function expandRequired(node: Node): string[] {
   }
 }
 
-function expandOptions(node: Node): string[] {
+function expandOptions(node: GrammarNode): string[] {
   if (node.kind === 'word' || node.kind === 'value') return []
   const options = node.kind === 'any' ? node.nodes.flatMap(expandRequired) : []
   return [...options, ...node.nodes.flatMap(expandOptions)]

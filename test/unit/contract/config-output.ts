@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands/index.ts'
-import { grammarOf } from '../../../src/cli/core/command.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { getGrammar } from '../../../src/cli/core/command.ts'
 import { run } from '../../../src/cli/main.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -52,9 +52,9 @@ export async function listConfigFacts(): Promise<string[]> {
 }
 
 function listShowCommands(): string[] {
-  return commandsFor(tables)
-    .filter(({ where, usage }) => where !== 'netqd' && /^config (ts )?show /.test(usage))
-    .flatMap((command) => expandRequired(grammarOf(command).root))
+  return buildCommands(tables)
+    .filter(({ handledBy, usage }) => handledBy !== 'netqd' && /^config (ts )?show /.test(usage))
+    .flatMap((command) => expandRequired(getGrammar(command).root))
 }
 
 async function runCli({ root }: Paths, command: string): Promise<{ status: number; out: string }> {

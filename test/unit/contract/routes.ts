@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { consoleListener } from '../../../src/console/handler.ts'
+import { createConsoleListener } from '../../../src/console/handler.ts'
 import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import { CORRUPT_CHUNK_PATH, HISTORY_STATS_PATH } from '../../../src/model/protocol/history-stats.ts'
@@ -57,7 +57,7 @@ export async function listRouteFacts(): Promise<string[]> {
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),
     ...(await probeRoutes('influxdb', influxProxy.answer.bind(influxProxy), ['GET /ping', 'GET /query'])),
-    ...(await probeRoutes('console', consoleListener(deps), CONSOLE_ROUTES)),
+    ...(await probeRoutes('console', createConsoleListener(deps), CONSOLE_ROUTES)),
   ]
 }
 

@@ -1,8 +1,8 @@
 import { basename } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands/index.ts'
-import { find } from '../../../src/cli/parse/match.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { findCommand } from '../../../src/cli/parse/match.ts'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import { formatRowKey, getFieldType, type Row, type Table } from '../../../src/tables/core/table.ts'
@@ -11,12 +11,12 @@ import { agent, FakeReader, NOW, show, stored } from '../../support/query/fake-r
 import { nameOf, outputsOf, partsOf, rowsOf, shownFiles } from './shown.ts'
 
 const NODE = 'leaf01'
-const commands = commandsFor(tables)
+const commands = buildCommands(tables)
 
 async function screenOf(typed: string, outputs: ReadonlyMap<string, string>): Promise<string> {
-  const found = find(commands, typed.split(' ').slice(1))
+  const found = findCommand(commands, typed.split(' ').slice(1))
   if ('problem' in found) return `${found.problem}\n`
-  if (found.command.where !== 'netqd') return 'This is no question.\n'
+  if (found.command.handledBy !== 'netqd') return 'This is no question.\n'
   const held = tables.map((table) => [table.name, rowsOf(table, outputs).map((row) => stored(NODE, row))])
   const reader = new FakeReader([agent(NODE)], Object.fromEntries(held))
   const answer = await show(found.command.request(found.args).body as ShowRequest, reader, NOW)
@@ -84,9 +84,9 @@ it('leave no table out', () => {
 it('have a screen of every question of a table, as text and as JSON', () => {
   const typed = shownFiles.flatMap(partsOf).filter(({ line }) => line.startsWith('> '))
   const shown = typed.map(({ line }) => {
-    const found = find(commands, line.split(' ').slice(2))
+    const found = findCommand(commands, line.split(' ').slice(2))
     return 'command' in found && 'question' in found.command
-      ? `${found.command.question} ${found.args.json ? 'json' : 'text'}`
+      ? `${found.command.queryName} ${found.args.json ? 'json' : 'text'}`
       : ''
   })
   const all = tables.flatMap(({ shows }) => shows).flatMap(({ name }) => [`${name} text`, `${name} json`])

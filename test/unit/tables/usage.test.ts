@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../src/cli/commands/index.ts'
-import { find } from '../../../src/cli/parse/match.ts'
+import { buildCommands } from '../../../src/cli/commands/index.ts'
+import { findCommand } from '../../../src/cli/parse/match.ts'
 import { tables } from '../../../src/tables/index.ts'
 
-const commands = commandsFor(tables)
+const commands = buildCommands(tables)
 
 function read(typed: string): unknown {
-  const found = find(commands, typed.split(' '))
+  const found = findCommand(commands, typed.split(' '))
   return 'problem' in found ? found.problem : found.args
 }
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { complete } from '../../../src/cli/parse/completion.ts'
+import { completeCommandLine } from '../../../src/cli/parse/completion.ts'
 import { formatClusterHealth } from '../../../src/model/cluster/health.ts'
 import { controllerReasons } from '../../../src/model/messages/controller-reasons.ts'
 import { toPagerDutyEvent } from '../../../src/notifier/channels/pagerduty/incident.ts'
@@ -95,5 +95,5 @@ test('completion offers no name that cannot be printed', async () => {
     ],
     node: { root: '/', name: 'node' },
   }
-  expect(await complete([], ['--on', ''], places)).toEqual(['ts01', 'node'])
+  expect(await completeCommandLine([], ['--on', ''], places)).toEqual(['ts01', 'node'])
 })

@@ -3,82 +3,90 @@ import type { ConsoleCluster, ConsoleServer } from '../../../src/model/protocol/
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatBytes } from '../../../src/text/format/units.ts'
-import { Act, type Action } from '../../components/action-form.tsx'
-import { type Grade, HostLink, Mark, State } from '../../components/common.tsx'
-import { rememberOthers, Unanswered } from '../../components/offline-banner.tsx'
-import { useAnswer, useLive } from '../../lib/api.ts'
-import { useAddress } from '../../lib/router.ts'
+import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
+import { HostLink, StatusBadge, StatusIcon, type StatusLevel } from '../../components/common.tsx'
+import { OfflineBanner, rememberPeerServers } from '../../components/offline-banner.tsx'
+import { useFetch, usePolling } from '../../lib/api.ts'
+import { useLocation } from '../../lib/router.ts'
 import { useSession } from '../../lib/session.ts'
-import { actionsOn, OtherActions } from './actions.tsx'
-import { Changes, Then } from './failover-history.tsx'
+import { ClusterActions, listServerActions } from './actions.tsx'
+import { FailoverHistory, HistoricalCluster } from './failover-history.tsx'
 
 /** How often the servers are looked at, and how long one may take to say how they are, in milliseconds. */
-const EVERY_MS = 1000
-const ANSWER_MS = 2500
+const POLL_INTERVAL_MS = 1000
+const REQUEST_TIMEOUT_MS = 2500
 /**
  * From this age on what was seen is told as past, and at once where the server refuses to say more: a master
  * may have been lost meanwhile.
  */
-const OLD_MS = 4000
+const STALE_AFTER_MS = 4000
 
-const GRADES: readonly Grade[] = ['good', 'coming', 'bad']
-const gradeOf = (grade: ConsoleServer['grade']): Grade =>
-  grade === null ? 'unknown' : (GRADES[grade] ?? 'unknown')
+const LEVELS_BY_GRADE: readonly StatusLevel[] = ['good', 'coming', 'bad']
+const toStatusLevel = (grade: ConsoleServer['grade']): StatusLevel =>
+  grade === null ? 'unknown' : (LEVELS_BY_GRADE[grade] ?? 'unknown')
 
 /** The three servers, now or as far as is known of then. */
-export function Cluster() {
-  const { around } = useAddress()
-  return around === undefined ? <Now /> : <Then around={around} />
+export function ClusterPage() {
+  const { around } = useLocation()
+  return around === undefined ? <LiveCluster /> : <HistoricalCluster around={around} />
 }
 
-function Now() {
-  const { answer, refusal, age } = useLive<ConsoleCluster>('/console/cluster', EVERY_MS, ANSWER_MS)
-  const master = answer?.servers.find(({ role }) => role === 'master')?.server
-  const names = useNames(answer?.servers.map(({ server }) => server) ?? [])
+function LiveCluster() {
+  const { data, error, ageMs } = usePolling<ConsoleCluster>(
+    '/console/cluster',
+    POLL_INTERVAL_MS,
+    REQUEST_TIMEOUT_MS,
+  )
+  const master = data?.servers.find(({ role }) => role === 'master')?.server
+  const names = useHostnames(data?.servers.map(({ server }) => server) ?? [])
   const { administers } = useSession()
-  const [action, setAction] = useState<Action>()
-  const others = answer?.servers.map(({ server }) => server).filter((server) => server !== answer.self)
-  useEffect(() => others && rememberOthers(others), [others?.join()])
-  if (!answer) return refusal ? <Unanswered why={refusal.message} /> : null
-  const old = refusal !== undefined || age > OLD_MS
-  const now = answer.at * 1000 + age
+  const [action, setAction] = useState<AdminAction>()
+  const others = data?.servers.map(({ server }) => server).filter((server) => server !== data.self)
+  useEffect(() => others && rememberPeerServers(others), [others?.join()])
+  if (!data) return error ? <OfflineBanner reason={error.message} /> : null
+  const old = error !== undefined || ageMs > STALE_AFTER_MS
+  const now = data.at * 1000 + ageMs
   return (
     <>
       <div class="title">
         <h1>Cluster</h1>
-        <span class={old ? 'live off' : 'live'}>{old ? `as of ${formatAge(age)} ago` : 'live'}</span>
-        <span class="quiet">as {answer.self} sees it</span>
+        <span class={old ? 'live off' : 'live'}>{old ? `as of ${formatAge(ageMs)} ago` : 'live'}</span>
+        <span class="quiet">as {data.self} sees it</span>
       </div>
-      {old ? <Silent answer={answer} refusal={refusal?.message} age={age} /> : <Verdict answer={answer} />}
-      {action && <Act key={action.title} action={action} close={() => setAction(undefined)} />}
+      {old ? (
+        <StaleSummary cluster={data} error={error?.message} ageMs={ageMs} />
+      ) : (
+        <HealthSummary cluster={data} />
+      )}
+      {action && <ActionForm key={action.title} action={action} onClose={() => setAction(undefined)} />}
       <ul class="servers" aria-label="Servers">
-        {answer.servers.map((server) => (
-          <Server
+        {data.servers.map((server) => (
+          <ServerCard
             key={server.server}
             name={names.get(server.server)}
             server={server}
-            answer={answer}
+            cluster={data}
             now={now}
-            old={old}
-            actions={administers && !old ? actionsOn(server, answer) : []}
-            act={setAction}
+            isStale={old}
+            actions={administers && !old ? listServerActions(server, data) : []}
+            onSelect={setAction}
           />
         ))}
       </ul>
-      <Changes now={now} master={master} />
-      <OtherActions cluster={answer} act={setAction} />
+      <FailoverHistory now={now} master={master} />
+      <ClusterActions cluster={data} onSelect={setAction} />
     </>
   )
 }
 
 /** The host names of the servers, as far as their own agents have told the addresses. */
-function useNames(servers: readonly string[]): ReadonlyMap<string, string> {
+function useHostnames(servers: readonly string[]): ReadonlyMap<string, string> {
   const asked = servers.length === 0 ? undefined : `/api/v1/resolve?addresses=${servers.join()}`
-  const { answer } = useAnswer<{ owners: readonly { address: string; hostname: string }[] }>(asked)
-  return new Map(answer?.owners.map(({ address, hostname }) => [address, hostname]))
+  const { data } = useFetch<{ owners: readonly { address: string; hostname: string }[] }>(asked)
+  return new Map(data?.owners.map(({ address, hostname }) => [address, hostname]))
 }
 
-const VERDICTS: Readonly<Record<ConsoleCluster['state'], Grade>> = {
+const HEALTH_LEVELS: Readonly<Record<ConsoleCluster['state'], StatusLevel>> = {
   'in order': 'good',
   degraded: 'coming',
   'no writes': 'bad',
@@ -86,7 +94,7 @@ const VERDICTS: Readonly<Record<ConsoleCluster['state'], Grade>> = {
 }
 
 /** Over so many answers, a second each, it is reckoned how much is written. */
-const RECKONED = 10
+const RATE_SAMPLES = 10
 
 /** How many batches of changes the master takes a second; undefined: that is not known yet. */
 function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
@@ -95,19 +103,19 @@ function useWriteRate({ at, servers }: ConsoleCluster): number | undefined {
   if (server === undefined || applied === null) return undefined
   // A new master counts on from its own copy.
   const before = seen.current.filter((one) => one.server === server && one.at < at)
-  seen.current = [...before, { at, server, applied }].slice(-RECKONED)
+  seen.current = [...before, { at, server, applied }].slice(-RATE_SAMPLES)
   const first = seen.current[0]!
   return first.at < at ? Math.max(0, applied - first.applied) / (at - first.at) : undefined
 }
 
 /** The words of `netq config ts check`. */
-function Verdict({ answer }: { readonly answer: ConsoleCluster }) {
-  const { state, reasons, agents, sentinels } = answer
-  const rate = useWriteRate(answer)
-  const grade = VERDICTS[state]
+function HealthSummary({ cluster }: { readonly cluster: ConsoleCluster }) {
+  const { state, reasons, agents, sentinels } = cluster
+  const rate = useWriteRate(cluster)
+  const grade = HEALTH_LEVELS[state]
   return (
     <section class={`verdict ${grade}`} aria-live="polite">
-      <Mark grade={grade} />
+      <StatusIcon level={grade} />
       <div>
         <strong>{state}</strong>
         {reasons.map((reason) => (
@@ -115,14 +123,14 @@ function Verdict({ answer }: { readonly answer: ConsoleCluster }) {
         ))}
       </div>
       <dl class="whole">
-        <Fact name="Agents">{agents ?? 'not known: the store of this server does not answer'}</Fact>
-        <Fact name="Writes">
+        <Detail name="Agents">{agents ?? 'not known: the store of this server does not answer'}</Detail>
+        <Detail name="Writes">
           {rate === undefined ? 'not known yet' : `${rate.toFixed(1)} batches a second`}
-        </Fact>
+        </Detail>
         {sentinels && (
-          <Fact name="Sentinels">
+          <Detail name="Sentinels">
             <Quorum {...sentinels} />
-          </Fact>
+          </Detail>
         )}
       </dl>
     </section>
@@ -132,18 +140,18 @@ function Verdict({ answer }: { readonly answer: ConsoleCluster }) {
 /** As many as have to agree on a lost master: with fewer nobody takes its place. */
 function Quorum({ agree, all, needed }: NonNullable<ConsoleCluster['sentinels']>) {
   const words = `${agree} of ${all} agree, ${needed} have to`
-  return agree < needed ? <State grade="bad">{words}</State> : words
+  return agree < needed ? <StatusBadge level="bad">{words}</StatusBadge> : words
 }
 
 /** What is on the page is from before; the other servers may know more. */
-function Silent({ answer, refusal, age }: SilentProps) {
-  const others = answer.servers.filter(({ server }) => server !== answer.self)
+function StaleSummary({ cluster, error, ageMs }: StaleSummaryProps) {
+  const others = cluster.servers.filter(({ server }) => server !== cluster.self)
   return (
     <section class="verdict bad" role="alert">
-      <Mark grade="bad" />
+      <StatusIcon level="bad" />
       <div>
-        <strong>Not known for {formatAge(age)}</strong>
-        <p>{refusal ?? `${answer.self} does not answer.`} What you see here is from before.</p>
+        <strong>Not known for {formatAge(ageMs)}</strong>
+        <p>{error ?? `${cluster.self} does not answer.`} What you see here is from before.</p>
         <p>
           Ask another server:{' '}
           {others.map(({ server }) => (
@@ -157,63 +165,65 @@ function Silent({ answer, refusal, age }: SilentProps) {
   )
 }
 
-interface SilentProps {
-  readonly answer: ConsoleCluster
-  readonly refusal: string | undefined
-  readonly age: number
+interface StaleSummaryProps {
+  readonly cluster: ConsoleCluster
+  readonly error: string | undefined
+  readonly ageMs: number
 }
 
-interface ServerProps {
+interface ServerCardProps {
   readonly name: string | undefined
   readonly server: ConsoleServer
-  readonly answer: ConsoleCluster
+  readonly cluster: ConsoleCluster
   /** Ms since the epoch, by the clock of the server that is asked. */
   readonly now: number
-  readonly old: boolean
+  readonly isStale: boolean
   /** What the reader can do there. */
-  readonly actions: readonly Action[]
-  readonly act: (action: Action) => void
+  readonly actions: readonly AdminAction[]
+  readonly onSelect: (action: AdminAction) => void
 }
 
-function Server({ name, server, answer, now, old, actions, act }: ServerProps) {
+function ServerCard({ name, server, cluster, now, isStale, actions, onSelect }: ServerCardProps) {
   const { role, status, since, redis, sentinel, agents, lagSeconds, version, room } = server
   const answers = (yes: boolean | null) =>
     yes === null ? (
-      <State grade="unknown">not known</State>
+      <StatusBadge level="unknown">not known</StatusBadge>
     ) : yes ? (
       'answers'
     ) : (
-      <State grade="bad">down</State>
+      <StatusBadge level="bad">down</StatusBadge>
     )
   const isMaster = role === 'master'
   return (
-    <li class={`server ${old ? 'old' : ''} ${isMaster ? 'master' : ''}`}>
+    <li class={`server ${isStale ? 'old' : ''} ${isMaster ? 'master' : ''}`}>
       <div class="who">
         <h2>
           {server.server} {name !== undefined && <HostLink name={name} />}
         </h2>
-        <span class="role">{old ? `was ${role}` : role}</span>
+        <span class="role">{isStale ? `was ${role}` : role}</span>
       </div>
-      <State grade={old ? 'unknown' : gradeOf(server.grade)}>{old ? `was ${status}` : status}</State>
+      <StatusBadge level={isStale ? 'unknown' : toStatusLevel(server.grade)}>
+        {isStale ? `was ${status}` : status}
+      </StatusBadge>
       <dl>
-        <Fact name="So since">{since === null ? 'not known' : formatAge(now - since * 1000)}</Fact>
-        <Fact name="High availability">{highAvailability(answer.formed, isMaster)}</Fact>
-        <Fact name="Redis">{answers(redis)}</Fact>
-        <Fact name="Sentinel">{answers(sentinel)}</Fact>
-        <Fact name="Agents">
-          {agents === null ? 'not known' : isMaster || !answer.formed ? `${agents} report here` : '-'}
-        </Fact>
-        <Fact name="Heard by the master">
+        <Detail name="So since">{since === null ? 'not known' : formatAge(now - since * 1000)}</Detail>
+        <Detail name="High availability">{renderHaState(cluster.formed, isMaster)}</Detail>
+        <Detail name="Redis">{answers(redis)}</Detail>
+        <Detail name="Sentinel">{answers(sentinel)}</Detail>
+        <Detail name="Agents">
+          {agents === null ? 'not known' : isMaster || !cluster.formed ? `${agents} report here` : '-'}
+        </Detail>
+        <Detail name="Heard by the master">
           {isMaster ? '-' : lagSeconds === null ? 'not known' : `${lagSeconds} s ago`}
-        </Fact>
-        <Fact name="Memory">
+        </Detail>
+        <Detail name="Memory">
           {room ? `${formatBytes(room.memoryUsed)} of ${formatBytes(room.memoryMax)}` : 'not known'}
-        </Fact>
-        <Fact name="Disk">{room ? `${formatBytes(room.diskFree)} free` : 'not known'}</Fact>
-        <Fact name="Version">{version ?? 'not known'}</Fact>
+        </Detail>
+        <Detail name="Disk">{room ? `${formatBytes(room.diskFree)} free` : 'not known'}</Detail>
+        <Detail name="Version">{version ?? 'not known'}</Detail>
       </dl>
       {actions.map((action) => (
-        <button key={action.title} type="button" onClick={() => act(action)}>
+        <button key={action.title} type="button" onClick={() => onSelect(action)}>
           {action.title}
         </button>
       ))}
@@ -222,12 +232,12 @@ function Server({ name, server, answer, now, old, actions, act }: ServerProps) {
 }
 
 /** The page's tick: HA is on, and this server is the master. */
-function highAvailability(formed: boolean, isMaster: boolean) {
+function renderHaState(formed: boolean, isMaster: boolean) {
   if (!formed) return 'off'
-  return isMaster ? <State grade="good">on</State> : 'on'
+  return isMaster ? <StatusBadge level="good">on</StatusBadge> : 'on'
 }
 
-function Fact({ name, children }: { readonly name: string; readonly children: preact.ComponentChildren }) {
+function Detail({ name, children }: { readonly name: string; readonly children: preact.ComponentChildren }) {
   return (
     <div class="fact">
       <dt>{name}</dt>

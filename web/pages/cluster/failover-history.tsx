@@ -3,13 +3,13 @@ import type { ConsoleMasterChanges } from '../../../src/model/protocol/console.t
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { pluralize } from '../../../src/text/format/plural.ts'
 import { formatIsoSeconds, parseTime } from '../../../src/text/parse/time.ts'
-import { Notes } from '../../components/common.tsx'
-import { useAnswer, useLive } from '../../lib/api.ts'
+import { WarningBanner } from '../../components/common.tsx'
+import { useFetch, usePolling } from '../../lib/api.ts'
 
 /** How often the changes of master are looked for, which costs something, and after one; in milliseconds. */
-const [CHANGES_MS, SOON_MS] = [30_000, 1000]
+const [POLL_INTERVAL_MS, FAST_POLL_INTERVAL_MS] = [30_000, 1000]
 
-interface ChangesProps {
+interface FailoverHistoryProps {
   /** Ms since the epoch; later changes than `until` are left out. */
   readonly now: number
   readonly until?: number
@@ -17,17 +17,17 @@ interface ChangesProps {
   readonly master?: string | undefined
 }
 
-export function Changes({ now, until = now, master }: ChangesProps) {
+export function FailoverHistory({ now, until = now, master }: FailoverHistoryProps) {
   const [told, setTold] = useState<string>()
-  const everyMs = master === undefined || told === master ? CHANGES_MS : SOON_MS
-  const { answer, refusal } = useLive<ConsoleMasterChanges>('/console/changes', everyMs, CHANGES_MS)
-  useEffect(() => setTold(answer?.changes[0]?.to), [answer])
-  if (refusal && !answer) return <Notes notes={[refusal.message]} grade="bad" />
-  const changes = answer?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
+  const everyMs = master === undefined || told === master ? POLL_INTERVAL_MS : FAST_POLL_INTERVAL_MS
+  const { data, error } = usePolling<ConsoleMasterChanges>('/console/changes', everyMs, POLL_INTERVAL_MS)
+  useEffect(() => setTold(data?.changes[0]?.to), [data])
+  if (error && !data) return <WarningBanner messages={[error.message]} level="bad" />
+  const changes = data?.changes.filter(({ time }) => time * 1000 <= until).slice(0, 8) ?? []
   return (
     <section>
       <h2>Changes of master</h2>
-      {answer && changes.length === 0 && <p class="quiet">There was none.</p>}
+      {data && changes.length === 0 && <p class="quiet">There was none.</p>}
       {changes.length > 0 && (
         <ol class="changes">
           {changes.map(({ time, from, to, why, gapSeconds, resent }) => (
@@ -57,11 +57,11 @@ export function Changes({ now, until = now, master }: ChangesProps) {
 }
 
 /** Of the past of the servers themselves only the changes of master are kept. */
-export function Then({ around }: { readonly around: string }) {
-  const { answer } = useAnswer<ConsoleMasterChanges>('/console/changes')
+export function HistoricalCluster({ around }: { readonly around: string }) {
+  const { data } = useFetch<ConsoleMasterChanges>('/console/changes')
   const now = Date.now()
   const until = parseTime(around, now)
-  const last = until === undefined ? undefined : answer?.changes.find(({ time }) => time * 1000 <= until)
+  const last = until === undefined ? undefined : data?.changes.find(({ time }) => time * 1000 <= until)
   const said =
     until === undefined
       ? `${around} is not known here as a time: 2h, or 2026-11-23T15:00:00Z. These are all changes.`
@@ -74,8 +74,8 @@ export function Then({ around }: { readonly around: string }) {
         <h1>Cluster</h1>
         <span class="live off">the past</span>
       </div>
-      {answer && <Notes notes={[`${said} How the servers were otherwise is not kept.`]} />}
-      <Changes now={now} {...(until === undefined ? {} : { until })} />
+      {data && <WarningBanner messages={[`${said} How the servers were otherwise is not kept.`]} />}
+      <FailoverHistory now={now} {...(until === undefined ? {} : { until })} />
     </>
   )
 }

@@ -1,34 +1,42 @@
 import { formatSiUnits } from '../../../src/text/format/units.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
-import { Notes } from '../../components/common.tsx'
-import { ask, useAnswer, useLive } from '../../lib/api.ts'
-import { addressOf, go, momentAtVisit, useAddress, type Words } from '../../lib/router.ts'
-import { type Answer, type Row, rowsIn } from '../../lib/rows.ts'
+import { WarningBanner } from '../../components/common.tsx'
+import { fetchConsoleJson, useFetch, usePolling } from '../../lib/api.ts'
+import { buildUrl, navigate, resolvePageTime, type UrlParams, useLocation } from '../../lib/router.ts'
+import { type ApiResponse, type ApiRow, getResponseRows } from '../../lib/rows.ts'
 
 /** The graph is of an hour, in steps of 3 minutes: in each there are 12 samples. */
-const STEPS = 20
-const STEP_S = 180
+const BUCKET_COUNT = 20
+const BUCKET_S = 180
 /** How often it is made, and how long each of its questions may take, in milliseconds. */
-const EVERY_MS = 60_000
-const ANSWER_MS = 30_000
+const POLL_INTERVAL_MS = 60_000
+const REQUEST_TIMEOUT_MS = 30_000
 
 /** Its lines differ in their strokes, too. */
-const LINES = { received: 'rxBitsPerSecond', sent: 'txBitsPerSecond' } as const
-const TROUBLES = ['rx_errs', 'rx_drop', 'rx_frame', 'tx_errs', 'tx_drop', 'tx_carrier', 'tx_colls']
+const SERIES_FIELDS = { received: 'rxBitsPerSecond', sent: 'txBitsPerSecond' } as const
+const ERROR_COUNTERS = ['rx_errs', 'rx_drop', 'rx_frame', 'tx_errs', 'tx_drop', 'tx_carrier', 'tx_colls']
 
 /** What the interfaces of a host counted, one of them as a graph; nothing where the statistics are off. */
-export function Traffic({ name, around }: { readonly name: string; readonly around: string | undefined }) {
-  const { path, query } = useAddress()
-  const { answer } = useAnswer<Answer>(addressFor({ hostname: name }, STEPS * STEP_S, 0, around))
-  const ports = answer ? rowsIn(answer, 'interface-stats') : []
+export function TrafficChart({
+  name,
+  around,
+}: {
+  readonly name: string
+  readonly around: string | undefined
+}) {
+  const { path, search } = useLocation()
+  const { data } = useFetch<ApiResponse>(
+    buildStatsUrl({ hostname: name }, BUCKET_COUNT * BUCKET_S, 0, around),
+  )
+  const ports = data ? getResponseRows(data, 'interface-stats') : []
   if (ports.length === 0) return null
-  const bytes = (row: Row) => Number(row.rx_bytes) + Number(row.tx_bytes)
+  const bytes = (row: ApiRow) => Number(row.rx_bytes) + Number(row.tx_bytes)
   const busiest = ports.reduce((most, row) => (bytes(row) > bytes(most) ? row : most))
-  const shown = ports.find((row) => row.interface === query.get('port')) ?? busiest
+  const shown = ports.find((row) => row.interface === search.get('port')) ?? busiest
   const port = String(shown.interface)
-  const troubles = TROUBLES.filter((counter) => Number(shown[counter]) > 0)
+  const troubles = ERROR_COUNTERS.filter((counter) => Number(shown[counter]) > 0)
   const choose = (chosen: string) =>
-    go(addressOf(path, { ...Object.fromEntries(query), port: chosen }), false)
+    navigate(buildUrl(path, { ...Object.fromEntries(search), port: chosen }), false)
   return (
     <section>
       <h2>Traffic of the last hour</h2>
@@ -58,12 +66,12 @@ export function Traffic({ name, around }: { readonly name: string; readonly arou
  * What was counted in a while, and its mean: by the clock of the server, where it is about now.
  * @param from how long before the moment of the page, in seconds; so is `to`
  */
-function addressFor(words: Words, from: number, to: number, around: string | undefined): string {
-  const at = around === undefined ? undefined : momentAtVisit(around)
+function buildStatsUrl(words: UrlParams, from: number, to: number, around: string | undefined): string {
+  const at = around === undefined ? undefined : resolvePageTime(around)
   const [between, and] = [from, to].map((ago) =>
     at === undefined ? `${ago}s` : formatIsoSeconds(at - ago * 1000),
   )
-  return addressOf('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
+  return buildUrl('/api/v1/interface-stats', { ...words, between: between!, and: and! }, '')
 }
 
 interface GraphProps {
@@ -76,16 +84,24 @@ interface GraphProps {
 function Graph({ hostname, port, around }: GraphProps) {
   const asks = () =>
     Promise.all(
-      Array.from({ length: STEPS }, async (_, i) => {
-        const from = (STEPS - i) * STEP_S
-        const asked = addressFor({ hostname, interface: port }, from, from - STEP_S, around)
-        return rowsIn(await ask<Answer>(asked, {}, ANSWER_MS), 'interface-stats')[0]
+      Array.from({ length: BUCKET_COUNT }, async (_, i) => {
+        const from = (BUCKET_COUNT - i) * BUCKET_S
+        const asked = buildStatsUrl({ hostname, interface: port }, from, from - BUCKET_S, around)
+        return getResponseRows(
+          await fetchConsoleJson<ApiResponse>(asked, {}, REQUEST_TIMEOUT_MS),
+          'interface-stats',
+        )[0]
       }),
     )
-  const { answer: steps = [], refusal } = useLive(`${hostname} ${port}`, EVERY_MS, ANSWER_MS, asks)
-  if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
-  const until = momentAtVisit(around ?? '') ?? Date.now()
-  const lines = Object.entries(LINES).map(([name, field]) => {
+  const { data: steps = [], error } = usePolling(
+    `${hostname} ${port}`,
+    POLL_INTERVAL_MS,
+    REQUEST_TIMEOUT_MS,
+    asks,
+  )
+  if (error) return <WarningBanner messages={[error.message]} level="bad" />
+  const until = resolvePageTime(around ?? '') ?? Date.now()
+  const lines = Object.entries(SERIES_FIELDS).map(([name, field]) => {
     const rates = steps
       .map((row) => row?.[field])
       .map((rate) => (typeof rate === 'number' ? rate : undefined))
@@ -93,7 +109,7 @@ function Graph({ hostname, port, around }: GraphProps) {
   })
   const most = Math.max(1, ...lines.map((line) => line.most))
   const times = [0, 0.5, 1].map((share) =>
-    formatIsoSeconds(until - (1 - share) * STEPS * STEP_S * 1000).slice(11, 16),
+    formatIsoSeconds(until - (1 - share) * BUCKET_COUNT * BUCKET_S * 1000).slice(11, 16),
   )
   return (
     <figure>
@@ -108,9 +124,14 @@ function Graph({ hostname, port, around }: GraphProps) {
           </span>
         ))}
       </figcaption>
-      <svg class="graph" viewBox={`0 0 ${STEPS - 1} 100`} preserveAspectRatio="none" aria-hidden="true">
+      <svg
+        class="graph"
+        viewBox={`0 0 ${BUCKET_COUNT - 1} 100`}
+        preserveAspectRatio="none"
+        aria-hidden="true"
+      >
         {lines.map(({ name, rates }) => (
-          <path key={name} class={name} d={curveOf(rates, most)} />
+          <path key={name} class={name} d={toSvgPath(rates, most)} />
         ))}
       </svg>
       <p aria-hidden="true">
@@ -123,7 +144,7 @@ function Graph({ hostname, port, around }: GraphProps) {
 }
 
 /** With a gap where nothing is known. */
-function curveOf(rates: readonly (number | undefined)[], most: number): string {
+function toSvgPath(rates: readonly (number | undefined)[], most: number): string {
   return rates
     .map((rate, i) => {
       if (rate === undefined) return ''

@@ -1,19 +1,19 @@
 import { useMemo } from 'preact/hooks'
 import { formatAge } from '../../../src/text/format/duration.ts'
 import { formatIsoSeconds } from '../../../src/text/parse/time.ts'
-import type { Grade } from '../../components/common.tsx'
-import { type Cell, lineWith, Table } from '../../components/table.tsx'
-import { addressOf, go, useAddress } from '../../lib/router.ts'
-import type { Bundle, Cable, LinkState } from './graph.ts'
+import type { StatusLevel } from '../../components/common.tsx'
+import { DataTable, type TableCell, toLazyRow } from '../../components/table.tsx'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import type { CableBundle, CableState, TopologyCable } from './graph.ts'
 
-export const LINK_WORDS: Readonly<Record<LinkState, string>> = {
+export const CABLE_STATE_LABELS: Readonly<Record<CableState, string>> = {
   up: 'up',
   missing: 'not as planned',
   failed: 'BGP failed',
   down: 'down',
   unknown: 'not known',
 }
-export const LINK_GRADES: Readonly<Record<LinkState, Grade>> = {
+export const CABLE_STATE_LEVELS: Readonly<Record<CableState, StatusLevel>> = {
   up: 'good',
   missing: 'coming',
   failed: 'bad',
@@ -21,62 +21,65 @@ export const LINK_GRADES: Readonly<Record<LinkState, Grade>> = {
   unknown: 'unknown',
 }
 
-const OWN = 'hostname'
-const HEADS = ['state', OWN, 'interface', 'peerHostname', 'peerInterface', 'since', 'why']
+const HOST_COLUMN = 'hostname'
+const COLUMNS = ['state', HOST_COLUMN, 'interface', 'peerHostname', 'peerInterface', 'since', 'why']
 
-interface CablesProps {
+interface LinkTableProps {
   readonly title: string
-  readonly bundles: readonly Bundle[]
+  readonly bundles: readonly CableBundle[]
   /** Only those of this host, whose end comes first and need not be named. */
-  readonly of?: string
+  readonly hostname?: string
   /** Only those that are not up. */
-  readonly areWrong?: boolean
+  readonly problemsOnly?: boolean
 }
 
 /** Cables as a table. */
-export function Cables({ title, bundles, of, areWrong = false }: CablesProps) {
-  const { path, query } = useAddress()
+export function LinkTable({ title, bundles, hostname, problemsOnly = false }: LinkTableProps) {
+  const { path, search } = useLocation()
   const rows = useMemo(
     () =>
       bundles
-        .filter(({ between }) => of === undefined || between.includes(of))
-        .flatMap(({ cables }) => cables.filter(({ state }) => !areWrong || state !== 'up'))
+        .filter(({ hosts }) => hostname === undefined || hosts.includes(hostname))
+        .flatMap(({ cables }) => cables.filter(({ state }) => !problemsOnly || state !== 'up'))
         .sort((a, b) => Number(a.state === 'up') - Number(b.state === 'up'))
-        .map((cable) => lineWith(cellsOf(cable, of))),
-    [bundles, of, areWrong],
+        .map((cable) => toLazyRow(toCells(cable, hostname))),
+    [bundles, hostname, problemsOnly],
   )
   if (rows.length === 0) return null
-  const words = Object.fromEntries(query)
+  const words = Object.fromEntries(search)
   return (
     <section>
       <h2>{title}</h2>
-      <Table
+      <DataTable
         name={title}
-        heads={HEADS.filter((head) => head !== OWN || of === undefined)}
+        headers={COLUMNS.filter((head) => head !== HOST_COLUMN || hostname === undefined)}
         rows={rows}
         sort={words.sort ?? ''}
-        onSort={(sort) => go(addressOf(path, { ...words, sort }), false)}
+        onSort={(sort) => navigate(buildUrl(path, { ...words, sort }), false)}
       />
     </section>
   )
 }
 
-function cellsOf({ ends, state, why, since }: Cable, of: string | undefined): Cell[] {
+function toCells({ ends, state, reason, since }: TopologyCable, of: string | undefined): TableCell[] {
   const [one, other] = ends[1].hostname === of ? ends.toReversed() : ends
   return [
-    { ...cell(LINK_WORDS[state]), grade: LINK_GRADES[state] },
-    ...(of === undefined ? [host(one!)] : []),
-    ...[cell(one!.port), host(other!), cell(other!.port)],
+    { ...toTextCell(CABLE_STATE_LABELS[state]), level: CABLE_STATE_LEVELS[state] },
+    ...(of === undefined ? [toHostCell(one!)] : []),
+    ...[toTextCell(one!.port), toHostCell(other!), toTextCell(other!.port)],
     since === undefined
-      ? cell('-')
+      ? toTextCell('-')
       : {
           text: `${formatAge(Date.now() - since * 1000)} ago`,
-          order: since,
+          sortKey: since,
           title: formatIsoSeconds(since * 1000),
         },
-    cell(why || '-'),
+    toTextCell(reason || '-'),
   ]
 }
 
-const cell = (text: string): Cell => ({ text, order: text })
-const host = ({ hostname }: Cable['ends'][number]): Cell => ({ ...cell(hostname), isHost: true })
+const toTextCell = (text: string): TableCell => ({ text, sortKey: text })
+const toHostCell = ({ hostname }: TopologyCable['ends'][number]): TableCell => ({
+  ...toTextCell(hostname),
+  isHost: true,
+})

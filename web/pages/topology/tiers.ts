@@ -1,17 +1,17 @@
-import type { Bundle, Wiring } from './graph.ts'
+import type { CableBundle, TopologyGraph } from './graph.ts'
 
 /** Ports that only servers have, by the names that Linux and hypervisors give; or a MAC address. */
 const HOST_PORT = /^(eth\d|en[opsx]|em\d|ib|vmnic|[\da-f]{2}(:[\da-f]{2}){5}$)/
 /** By which a switch is managed. */
 const MANAGEMENT_PORT = /^(eth0|mgmt\d*|ma\d|me0|fxp0|Management\d.*)$/
-const LEAF = /leaf|(^|[^a-z])tor([^a-z]|$)/
+const LEAF_NAME = /leaf|(^|[^a-z])tor([^a-z]|$)/
 
 /**
  * How far each node is from the servers, found from the wiring: servers are 0, leaves 1, spines 2, and
  * so on. Undefined: it is wired to nobody, or is the network by which switches are managed.
  */
-export function levelsOf({ nodes, bundles }: Wiring): ReadonlyMap<string, number | undefined> {
-  const ports = portsOf(bundles)
+export function inferTiers({ nodes, bundles }: TopologyGraph): ReadonlyMap<string, number | undefined> {
+  const ports = mapPorts(bundles)
   const isHost = (name: string) => [...(ports.get(name) ?? [])].every((port) => HOST_PORT.test(port))
   const managing = new Set(
     bundles.flatMap(({ cables }) =>
@@ -22,28 +22,30 @@ export function levelsOf({ nodes, bundles }: Wiring): ReadonlyMap<string, number
       ),
     ),
   )
-  const neighbours = neighboursIn(bundles.filter(({ between }) => !between.some((one) => managing.has(one))))
+  const neighbours = mapNeighbors(bundles.filter(({ hosts }) => !hosts.some((one) => managing.has(one))))
   const wired = [...nodes.keys()].filter((name) => neighbours.has(name))
   const hosts = wired.filter(isHost)
   const levels =
-    hosts.length > 0 ? distances(neighbours, hosts, 0) : distances(neighbours, leavesIn(neighbours), 1)
+    hosts.length > 0
+      ? measureDistances(neighbours, hosts, 0)
+      : measureDistances(neighbours, guessLeaves(neighbours), 1)
   // Switches that no server can reach.
   for (const name of wired) if (!levels.has(name)) levels.set(name, 1)
-  return levelled(levels, neighbours)
+  return lowerBorderLeaves(levels, neighbours)
 }
 
 /** The nodes to which each one is wired. */
-export function neighboursIn(bundles: readonly Bundle[]): ReadonlyMap<string, ReadonlySet<string>> {
+export function mapNeighbors(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
   const neighbours = new Map<string, Set<string>>()
-  for (const { between } of bundles)
-    for (const [one, other] of [between, between.toReversed() as [string, string]]) {
+  for (const { hosts } of bundles)
+    for (const [one, other] of [hosts, hosts.toReversed() as [string, string]]) {
       const own = neighbours.get(one) ?? new Set()
       neighbours.set(one, own.add(other))
     }
   return neighbours
 }
 
-function portsOf(bundles: readonly Bundle[]): ReadonlyMap<string, ReadonlySet<string>> {
+function mapPorts(bundles: readonly CableBundle[]): ReadonlyMap<string, ReadonlySet<string>> {
   const ports = new Map<string, Set<string>>()
   for (const { hostname, port } of bundles.flatMap(({ cables }) => cables.flatMap(({ ends }) => ends))) {
     const own = ports.get(hostname) ?? new Set()
@@ -52,9 +54,13 @@ function portsOf(bundles: readonly Bundle[]): ReadonlyMap<string, ReadonlySet<st
   return ports
 }
 
-type Neighbours = ReadonlyMap<string, ReadonlySet<string>>
+type Neighbors = ReadonlyMap<string, ReadonlySet<string>>
 
-function distances(neighbours: Neighbours, from: readonly string[], least: number): Map<string, number> {
+function measureDistances(
+  neighbours: Neighbors,
+  from: readonly string[],
+  least: number,
+): Map<string, number> {
   const found = new Map(from.map((name) => [name, least]))
   // A map goes on with what is added to it meanwhile.
   for (const [name, distance] of found)
@@ -67,8 +73,8 @@ function distances(neighbours: Neighbours, from: readonly string[], least: numbe
  * Then: who is wired to half of all is a spine. In pods there are more leaves than anything else, with as
  * many neighbours each; one that has lost some is wired to no spine that such a leaf lacks.
  */
-function leavesIn(neighbours: Neighbours): string[] {
-  const named = [...neighbours.keys()].filter((name) => LEAF.test(name))
+function guessLeaves(neighbours: Neighbors): string[] {
+  const named = [...neighbours.keys()].filter((name) => LEAF_NAME.test(name))
   if (named.length > 0) return named
   const [ofHub = new Set<string>()] = [...neighbours.values()].sort((a, b) => b.size - a.size)
   if (2 * ofHub.size >= neighbours.size) return [...ofHub]
@@ -89,7 +95,7 @@ function leavesIn(neighbours: Neighbours): string[] {
  * A leaf without servers, as one that leads out of the fabric, is as far from them as what is above the
  * spines. But it is wired like another leaf, and belongs beside it.
  */
-function levelled(levels: ReadonlyMap<string, number>, neighbours: Neighbours): Map<string, number> {
+function lowerBorderLeaves(levels: ReadonlyMap<string, number>, neighbours: Neighbors): Map<string, number> {
   const at = (name: string, level: number) =>
     [...neighbours.get(name)!].filter((one) => levels.get(one) === level)
   return new Map(

@@ -1,16 +1,16 @@
 /** A way of packets, as netq trace tells it: what of it is drawn. */
-export interface Path {
+export interface TracedPathJson {
   readonly id: number
-  readonly verdict: Verdict
+  readonly verdict: PathOutcome
   readonly mtu: number | null
-  readonly errors: readonly Said[]
-  readonly unknown: readonly Said[]
-  readonly warnings: readonly Said[]
+  readonly errors: readonly Message[]
+  readonly unknown: readonly Message[]
+  readonly warnings: readonly Message[]
   readonly hops: readonly Hop[]
 }
 
-export type Verdict = 'delivered' | 'dropped' | 'unknown'
-type Said = { readonly sentence: string }
+export type PathOutcome = 'delivered' | 'dropped' | 'unknown'
+type Message = { readonly sentence: string }
 
 interface Hop {
   readonly hostname: string
@@ -21,54 +21,54 @@ interface Hop {
 }
 
 /** In pixels; the height is that of a box in topology.css. */
-const BOX = { width: 132, height: 32 }
-const GAP = 8
-const BETWEEN = { across: 28, down: 44 }
+const NODE_SIZE_PX = { width: 132, height: 32 }
+const GAP_PX = 8
+const HOP_GAP_PX = { across: 28, down: 44 }
 
-interface Place {
+interface Point {
   readonly x: number
   readonly y: number
 }
 
 /** A node on the way, and what happens to packets there. */
-interface Passed extends Place {
+interface PathNode extends Point {
   readonly name: string
   /** As what the ways end that end here before they should. */
-  readonly ends: Verdict
+  readonly outcome: PathOutcome
   /** What goes on there, a line each. */
-  readonly about: readonly string[]
+  readonly details: readonly string[]
 }
 
-interface Line {
+interface Edge {
   readonly d: string
   /** The best of what becomes of packets on it. */
-  readonly verdict: Verdict
+  readonly verdict: PathOutcome
 }
 
-export interface Drawing {
-  readonly nodes: readonly Passed[]
-  readonly lines: readonly Line[]
-  readonly box: number
+export interface PathDiagram {
+  readonly nodes: readonly PathNode[]
+  readonly edges: readonly Edge[]
+  readonly nodeWidth: number
   readonly height: number
 }
 
-const ORDER: readonly Verdict[] = ['delivered', 'unknown', 'dropped']
-const best = (...all: readonly Verdict[]) => ORDER.find((one) => all.includes(one))!
-const worst = (...all: readonly Verdict[]) => ORDER.findLast((one) => all.includes(one))!
+const BEST_TO_WORST: readonly PathOutcome[] = ['delivered', 'unknown', 'dropped']
+const pickBest = (...all: readonly PathOutcome[]) => BEST_TO_WORST.find((one) => all.includes(one))!
+const pickWorst = (...all: readonly PathOutcome[]) => BEST_TO_WORST.findLast((one) => all.includes(one))!
 
 /**
  * Where the nodes of some ways stand: from the left to the right, or from above where there is no room.
  * @param width of the drawing, in pixels
  */
-export function drawingOf(paths: readonly Path[], width: number): Drawing {
-  const steps = stepsOf(paths)
+export function layOutPaths(paths: readonly TracedPathJson[], width: number): PathDiagram {
+  const steps = groupByHopCount(paths)
   const most = Math.max(0, ...steps.map(({ length }) => length))
-  const isAcross = steps.length * (BOX.width + BETWEEN.across) - BETWEEN.across <= width
-  const box = isAcross ? BOX.width : Math.min(BOX.width, (width + GAP) / most - GAP)
-  const places = new Map<string, Place>()
+  const isAcross = steps.length * (NODE_SIZE_PX.width + HOP_GAP_PX.across) - HOP_GAP_PX.across <= width
+  const box = isAcross ? NODE_SIZE_PX.width : Math.min(NODE_SIZE_PX.width, (width + GAP_PX) / most - GAP_PX)
+  const places = new Map<string, Point>()
   const height = isAcross
-    ? most * (BOX.height + GAP) - GAP
-    : steps.length * (BOX.height + BETWEEN.down) - BETWEEN.down
+    ? most * (NODE_SIZE_PX.height + GAP_PX) - GAP_PX
+    : steps.length * (NODE_SIZE_PX.height + HOP_GAP_PX.down) - HOP_GAP_PX.down
   for (const [i, names] of steps.entries())
     for (const [j, name] of names.entries()) {
       const beside = j - (names.length - 1) / 2
@@ -76,20 +76,23 @@ export function drawingOf(paths: readonly Path[], width: number): Drawing {
       places.set(
         name,
         isAcross
-          ? { x: along * (width - box), y: (height - BOX.height) / 2 + beside * (BOX.height + GAP) }
-          : { x: (width - box) / 2 + beside * (box + GAP), y: along * (height - BOX.height) },
+          ? {
+              x: along * (width - box),
+              y: (height - NODE_SIZE_PX.height) / 2 + beside * (NODE_SIZE_PX.height + GAP_PX),
+            }
+          : { x: (width - box) / 2 + beside * (box + GAP_PX), y: along * (height - NODE_SIZE_PX.height) },
       )
     }
-  const lines = linesOf(paths).map(({ from, to, verdict }) => {
+  const lines = collectEdges(paths).map(({ from, to, verdict }) => {
     const [a, b] = [places.get(from)!, places.get(to)!]
-    return { verdict, d: isAcross ? acrossFrom(a, b, box) : downFrom(a, b, box) }
+    return { verdict, d: isAcross ? toHorizontalCurve(a, b, box) : toVerticalCurve(a, b, box) }
   })
-  const nodes = [...places].map(([name, place]) => ({ name, ...place, ...whatOf(name, paths) }))
-  return { nodes, lines, box, height: Math.max(0, height) }
+  const nodes = [...places].map(([name, place]) => ({ name, ...place, ...describeNode(name, paths) }))
+  return { nodes, edges: lines, nodeWidth: box, height: Math.max(0, height) }
 }
 
 /** The nodes by how far along they are: each as far as on the longest way to it. */
-function stepsOf(paths: readonly Path[]): string[][] {
+function groupByHopCount(paths: readonly TracedPathJson[]): string[][] {
   const far = new Map<string, number>()
   for (const { hops } of paths)
     for (const [i, { hostname }] of hops.entries()) far.set(hostname, Math.max(i, far.get(hostname) ?? 0))
@@ -97,38 +100,40 @@ function stepsOf(paths: readonly Path[]): string[][] {
   return [...steps].sort(([a], [b]) => a - b).map(([, nodes]) => nodes.map(([name]) => name))
 }
 
-function linesOf(paths: readonly Path[]) {
-  const lines = new Map<string, { from: string; to: string; verdict: Verdict }>()
+function collectEdges(paths: readonly TracedPathJson[]) {
+  const lines = new Map<string, { from: string; to: string; verdict: PathOutcome }>()
   for (const { hops, verdict } of paths)
     for (const [i, { hostname: to }] of hops.entries()) {
       const from = hops[i - 1]?.hostname
       if (from === undefined || from === to) continue
       const key = `${from}\t${to}`
-      lines.set(key, { from, to, verdict: best(verdict, lines.get(key)?.verdict ?? verdict) })
+      lines.set(key, { from, to, verdict: pickBest(verdict, lines.get(key)?.verdict ?? verdict) })
     }
   return [...lines.values()]
 }
 
-function whatOf(name: string, paths: readonly Path[]): Pick<Passed, 'ends' | 'about'> {
+function describeNode(name: string, paths: readonly TracedPathJson[]): Pick<PathNode, 'ends' | 'about'> {
   const ending = paths.filter(({ hops }) => hops.at(-1)?.hostname === name)
   const here = paths.flatMap(({ hops }) => hops.filter(({ hostname }) => hostname === name))
   const ports = here.map(({ inPort, outPort }) => [inPort, outPort].filter(Boolean).join(' → '))
   const routes = here.map(({ route, via }) => route && `${route}${via ? ` via ${via}` : ''}`)
   const why = ending.flatMap(({ errors, unknown }) => [...errors, ...unknown].map(({ sentence }) => sentence))
   return {
-    ends: worst('delivered', ...ending.map(({ verdict }) => verdict)),
-    about: [...new Set([...why, ...ports, ...routes])].filter((one) => typeof one === 'string' && one !== ''),
-  } as Pick<Passed, 'ends' | 'about'>
+    outcome: pickWorst('delivered', ...ending.map(({ verdict }) => verdict)),
+    details: [...new Set([...why, ...ports, ...routes])].filter(
+      (one) => typeof one === 'string' && one !== '',
+    ),
+  } as Pick<PathNode, 'ends' | 'about'>
 }
 
-function acrossFrom(a: Place, b: Place, box: number): string {
-  const [x1, y1, x2, y2] = [a.x + box, a.y + BOX.height / 2, b.x, b.y + BOX.height / 2]
+function toHorizontalCurve(a: Point, b: Point, box: number): string {
+  const [x1, y1, x2, y2] = [a.x + box, a.y + NODE_SIZE_PX.height / 2, b.x, b.y + NODE_SIZE_PX.height / 2]
   const half = (x1 + x2) / 2
   return `M${x1} ${y1}C${half} ${y1} ${half} ${y2} ${x2} ${y2}`
 }
 
-function downFrom(a: Place, b: Place, box: number): string {
-  const [x1, y1, x2, y2] = [a.x + box / 2, a.y + BOX.height, b.x + box / 2, b.y]
+function toVerticalCurve(a: Point, b: Point, box: number): string {
+  const [x1, y1, x2, y2] = [a.x + box / 2, a.y + NODE_SIZE_PX.height, b.x + box / 2, b.y]
   const half = (y1 + y2) / 2
   return `M${x1} ${y1}C${x1} ${half} ${x2} ${half} ${x2} ${y2}`
 }

@@ -1,61 +1,78 @@
 import { useMemo, useRef } from 'preact/hooks'
-import { type Grade, Link, Mark, Notes, State, Waiting } from '../../components/common.tsx'
-import { useAnswer } from '../../lib/api.ts'
-import { addressOf, go, useAddress, type Words } from '../../lib/router.ts'
-import { type Answer, notesOf } from '../../lib/rows.ts'
-import { useWidth } from '../../lib/use-width.ts'
-import { drawingOf, type Path, type Verdict } from './path-layout.ts'
+import {
+  LoadingIndicator,
+  PageLink,
+  StatusBadge,
+  StatusIcon,
+  type StatusLevel,
+  WarningBanner,
+} from '../../components/common.tsx'
+import { useFetch } from '../../lib/api.ts'
+import { buildUrl, navigate, type UrlParams, useLocation } from '../../lib/router.ts'
+import { type ApiResponse, getResponseWarnings } from '../../lib/rows.ts'
+import { useElementWidth } from '../../lib/use-width.ts'
+import { layOutPaths, type PathOutcome, type TracedPathJson } from './path-layout.ts'
 
-const GRADES: Readonly<Record<Verdict, Grade>> = { delivered: 'good', dropped: 'bad', unknown: 'unknown' }
+const OUTCOME_LEVELS: Readonly<Record<PathOutcome, StatusLevel>> = {
+  delivered: 'good',
+  dropped: 'bad',
+  unknown: 'unknown',
+}
 /** The lines of the topology that say the same. */
-const LINES: Readonly<Record<Verdict, string>> = { delivered: 'up', dropped: 'down', unknown: 'unknown' }
+const LINE_CLASSES: Readonly<Record<PathOutcome, string>> = {
+  delivered: 'up',
+  dropped: 'down',
+  unknown: 'unknown',
+}
 
 const FIELDS = [
-  { name: 'from', label: 'From', hint: 'server01', isNeeded: true },
-  { name: 'to', label: 'To an address', hint: 'IP or MAC', isNeeded: true },
-  { name: 'vlan', label: 'VLAN, for a MAC', hint: '', isNeeded: false },
-  { name: 'vrf', label: 'VRF', hint: 'default', isNeeded: false },
+  { name: 'from', label: 'From', hint: 'server01', required: true },
+  { name: 'to', label: 'To an address', hint: 'IP or MAC', required: true },
+  { name: 'vlan', label: 'VLAN, for a MAC', hint: '', required: false },
+  { name: 'vrf', label: 'VRF', hint: 'default', required: false },
 ] as const
 const MAC = /^([\da-f]{2}:){5}[\da-f]{2}$/i
 
-interface Traced extends Answer {
-  readonly verdict: Verdict
-  readonly paths: readonly Path[]
-  readonly back?: { readonly paths: readonly Path[] }
+interface TraceResponse extends ApiResponse {
+  readonly verdict: PathOutcome
+  readonly paths: readonly TracedPathJson[]
+  readonly back?: { readonly paths: readonly TracedPathJson[] }
 }
 
 /** By which nodes packets go from a host to an address and back, and where they are lost. */
-export function Trace() {
-  const { path, query, around } = useAddress()
-  const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(query)
+export function TracePage() {
+  const { path, search, around } = useLocation()
+  const { from = '', to = '', vlan = '', vrf = '' } = Object.fromEntries(search)
   const asked = { ...(MAC.test(to) ? { mac: to, vlan } : { ip: to }), from, vrf, bidir: 'true' }
   const isAsked = from !== '' && to !== ''
-  const { answer, refusal, waiting } = useAnswer<Traced>(
-    isAsked ? addressOf('/api/v1/trace', asked, around ?? '') : undefined,
+  const { data, error, loading } = useFetch<TraceResponse>(
+    isAsked ? buildUrl('/api/v1/trace', asked, around ?? '') : undefined,
   )
-  const ask = (words: Words) => go(addressOf(path, words))
+  const ask = (words: UrlParams) => navigate(buildUrl(path, words))
   return (
-    <section class="answered" aria-busy={waiting}>
+    <section class="answered" aria-busy={loading}>
       <div class="title">
         <h1>Trace</h1>
-        {isAsked && answer && !refusal && <State grade={GRADES[answer.verdict]}>{answer.verdict}</State>}
+        {isAsked && data && !error && (
+          <StatusBadge level={OUTCOME_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>
+        )}
       </div>
       <form
-        key={query.toString()}
+        key={search.toString()}
         class="parameters"
         onSubmit={(event) => {
           event.preventDefault()
-          ask(Object.fromEntries(new FormData(event.currentTarget)) as Words)
+          ask(Object.fromEntries(new FormData(event.currentTarget)) as UrlParams)
         }}
       >
-        {FIELDS.map(({ name, label, hint, isNeeded }) => (
+        {FIELDS.map(({ name, label, hint, required }) => (
           <label key={name}>
             {label}
             <input
               name={name}
-              defaultValue={query.get(name) ?? ''}
+              defaultValue={search.get(name) ?? ''}
               placeholder={hint}
-              required={isNeeded}
+              required={required}
               autocapitalize="none"
               spellcheck={false}
             />
@@ -65,13 +82,13 @@ export function Trace() {
           Trace
         </button>
       </form>
-      {refusal && !waiting && <Notes notes={[refusal.message]} grade="bad" />}
-      {isAsked && waiting && <Waiting />}
-      {isAsked && answer && !refusal && (
+      {error && !loading && <WarningBanner messages={[error.message]} level="bad" />}
+      {isAsked && loading && <LoadingIndicator />}
+      {isAsked && data && !error && (
         <>
-          <Notes notes={notesOf(answer, around)} />
-          <Ways title="There" paths={answer.paths} />
-          {answer.back && <Ways title="And back" paths={answer.back.paths} />}
+          <WarningBanner messages={getResponseWarnings(data, around)} />
+          <PathsSection title="There" paths={data.paths} />
+          {data.back && <PathsSection title="And back" paths={data.back.paths} />}
         </>
       )}
     </section>
@@ -79,32 +96,38 @@ export function Trace() {
 }
 
 /** All ways in one picture, and each in a line. */
-function Ways({ title, paths }: { readonly title: string; readonly paths: readonly Path[] }) {
+function PathsSection({
+  title,
+  paths,
+}: {
+  readonly title: string
+  readonly paths: readonly TracedPathJson[]
+}) {
   const frame = useRef<HTMLDivElement>(null)
-  const width = useWidth(frame)
-  const { nodes, lines, box, height } = useMemo(() => drawingOf(paths, width), [paths, width])
+  const width = useElementWidth(frame)
+  const { nodes, edges, nodeWidth, height } = useMemo(() => layOutPaths(paths, width), [paths, width])
   return (
     <section class="ways">
       <h2>{title}</h2>
       <div class="picture" ref={frame} style={{ height: `${height}px` }}>
         <svg class="lines" aria-hidden="true">
-          {lines.map(({ d, verdict }) => (
-            <path key={d} class={`line ${LINES[verdict]}`} d={d} />
+          {edges.map(({ d, verdict }) => (
+            <path key={d} class={`line ${LINE_CLASSES[verdict]}`} d={d} />
           ))}
         </svg>
         <ul aria-label={`${title}: nodes`}>
-          {nodes.map(({ name, x, y, ends, about }) => (
-            <li key={name} style={{ left: `${x}px`, top: `${y}px`, width: `${box}px` }}>
-              <Link
-                to={addressOf('/node', { hostname: name })}
+          {nodes.map(({ name, x, y, outcome, details }) => (
+            <li key={name} style={{ left: `${x}px`, top: `${y}px`, width: `${nodeWidth}px` }}>
+              <PageLink
+                to={buildUrl('/node', { hostname: name })}
                 class="node"
-                title={[name, ...about].join('\n')}
+                title={[name, ...details].join('\n')}
               >
                 <span class="name">{name}</span>
-              </Link>
-              {ends !== 'delivered' && (
+              </PageLink>
+              {outcome !== 'delivered' && (
                 <span class="spot">
-                  <Mark grade={GRADES[ends]} />
+                  <StatusIcon level={OUTCOME_LEVELS[outcome]} />
                 </span>
               )}
             </li>
@@ -114,7 +137,7 @@ function Ways({ title, paths }: { readonly title: string; readonly paths: readon
       <ol aria-label={`${title}: ways`}>
         {paths.map(({ id, verdict, hops, errors, unknown, warnings, mtu }) => (
           <li key={id}>
-            <State grade={GRADES[verdict]}>{verdict}</State>
+            <StatusBadge level={OUTCOME_LEVELS[verdict]}>{verdict}</StatusBadge>
             <div>
               {hops
                 .map(({ hostname, inPort, outPort }) => [inPort, hostname, outPort].filter(Boolean).join(' '))

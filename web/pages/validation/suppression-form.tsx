@@ -1,72 +1,84 @@
 import { useState } from 'preact/hooks'
-import { Act, type Action } from '../../components/action-form.tsx'
-import type { Answer, Row } from '../../lib/rows.ts'
+import { ActionForm, type AdminAction } from '../../components/action-form.tsx'
+import type { ApiResponse, ApiRow } from '../../lib/rows.ts'
 import { useSession } from '../../lib/session.ts'
 
-const TS = ['config', 'ts'] as const
+const CONFIG_TS = ['config', 'ts'] as const
 
 /** A name that a suppression may have; an operator may choose a better one. */
-const nameFor = (check: string, host: string) =>
+const toDefaultName = (check: string, host: string) =>
   `${check}-${host === '' ? 'all' : host}`.replaceAll(/[^\w.-]/g, '_').slice(0, 64)
 
-const given = (word: string, value = '') => (value === '' ? [] : [word, value])
+const optionalWords = (word: string, value = '') => (value === '' ? [] : [word, value])
 
-function suppress(check: string, hosts: readonly string[]): Action {
+function buildSuppressAction(check: string, hosts: readonly string[]): AdminAction {
   return {
     title: 'Suppress failures',
-    about: 'The check does not count them until then, or, without a time, until they change. It says so.',
+    description:
+      'The check does not count them until then, or, without a time, until they change. It says so.',
     fields: {
       host: {
         label: 'Host',
         value: hosts.length === 1 ? hosts[0]! : '',
         hint: 'all',
-        names: hosts,
+        suggestions: hosts,
         optional: true,
       },
       about: { label: 'What fails there', hint: "all, or swp51, 'spine*'", optional: true },
       span: { label: 'For', value: '2h', hint: 'until it changes', optional: true },
-      name: { label: 'Called', hint: nameFor(check, hosts.length === 1 ? hosts[0]! : ''), optional: true },
+      name: {
+        label: 'Called',
+        hint: toDefaultName(check, hosts.length === 1 ? hosts[0]! : ''),
+        optional: true,
+      },
     },
-    words: ({ host = '', about, span, name }) => [
-      ...[...TS, 'add', 'suppression', name || nameFor(check, host), 'check', check],
-      ...[...given('hostname', host), ...given('about', about), ...given('for', span)],
+    toWords: ({ host = '', about, span, name }) => [
+      ...[...CONFIG_TS, 'add', 'suppression', name || toDefaultName(check, host), 'check', check],
+      ...[
+        ...optionalWords('hostname', host),
+        ...optionalWords('about', about),
+        ...optionalWords('for', span),
+      ],
     ],
   }
 }
 
-function countAgain(names: readonly string[]): Action {
+function buildUnsuppressAction(names: readonly string[]): AdminAction {
   return {
     title: 'Count suppressed failures again',
-    fields: { name: { label: 'Suppression', value: names[0]!, names } },
-    words: ({ name = '' }) => [...TS, 'del', 'suppression', name],
+    fields: { name: { label: 'Suppression', value: names[0]!, suggestions: names } },
+    toWords: ({ name = '' }) => [...CONFIG_TS, 'del', 'suppression', name],
   }
 }
 
 /** The different texts that rows have in a field. */
-const textsOf = (rows: unknown, field: string) => [
-  ...new Set(((rows ?? []) as readonly Row[]).map((row) => String(row[field] ?? '')).filter(Boolean)),
+const listDistinct = (rows: unknown, field: string) => [
+  ...new Set(((rows ?? []) as readonly ApiRow[]).map((row) => String(row[field] ?? '')).filter(Boolean)),
 ]
 
-interface SuppressProps {
+interface SuppressionFormProps {
   readonly check: string
-  readonly answer: Answer
+  readonly response: ApiResponse
   /** Is called when the check has to be looked at again. */
-  readonly then: () => void
+  readonly onChange: () => void
 }
 
 /** Has a check not count failures that are known, or count them again. */
-export function Suppress({ check, answer, then }: SuppressProps) {
+export function SuppressionForm({ check, response, onChange }: SuppressionFormProps) {
   const { administers } = useSession()
-  const [action, setAction] = useState<Action>()
+  const [action, setAction] = useState<AdminAction>()
   if (!administers) return null
-  if (action) return <Act key={action.title} {...{ action, then }} close={() => setAction(undefined)} />
+  if (action)
+    return (
+      <ActionForm key={action.title} {...{ action, onDone: onChange }} onClose={() => setAction(undefined)} />
+    )
   const [hosts, names] = [
-    textsOf(answer.failedNodes, 'hostname'),
-    textsOf(answer.suppressedNodes, 'suppressedBy'),
+    listDistinct(response.failedNodes, 'hostname'),
+    listDistinct(response.suppressedNodes, 'suppressedBy'),
   ]
   const actions = [
-    ...(hosts.length > 0 ? [suppress(check, hosts)] : []),
-    ...(names.length > 0 ? [countAgain(names)] : []),
+    ...(hosts.length > 0 ? [buildSuppressAction(check, hosts)] : []),
+    ...(names.length > 0 ? [buildUnsuppressAction(names)] : []),
   ]
   return (
     <div class="tools">

@@ -1,81 +1,98 @@
 import { useState } from 'preact/hooks'
-import { type Grade, Link, Mark, Notes, State, Waiting } from '../../components/common.tsx'
-import { Table } from '../../components/table.tsx'
-import { useAnswer } from '../../lib/api.ts'
-import { allQuestions, type Question } from '../../lib/openapi.ts'
-import { addressOf, go, useAddress } from '../../lib/router.ts'
-import { type Answer, notesOf, type Row, tableOf } from '../../lib/rows.ts'
-import { DayOf, useStrips } from './history-strip.tsx'
-import { Suppress } from './suppression-form.tsx'
+import {
+  LoadingIndicator,
+  PageLink,
+  StatusBadge,
+  StatusIcon,
+  type StatusLevel,
+  WarningBanner,
+} from '../../components/common.tsx'
+import { DataTable } from '../../components/table.tsx'
+import { useFetch } from '../../lib/api.ts'
+import { type ApiQuery, getQueryCatalog } from '../../lib/openapi.ts'
+import { buildUrl, navigate, useLocation } from '../../lib/router.ts'
+import { type ApiResponse, type ApiRow, getResponseWarnings, toTableData } from '../../lib/rows.ts'
+import { CheckHistoryStrip, useCheckHistory } from './history-strip.tsx'
+import { SuppressionForm } from './suppression-form.tsx'
 
 type Verdict = 'passed' | 'failed' | 'unknown'
 
-interface Judged {
+interface CheckCounts {
   readonly verdict: Verdict
   readonly judged: number
   readonly failed: number
   readonly unknown: number
 }
 
-const GRADES: Readonly<Record<Verdict, Grade>> = { passed: 'good', failed: 'bad', unknown: 'unknown' }
+const VERDICT_LEVELS: Readonly<Record<Verdict, StatusLevel>> = {
+  passed: 'good',
+  failed: 'bad',
+  unknown: 'unknown',
+}
 /** What a person should look at first. */
-const ORDER: readonly Verdict[] = ['failed', 'unknown', 'passed']
+const WORST_FIRST: readonly Verdict[] = ['failed', 'unknown', 'passed']
 /** Of what changed, what a line has no room for. */
-const LEFT_OUT = ['before', 'after', 'dbState']
+const HIDDEN_FIELDS = ['before', 'after', 'dbState']
 
 /** How much of it was judged: nothing is called right of which nothing is known. */
-function countsOf({ judged, failed, unknown }: Omit<Judged, 'verdict'>): string {
+function formatCounts({ judged, failed, unknown }: Omit<CheckCounts, 'verdict'>): string {
   if (judged + unknown === 0) return 'nothing to judge'
   const parts = [`${judged} judged`, failed > 0 && `${failed} failed`, unknown > 0 && `${unknown} not known`]
   return parts.filter(Boolean).join(', ')
 }
 
 /** The checks of the network, and what is behind each. */
-export function Validation() {
-  const { path } = useAddress()
-  const questions = allQuestions()
+export function ValidationPage() {
+  const { path } = useLocation()
+  const questions = getQueryCatalog()
   const name = path.split('/')[2]
-  if (name === undefined || name === '') return <All questions={questions} />
+  if (name === undefined || name === '') return <CheckOverview queries={questions} />
   const question = questions.find((one) => one.name === `check-${name}`)
-  return question ? <One key={name} question={question} /> : <Notes notes={[`There is no check ${name}.`]} />
+  return question ? (
+    <CheckDetail key={name} query={question} />
+  ) : (
+    <WarningBanner messages={[`There is no check ${name}.`]} />
+  )
 }
 
-interface Overview extends Answer {
+interface OverviewResponse extends ApiResponse {
   readonly verdict: Verdict
-  readonly checks: readonly (Judged & { readonly check: string })[]
+  readonly checks: readonly (CheckCounts & { readonly check: string })[]
 }
 
-function All({ questions }: { readonly questions: readonly Question[] }) {
-  const { around } = useAddress()
-  const { answer, refusal, waiting } = useAnswer<Overview>(addressOf('/api/v1/check-all'))
-  const { strips, notes: ofStrips } = useStrips(around)
-  if (refusal) return <Notes notes={[refusal.message]} grade="bad" />
-  if (!answer) return <Waiting />
-  const checks = [...answer.checks].sort((a, b) => ORDER.indexOf(a.verdict) - ORDER.indexOf(b.verdict))
-  const summaryOf = (check: string) => questions.find(({ name }) => name === `check-${check}`)?.summary
+function CheckOverview({ queries }: { readonly queries: readonly ApiQuery[] }) {
+  const { around } = useLocation()
+  const { data, error, loading } = useFetch<OverviewResponse>(buildUrl('/api/v1/check-all'))
+  const { strips, warnings: ofStrips } = useCheckHistory(around)
+  if (error) return <WarningBanner messages={[error.message]} level="bad" />
+  if (!data) return <LoadingIndicator />
+  const checks = [...data.checks].sort(
+    (a, b) => WORST_FIRST.indexOf(a.verdict) - WORST_FIRST.indexOf(b.verdict),
+  )
+  const summaryOf = (check: string) => queries.find(({ name }) => name === `check-${check}`)?.summary
   return (
     <>
       <div class="title">
         <h1>Validation</h1>
-        {ORDER.map((verdict) => (
-          <State key={verdict} grade={GRADES[verdict]}>
+        {WORST_FIRST.map((verdict) => (
+          <StatusBadge key={verdict} level={VERDICT_LEVELS[verdict]}>
             {checks.filter((one) => one.verdict === verdict).length} {verdict}
-          </State>
+          </StatusBadge>
         ))}
       </div>
-      {waiting && <Waiting />}
-      <Notes notes={[...notesOf(answer, around), ...ofStrips]} />
+      {loading && <LoadingIndicator />}
+      <WarningBanner messages={[...getResponseWarnings(data, around), ...ofStrips]} />
       <ul class="checks" aria-label="Checks">
         {checks.map((one) => (
           <li key={one.check}>
-            <Link to={`/validation/${one.check}`}>
-              <Mark grade={GRADES[one.verdict]} />
+            <PageLink to={`/validation/${one.check}`}>
+              <StatusIcon level={VERDICT_LEVELS[one.verdict]} />
               <strong>{one.check}</strong>
               <span class="quiet">{summaryOf(one.check)}</span>
-              {strips.has(one.check) ? <DayOf strip={strips.get(one.check)!} /> : <span />}
+              {strips.has(one.check) ? <CheckHistoryStrip strip={strips.get(one.check)!} /> : <span />}
               <span class="verdict-word">{one.verdict}</span>
-              <span class="counts">{countsOf(one)}</span>
-            </Link>
+              <span class="counts">{formatCounts(one)}</span>
+            </PageLink>
           </li>
         ))}
       </ul>
@@ -83,80 +100,85 @@ function All({ questions }: { readonly questions: readonly Question[] }) {
   )
 }
 
-interface Numbered {
+interface TestInfo {
   readonly number: number
   readonly name: string
   readonly verdict: Verdict | 'skipped'
 }
 
-interface Explained extends Answer {
+interface CheckResponse extends ApiResponse {
   readonly verdict: Verdict
-  readonly tests: readonly (Omit<Judged, 'verdict'> & Numbered)[]
+  readonly tests: readonly (Omit<CheckCounts, 'verdict'> & TestInfo)[]
 }
 
-function One({ question }: { readonly question: Question }) {
-  const { path, query, around } = useAddress()
-  const asked = `/api/v1/${question.name}`
+function CheckDetail({ query }: { readonly query: ApiQuery }) {
+  const { path, search, around } = useLocation()
+  const asked = `/api/v1/${query.name}`
   const [round, setRound] = useState(0)
-  const explains = question.parameters.some(({ name }) => name === 'explain')
-  const explained = useAnswer<Explained>(explains ? addressOf(asked, { explain: 'true' }) : undefined, round)
+  const explains = query.parameters.some(({ name }) => name === 'explain')
+  const explained = useFetch<CheckResponse>(
+    explains ? buildUrl(asked, { explain: 'true' }) : undefined,
+    round,
+  )
   // Where the past is not kept there is a verdict all the same.
-  const why = explained.refusal?.message
+  const why = explained.error?.message
   const isPlain = !explains || why !== undefined
-  const plain = useAnswer<Explained>(isPlain ? addressOf(asked) : undefined, round)
-  const { answer, refusal, waiting } = isPlain ? plain : explained
-  const name = question.name.replace('check-', '')
-  const { strips, notes: ofStrips } = useStrips(around)
+  const plain = useFetch<CheckResponse>(isPlain ? buildUrl(asked) : undefined, round)
+  const { data, error, loading } = isPlain ? plain : explained
+  const name = query.name.replace('check-', '')
+  const { strips, warnings: ofStrips } = useCheckHistory(around)
   const strip = strips.get(name)
   const again = () => {
     setRound(round + 1)
     // The copy of this server may have it a moment later.
     setTimeout(() => setRound(round + 2), 2000)
   }
-  const words = Object.fromEntries(query)
+  const words = Object.fromEntries(search)
   return (
     <>
       <div class="title">
-        <h1>{question.title}</h1>
-        {answer && <State grade={GRADES[answer.verdict]}>{answer.verdict}</State>}
+        <h1>{query.title}</h1>
+        {data && <StatusBadge level={VERDICT_LEVELS[data.verdict]}>{data.verdict}</StatusBadge>}
         {strip && (
-          <Link to={addressOf('/network/validation-history', { name })} title="What came of it each time">
-            <DayOf strip={strip} />
-          </Link>
+          <PageLink to={buildUrl('/network/validation-history', { name })} title="What came of it each time">
+            <CheckHistoryStrip strip={strip} />
+          </PageLink>
         )}
-        <Link to="/validation">All checks</Link>
+        <PageLink to="/validation">All checks</PageLink>
       </div>
-      <p class="quiet">{question.summary}</p>
-      {refusal && <Notes notes={[refusal.message]} grade="bad" />}
-      {waiting && <Waiting />}
-      {answer && why !== undefined && <Notes notes={[why]} />}
-      {answer && <Notes notes={[...notesOf(answer, around), ...(strip ? ofStrips : [])]} />}
+      <p class="quiet">{query.summary}</p>
+      {error && <WarningBanner messages={[error.message]} level="bad" />}
+      {loading && <LoadingIndicator />}
+      {data && why !== undefined && <WarningBanner messages={[why]} />}
+      {data && (
+        <WarningBanner messages={[...getResponseWarnings(data, around), ...(strip ? ofStrips : [])]} />
+      )}
       <ul class="tests" aria-label="Tests">
-        {answer?.tests.map((test) => (
+        {data?.tests.map((test) => (
           <li key={test.number}>
-            <State grade={test.verdict === 'skipped' ? 'unknown' : GRADES[test.verdict]}>
+            <StatusBadge level={test.verdict === 'skipped' ? 'unknown' : VERDICT_LEVELS[test.verdict]}>
               <strong>{test.name}</strong>
               <br />
-              {test.verdict}: {test.verdict === 'skipped' ? 'made only where asked for' : countsOf(test)}
-            </State>
+              {test.verdict}: {test.verdict === 'skipped' ? 'made only where asked for' : formatCounts(test)}
+            </StatusBadge>
           </li>
         ))}
       </ul>
-      {answer && around === undefined && <Suppress check={name} answer={answer} then={again} />}
-      {answer &&
-        Object.entries(LISTS).map(([list, title]) => {
-          const fields = Object.entries(question.lists.get(list) ?? {})
-          const shown = Object.fromEntries(fields.filter(([field]) => !LEFT_OUT.includes(field)))
-          const table = tableOf(shown, (answer[list] ?? []) as readonly Row[], Date.now())
+      {data && around === undefined && <SuppressionForm check={name} response={data} onChange={again} />}
+      {data &&
+        Object.entries(LIST_TITLES).map(([list, title]) => {
+          const fields = Object.entries(query.lists.get(list) ?? {})
+          const shown = Object.fromEntries(fields.filter(([field]) => !HIDDEN_FIELDS.includes(field)))
+          const table = toTableData(shown, (data[list] ?? []) as readonly ApiRow[], Date.now())
           if (table.rows.length === 0) return null
           return (
             <section key={list}>
               <h2>{title}</h2>
-              <Table
+              <DataTable
                 {...table}
                 name={title}
                 sort={words[list] ?? ''}
-                onSort={(sort) => go(addressOf(path, { ...words, [list]: sort }), false)}
+                onSort={(sort) => navigate(buildUrl(path, { ...words, [list]: sort }), false)}
               />
             </section>
           )
@@ -165,7 +187,7 @@ function One({ question }: { readonly question: Question }) {
   )
 }
 
-const LISTS = {
+const LIST_TITLES = {
   failedNodes: 'What failed',
   suppressedNodes: 'What is suppressed',
   unknownNodes: 'What is not known',

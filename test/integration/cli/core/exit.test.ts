@@ -3,11 +3,11 @@ import type { ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../../src/cli/commands/index.ts'
-import { type Command, grammarOf, usageLinesOf } from '../../../../src/cli/core/command.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import { type CliCommand, formatUsageLines, getGrammar } from '../../../../src/cli/core/command.ts'
 import { run } from '../../../../src/cli/main.ts'
-import type { Node } from '../../../../src/grammar/grammar.ts'
-import { rangeOf } from '../../../../src/grammar/values.ts'
+import type { GrammarNode } from '../../../../src/grammar/grammar.ts'
+import { parseRangeName } from '../../../../src/grammar/values.ts'
 import { EXIT_HEADER, EXIT_LINE_PREFIX, WARNING_HEADER } from '../../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { tables } from '../../../../src/tables/index.ts'
@@ -30,12 +30,12 @@ const samples: Readonly<Record<string, string>> = {
 }
 
 /** The shortest words that are a command's line. */
-function wordsOf(node: Node): string[] {
+function wordsOf(node: GrammarNode): string[] {
   switch (node.kind) {
     case 'word':
       return [node.word]
     case 'value':
-      return [samples[node.name] ?? String(rangeOf(node.name)?.low ?? 'a1')]
+      return [samples[node.name] ?? String(parseRangeName(node.name)?.low ?? 'a1')]
     case 'all':
       return node.nodes.flatMap(wordsOf)
     case 'one':
@@ -45,8 +45,8 @@ function wordsOf(node: Node): string[] {
   }
 }
 
-type Remote = Extract<Command, { where: 'netqd' | 'cts-auth' }>
-const remote = commandsFor(tables).filter((command): command is Remote => 'request' in command)
+type Remote = Extract<CliCommand, { where: 'netqd' | 'cts-auth' }>
+const remote = buildCommands(tables).filter((command): command is Remote => 'request' in command)
 
 let root: string
 beforeAll(() => {
@@ -83,11 +83,11 @@ async function netq(...words: string[]): Promise<[status: number, err: string]> 
 async function expectAll(expected: (command: Remote) => number): Promise<void> {
   const all: Record<string, number> = {}
   for (const command of remote) {
-    const [status] = await netq(...wordsOf(grammarOf(command).root))
-    all[usageLinesOf(command)[0]!] = status
+    const [status] = await netq(...wordsOf(getGrammar(command).root))
+    all[formatUsageLines(command)[0]!] = status
   }
   expect(all).toEqual(
-    Object.fromEntries(remote.map((command) => [usageLinesOf(command)[0], expected(command)])),
+    Object.fromEntries(remote.map((command) => [formatUsageLines(command)[0], expected(command)])),
   )
 }
 
@@ -112,7 +112,7 @@ describe('every command ends with the status of the one rule', () => {
     await answered(answer)
     // `config ts check` takes whatever is no answer for "not known".
     const noAnswer = /refusal|not there|fault/.test(what)
-    await expectAll(({ unanswered }) => (noAnswer && unanswered ? 2 : status))
+    await expectAll(({ onUnreachable }) => (noAnswer && onUnreachable ? 2 : status))
   })
 
   it.each([
@@ -126,7 +126,9 @@ describe('every command ends with the status of the one rule', () => {
     ],
   ] as const)('a daemon that %s: of a change it is not known whether it was made', async (how, answer) => {
     await answered(answer)
-    await expectAll(({ changes, unanswered }) => (changes || (how === 'hangs up' && unanswered) ? 2 : 3))
+    await expectAll(({ mutates, onUnreachable }) =>
+      mutates || (how === 'hangs up' && onUnreachable) ? 2 : 3,
+    )
   })
 
   it.each([
@@ -142,7 +144,7 @@ describe('every command ends with the status of the one rule', () => {
   })
 
   it('no daemon: nothing was changed', async () => {
-    await expectAll(({ unanswered }) => (unanswered ? 2 : 3))
+    await expectAll(({ onUnreachable }) => (onUnreachable ? 2 : 3))
   })
 
   it.each([

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
-import type { Command } from '../../../../src/cli/core/command.ts'
-import { find, following } from '../../../../src/cli/parse/match.ts'
-import { compile } from '../../../../src/grammar/grammar.ts'
+import type { CliCommand } from '../../../../src/cli/core/command.ts'
+import { findCommand, listNextKeywords } from '../../../../src/cli/parse/match.ts'
+import { compileUsage } from '../../../../src/grammar/grammar.ts'
 import { commands } from '../sample.ts'
 
 const split = (typed: string) => typed.split(' ').filter((word) => word !== '')
 
 function read(typed: string): { usage: string; args: unknown } | string {
-  const found = find(commands, split(typed))
+  const found = findCommand(commands, split(typed))
   return 'problem' in found ? found.problem : { usage: found.command.usage, args: found.args }
 }
 
@@ -152,13 +152,13 @@ describe('what is not understood', () => {
     ['show interfaces type foo', 'type (bond|bridge|swp)'],
     ['config ts', 'more: netq config ts --help'],
   ])('%s: the nearest lines are shown', (typed, line) => {
-    const found = find(commands, split(typed))
+    const found = findCommand(commands, split(typed))
     expect('usage' in found && found.usage.join('\n')).toContain(line)
     expect('usage' in found && found.usage.length).toBeLessThanOrEqual(7)
   })
 
   it('shows nothing of what was typed that could drive the terminal', () => {
-    const found = find(commands, ['show', 'interfaces', 'lo', 'a\u001b[2Jb'])
+    const found = findCommand(commands, ['show', 'interfaces', 'lo', 'a\u001b[2Jb'])
     expect('problem' in found && found.problem).toBe('`a?[2Jb` is not understood after `show interfaces lo`.')
   })
 })
@@ -211,17 +211,17 @@ describe('completion', () => {
     ['show interfaces state', []],
     ['nonsense here', []],
   ])('after `%s`', (typed, expected) => {
-    expect(following(commands, split(typed))).toEqual(expected)
+    expect(listNextKeywords(commands, split(typed))).toEqual(expected)
   })
 })
 
 describe('the notation', () => {
   it.each(['show (a|b', 'show a)', 'show [', 'show ()', 'show |', ''])('refuses `%s`', (usage) => {
-    expect(() => compile(usage)).toThrow('not well formed')
+    expect(() => compileUsage(usage)).toThrow('not well formed')
   })
 
   it('every command of the project reads at least its own fixed words', () => {
-    const words = (command: Command) => compile(command.usage).beginnings.at(-1)?.split(' ') ?? []
+    const words = (command: CliCommand) => compileUsage(command.usage).prefixes.at(-1)?.split(' ') ?? []
     for (const command of commands) expect(words(command).length).toBeGreaterThan(0)
   })
 })

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../../src/cli/commands/index.ts'
-import { grammarOf, valueIn } from '../../../../src/cli/core/command.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import { getGrammar, getValueHelp } from '../../../../src/cli/core/command.ts'
 import { run } from '../../../../src/cli/main.ts'
-import { find } from '../../../../src/cli/parse/match.ts'
+import { findCommand } from '../../../../src/cli/parse/match.ts'
 import { tables } from '../../../../src/tables/index.ts'
 import { VERSION } from '../../../../src/version.ts'
 
-const commands = commandsFor(tables)
+const commands = buildCommands(tables)
 
 async function netq(line: string): Promise<{ status: number; out: string; err: string }> {
   const [said, io] = [{ out: '', err: '' }, { confirm: async () => undefined }]
@@ -98,9 +98,12 @@ describe('-h and --help after half a command', () => {
 it.each(commands.map((command) => [command.usage, command] as const))(
   '%s: the help says what each value is, and its examples are commands',
   (_usage, command) => {
-    for (const name of grammarOf(command).values) expect(valueIn(command, name), name).toBeDefined()
+    for (const name of getGrammar(command).values) expect(getValueHelp(command, name), name).toBeDefined()
     for (const example of command.examples ?? []) {
-      const found = find(commands, example.replace('"$(openssl rand -hex 16)"', 'x').split(' ').slice(1))
+      const found = findCommand(
+        commands,
+        example.replace('"$(openssl rand -hex 16)"', 'x').split(' ').slice(1),
+      )
       expect('command' in found && found.command).toBe(command)
     }
   },

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest'
-import { commandsFor } from '../../../../src/cli/commands/index.ts'
-import { find } from '../../../../src/cli/parse/match.ts'
-import { parametersOf } from '../../../../src/grammar/parameters.ts'
+import { buildCommands } from '../../../../src/cli/commands/index.ts'
+import { findCommand } from '../../../../src/cli/parse/match.ts'
+import { deriveParameters } from '../../../../src/grammar/parameters.ts'
 import { listQuerySpecs } from '../../../../src/model/queries/specs.ts'
 import { tables } from '../../../../src/tables/index.ts'
 
 const lines = new Map(listQuerySpecs(tables).map((line) => [line.name, line]))
-const parameters = (question: string) => parametersOf(lines.get(question)!.usage, ['json'])
+const parameters = (question: string) => deriveParameters(lines.get(question)!.usage, ['json'])
 const read = (question: string, query: string) =>
-  parameters(question).argumentsOf(new Map(new URLSearchParams(query)))
-const commands = commandsFor(tables)
+  parameters(question).toArguments(new Map(new URLSearchParams(query)))
+const commands = buildCommands(tables)
 
 /** What the command has as its arguments. */
 function typed(words: string) {
-  const found = find(commands, words.split(' '))
+  const found = findCommand(commands, words.split(' '))
   if ('problem' in found) throw new Error(found.problem)
   return found.args
 }
