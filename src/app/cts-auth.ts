@@ -51,33 +51,33 @@ import { registerClearTextRoutes, writeClearTextModeLocally } from '../server/ap
 import { registerValidationRoutes } from '../server/api/settings/validations.ts'
 import { fetchClusterView } from '../server/api/status/cluster-view.ts'
 import type { AgentSummary } from '../server/api/status/show-servers.ts'
-import { onlyAdministratorsChange } from '../server/auth/authorize.ts'
-import { Callers } from '../server/auth/callers.ts'
-import { logInApi } from '../server/auth/login.ts'
-import { Sessions } from '../server/auth/sessions.ts'
-import { BackupWatch } from '../server/backup/monitor.ts'
-import { Actor } from '../server/control/act/executor.ts'
-import { Controller } from '../server/control/controller.ts'
-import { reportsOf } from '../server/control/decide/cluster-facts.ts'
-import type { View } from '../server/control/decide/types.ts'
-import { feeding } from '../server/control/watchdog.ts'
-import { checkOf } from '../server/health/cluster-check.ts'
-import { healthServer } from '../server/health/http.ts'
-import { Watch } from '../server/health/loop-observer.ts'
-import { HealthStore } from '../server/health/store-stats.ts'
-import type { Situation } from '../server/health/types.ts'
+import { requireAdminForWrites } from '../server/auth/authorize.ts'
+import { CallerResolver } from '../server/auth/callers.ts'
+import { registerLoginRoutes } from '../server/auth/login.ts'
+import { SessionManager } from '../server/auth/sessions.ts'
+import { BackupMonitor } from '../server/backup/monitor.ts'
+import { ActionExecutor } from '../server/control/act/executor.ts'
+import { ClusterController } from '../server/control/controller.ts'
+import { collectReports } from '../server/control/decide/cluster-facts.ts'
+import type { ControlView } from '../server/control/decide/types.ts'
+import { withWatchdog } from '../server/control/watchdog.ts'
+import { checkClusterHealth } from '../server/health/cluster-check.ts'
+import { createHealthServer } from '../server/health/http.ts'
+import { LoopObserver } from '../server/health/loop-observer.ts'
+import { StoreStatsReader } from '../server/health/store-stats.ts'
+import type { HealthSnapshot } from '../server/health/types.ts'
 import { PeerClient } from '../server/peers/client.ts'
 import { ClusterState } from '../server/peers/cluster-state.ts'
-import { localAddresses, ownAddress } from '../server/peers/local-address.ts'
-import { peerServer } from '../server/peers/server.ts'
-import { ensureDoorCertificate } from '../server/pki/https-certificate.ts'
+import { listLocalAddresses, waitForLocalAddress } from '../server/peers/local-address.ts'
+import { createPeerServer } from '../server/peers/server.ts'
+import { ensureHttpsCertificate } from '../server/pki/https-certificate.ts'
 import { loadIdentity } from '../server/pki/identity.ts'
-import { ensureStoreCertificate } from '../server/pki/redis-certificate.ts'
-import { CrowdWatch } from '../server/ratelimit/connection-limiter.ts'
-import { StorePolicing } from '../server/ratelimit/nft-policer.ts'
-import { RefusedAddresses } from '../server/ratelimit/throttled-clients.ts'
-import { LocalConnections } from '../server/redis/admin-connections.ts'
-import { outdatedIn } from '../server/redis/config-drift.ts'
+import { ensureRedisCertificate } from '../server/pki/redis-certificate.ts'
+import { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
+import { NftPolicer } from '../server/ratelimit/nft-policer.ts'
+import { ThrottledClients } from '../server/ratelimit/throttled-clients.ts'
+import { AdminConnections } from '../server/redis/admin-connections.ts'
+import { findOutdatedServices } from '../server/redis/config-drift.ts'
 import { toInfluxEndpoint } from '../stats/influx/credentials.ts'
 import { InfluxStore } from '../stats/influx/store.ts'
 import { handleStatsPeerRequest } from '../stats/peer-client.ts'
@@ -85,48 +85,48 @@ import { hasAdminSocket } from '../store/client/admin-connection.ts'
 import { pluralize } from '../text/format/plural.ts'
 import { shortenFingerprint } from '../text/net/fingerprint.ts'
 import { VERSION } from '../version.ts'
-import { situationOf } from './health-snapshot.ts'
+import { buildHealthSnapshot } from './health-snapshot.ts'
 
 /** How often netq.yml and the settings of all servers are compared, in milliseconds. */
-const KEEP_SETTINGS_MS = 1000
+const SETTINGS_SYNC_INTERVAL_MS = 1000
 /** How long who asks for the metrics waits for netq-history, in milliseconds. */
-const PAST_MS = 900
+const HISTORY_STATS_TIMEOUT_MS = 900
 
 /** What a user of this server may ask in a second: for some of it all servers look how they are. */
-const USERS_QUESTIONS = 50
+const MAX_USER_REQUESTS_PER_SECOND = 50
 
 /** What shows a certificate, and goes on with that one until it is restarted. */
-const RUNNING = ['redis', 'sentinel'] as const
+const TLS_SERVICES = ['redis', 'sentinel'] as const
 
-interface CtsAuthParts extends Omit<DaemonDeps, 'address'> {
+interface ClusterDaemonDeps extends Omit<DaemonDeps, 'address'> {
   /** The address to work with; undefined: the one of this machine that an operator's list names. */
-  readonly given: string | undefined
+  readonly configuredAddress: string | undefined
   /** Ends this process in order, so that the next one works with what this one was told. */
-  readonly end: () => void
+  readonly restart: () => void
 }
 
 /** The cts-auth of one server: its configuration, its control loop, what it answers. Redis outlives it. */
-export class CtsAuth extends Daemon<CtsAuthParts> {
+export class ClusterDaemon extends Daemon<ClusterDaemonDeps> {
   start(): Promise<void> {
     return start(this.deps)
   }
 }
 
-async function start(parts: CtsAuthParts): Promise<void> {
-  const { paths, given, log, systemd, shutdownHooks } = parts
+async function start(deps: ClusterDaemonDeps): Promise<void> {
+  const { paths, configuredAddress, log, systemd, shutdownHooks } = deps
   requireSupportedFiles(paths, 'cts-auth')
   const identity = loadIdentity(paths, log.warning)
-  const doorFingerprint = ensureDoorCertificate(paths, identity, log.warning)
+  const doorFingerprint = ensureHttpsCertificate(paths, identity, log.warning)
   const state = new ClusterState(paths)
   state.load(log.warning)
-  const address = given ?? (await ownAddress(state, log))
+  const address = configuredAddress ?? (await waitForLocalAddress(state, log))
   const self = address ?? '127.0.0.1'
   if (identity.isNew && state.desired)
     log.warning(
       `the certificate of this server was lost: it has another one, which the other servers do not believe. To have them believe it, type on one of them: netq config ts trust server ${self} fingerprint ${shortenFingerprint(identity.fingerprint)}`,
     )
   repairSecrets(paths, log.warning)
-  if (state.desired?.formed && !secretsOfMember(paths, log)) {
+  if (state.desired?.formed && !readMemberSecrets(paths, log)) {
     log.warning(
       'the secrets of the cluster are lost here; this server joins it again, and its copy is made again',
     )
@@ -134,114 +134,129 @@ async function start(parts: CtsAuthParts): Promise<void> {
   }
   const secrets = ensureSecrets(paths, log.warning)
   const services = createSupervisor(paths)
-  const admin = readAdminPassword(paths) ?? (await logInAnew(paths, services, log))
-  const lookAgain = () => controller.hurry()
-  const local = new LocalConnections(paths, address, () => actor.secrets, lookAgain)
+  const admin = readAdminPassword(paths) ?? (await resetAdminPassword(paths, services, log))
+  const wakeController = () => controller.hurry()
+  const local = new AdminConnections(paths, address, () => executor.secrets, wakeController)
   shutdownHooks.add('connections to Redis', () => local.close())
   const candidates = () => controller.candidates()
-  const peers = address ? new PeerClient(identity, state, address, candidates, lookAgain) : undefined
+  const peers = address ? new PeerClient(identity, state, address, candidates, wakeController) : undefined
   if (peers) shutdownHooks.add('connections to the other servers', () => peers.close())
-  const outdated = ensureStoreCertificate(paths, identity, log.warning) ? RUNNING : outdatedIn(paths)
-  const actor = new Actor({ paths, address, services, local, state, peers, secrets, admin, outdated, log })
-  const { fingerprint, certificate } = identity
-  const watch = new Watch<View>()
-  const members = () => [self, ...(state.desired?.order ?? [])]
-  const crowd = new CrowdWatch(local, log)
-  const policing = new StorePolicing(paths, address, members, () => crowd.late, log)
-  const refused = new RefusedAddresses()
-  const backups = new BackupWatch(paths)
-  const sessions = new Sessions(() => controller.secrets.key)
-  const controller = new Controller({
-    self,
-    version: VERSION,
-    shown: { fingerprint, certificate, ...(doorFingerprint ? { doorFingerprint } : {}) },
+  const outdated = ensureRedisCertificate(paths, identity, log.warning)
+    ? TLS_SERVICES
+    : findOutdatedServices(paths)
+  const executor = new ActionExecutor({
+    paths,
+    address,
     services,
     local,
     state,
     peers,
-    actor,
+    secrets,
+    admin,
+    outdated,
     log,
-    besides: () => {
-      const silent = readNotifierSilenceSeconds(paths)
+  })
+  const { fingerprint, certificate } = identity
+  const observer = new LoopObserver<ControlView>()
+  const members = () => [self, ...(state.desired?.order ?? [])]
+  const connectionLimiter = new ConnectionLimiter(local, log)
+  const policer = new NftPolicer(paths, address, members, () => connectionLimiter.slowPrograms, log)
+  const throttled = new ThrottledClients()
+  const backups = new BackupMonitor(paths)
+  const sessions = new SessionManager(() => controller.secrets.key)
+  const controller = new ClusterController({
+    self,
+    version: VERSION,
+    certificates: { fingerprint, certificate, ...(doorFingerprint ? { doorFingerprint } : {}) },
+    services,
+    local,
+    state,
+    peers,
+    executor,
+    log,
+    extraFields: () => {
+      const silentSeconds = readNotifierSilenceSeconds(paths)
       return {
-        ...(crowd.refuses ? { refuses: crowd.refuses } : {}),
-        ...(silent === undefined ? {} : { notifierSilentSeconds: silent }),
-        ...(backups.told ? { backups: backups.told } : {}),
-        ...(watch.last ? loggedOutAmong(sessions, reportsOf(watch.last.view).values()) : {}),
-        policed: refused.besides(policing.policed),
+        ...(connectionLimiter.refusingProgram ? { refuses: connectionLimiter.refusingProgram } : {}),
+        ...(silentSeconds === undefined ? {} : { notifierSilentSeconds: silentSeconds }),
+        ...(backups.status ? { backups: backups.status } : {}),
+        ...(observer.last ? mergeLogouts(sessions, collectReports(observer.last.view).values()) : {}),
+        policed: throttled.mergeInto(policer.policed),
       }
     },
-    watch: feeding(watch, () => systemd.alive(controllerReasons.format(controller.decision.why))),
+    listener: withWatchdog(observer, () => systemd.alive(controllerReasons.format(controller.decision.why))),
   })
 
-  const store = new HealthStore({ paths, secrets: () => controller.secrets }, evaluateLiveness)
+  const store = new StoreStatsReader({ paths, secrets: () => controller.secrets }, evaluateLiveness)
   shutdownHooks.add("the health endpoints' connections to Redis", () => store.close())
   const api = createAdminApi({
     self,
     address,
     paths,
-    ownAddresses: () => (given === undefined ? localAddresses() : [given]),
-    restart(why) {
-      log.info(`restarting: ${why}`)
-      parts.end()
+    ownAddresses: () => (configuredAddress === undefined ? listLocalAddresses() : [configuredAddress]),
+    restart(reason) {
+      log.info(`restarting: ${reason}`)
+      deps.restart()
     },
     controller,
     local,
     state,
     peers,
-    renewSentinel: (master, epoch) => actor.renewSentinel(master, epoch),
-    agents: () => agentsOf(store),
-    check: () => checkOf(situation()),
+    renewSentinel: (masterStore, epoch) => executor.restartSentinel(masterStore, epoch),
+    agents: () => readAgentSummary(store),
+    check: () => checkClusterHealth(snapshot()),
   })
-  const situation = () => situationOf(watch, controller, crowd.figures)
+  const snapshot = () => buildHealthSnapshot(observer, controller, connectionLimiter.stats)
   const notifierStore = new NotifierConnections(paths)
   shutdownHooks.add("the notifier's connections to Redis", () => notifierStore.close())
   const view = () => fetchClusterView({ self, controller, local })
-  const keeper = new NotifierSettingsSync(paths, log)
-  const own = async () => createLocalMasterStore(await notifierStore.store())
-  const master = async (seen: ClusterView) => {
+  const settingsSync = new NotifierSettingsSync(paths, log)
+  const localStore = async () => createLocalMasterStore(await notifierStore.store())
+  const masterStore = async (seen: ClusterView) => {
     const ip = requireMasterAddress(seen)
-    return ip === self || !peers ? own() : createRemoteMasterStore((question) => peers.notifier(ip, question))
+    return ip === self || !peers
+      ? localStore()
+      : createRemoteMasterStore((request) => peers.notifier(ip, request))
   }
   registerNotifierRoutes(api, {
     paths,
     local: notifierStore,
     services,
     log,
-    settingsSync: keeper,
+    settingsSync: settingsSync,
     view,
-    master,
+    master: masterStore,
   })
-  logInApi(api, paths, sessions)
-  const callers = new Callers({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
-  const userOf = callers.userOf.bind(callers)
-  const tokens = { self, controller, local, peers, view, userOf }
-  registerApiTokenRoutes(api, tokens)
-  registerSnapshotRoutes(api, tokens)
-  registerSuppressionRoutes(api, tokens)
-  registerValidationRoutes(api, tokens)
-  const folder = new ChecksFolder(paths.checks)
-  const ownChecks = new CustomCheckPublisher(tokens, () => folder.checks(), log)
-  registerCheckInputRoutes(api, tokens, ownChecks)
-  registerEnrollmentRoutes(api, tokens)
-  registerLimitRoutes(api, tokens)
-  registerClearTextRoutes(api, tokens)
-  refused.hearOn(api)
-  await openSockets(api, callers, parts)
-  const statistics = new InfluxStore(toInfluxEndpoint(paths))
-  const server = peerServer(identity, state, {
+  registerLoginRoutes(api, paths, sessions)
+  const callers = new CallerResolver({ paths, sessions, log, peerOf: await loadPeerCredentialsReader() })
+  const userOf = callers.resolveUser.bind(callers)
+  const settingsDeps = { self, controller, local, peers, view, userOf }
+  registerApiTokenRoutes(api, settingsDeps)
+  registerSnapshotRoutes(api, settingsDeps)
+  registerSuppressionRoutes(api, settingsDeps)
+  registerValidationRoutes(api, settingsDeps)
+  const checkLoader = new ChecksFolder(paths.checks)
+  const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.checks(), log)
+  registerCheckInputRoutes(api, settingsDeps, customChecks)
+  registerEnrollmentRoutes(api, settingsDeps)
+  registerLimitRoutes(api, settingsDeps)
+  registerClearTextRoutes(api, settingsDeps)
+  throttled.registerRoute(api)
+  await openSockets(api, callers, deps)
+  const statsStore = new InfluxStore(toInfluxEndpoint(paths))
+  const server = createPeerServer(identity, state, {
     report: () => controller.report(),
     clusterKey: (ip) => {
-      state.member()
+      state.requireMember()
       log.info(`gave ${ip} the secrets of the cluster`)
       return controller.secrets.key
     },
     vote: (ip, epoch) => state.voteFor(epoch, ip),
-    failover: (ip, epoch) => actor.failover(ip, epoch),
+    failover: (ip, epoch) => executor.failover(ip, epoch),
     cancel: (id, ip) => controller.cancel(id, ip),
-    takeOver: (ip, offset, wanted) => actor.takeOver(ip, offset, wanted),
-    hurry: () => controller.hurry(),
-    renewSentinel: (master, epoch) => actor.renewSentinel(master, epoch),
+    promote: (ip, offset, isAwaited) => executor.promoteAtOffset(ip, offset, isAwaited),
+    wakeUp: () => controller.hurry(),
+    restartSentinel: (masterStore, epoch) => executor.restartSentinel(masterStore, epoch),
     trust: (server, fingerprint, ip) => {
       if (server === self || state.pin(server) === fingerprint) return
       state.setPin(server, fingerprint)
@@ -249,62 +264,62 @@ async function start(parts: CtsAuthParts): Promise<void> {
       controller.hurry()
     },
     candidates: () => controller.candidates(),
-    stage: async (question) => {
-      state.member()
-      await handleStageRequest(question, local, controller.secrets.prefix)
+    stage: async (request) => {
+      state.requireMember()
+      await handleStageRequest(request, local, controller.secrets.prefix)
     },
-    notifier: async (question) => {
-      state.member()
-      return handleNotifierRequest(question, await own())
+    notifier: async (request) => {
+      state.requireMember()
+      return handleNotifierRequest(request, await localStore())
     },
     decommission: async (removal) => {
-      state.member()
+      state.requireMember()
       return removeHostsLocally({ local, controller }, removal)
     },
     token: async (edit) => {
-      state.member()
+      state.requireMember()
       return applySettingEditLocally({ local, controller }, edit)
     },
     clearText: async (isRefused) => {
-      state.member()
+      state.requireMember()
       await writeClearTextModeLocally({ local, controller }, isRefused)
     },
     enrolment: async (edit) => {
-      state.member()
+      state.requireMember()
       return applyEnrollmentEditLocally({ local, controller }, edit)
     },
     limit: async (edit) => {
-      state.member()
+      state.requireMember()
       await writeLimitLocally({ local, controller }, edit)
     },
-    stats: (question) => handleStatsPeerRequest(statistics, question),
-    past: (question) =>
-      callDaemon(paths.historySocket, '/v1/past', question, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
+    stats: (request) => handleStatsPeerRequest(statsStore, request),
+    past: (request) =>
+      callDaemon(paths.historySocket, '/v1/past', request, undefined, { maxBytes: MAX_HISTORY_BODY_BYTES }),
   })
-  logThrottledClients(server.server, `port ${PEER_PORT}`, log, refused.add)
+  logThrottledClients(server.server, `port ${PEER_PORT}`, log, throttled.add)
   // Without an address too: whoever asks a server that was told of no cluster yet learns just that.
   await server.listen({ host: address ?? '0.0.0.0', port: PEER_PORT })
   shutdownHooks.add('the port for the other servers', () => server.close())
-  await serveHealth(store, situation, address, refused, parts)
-  const keeping = new BackgroundLoop('the settings of the notifier', log, async () => {
+  await serveHealth(store, snapshot, address, throttled, deps)
+  const settingsLoop = new BackgroundLoop('the settings of the notifier', log, async () => {
     // While Redis does not answer there is nothing to compare, and the control loop says so.
     const store = await notifierStore.store().catch(() => undefined)
-    if (store) await keeper.sync(store, async () => master(await view()))
-    return KEEP_SETTINGS_MS
+    if (store) await settingsSync.sync(store, async () => masterStore(await view()))
+    return SETTINGS_SYNC_INTERVAL_MS
   })
-  shutdownHooks.add('the look at the settings of the notifier', () => keeping.stop())
-  const keepingRoom = new BackgroundLoop('room for connections', log, () => crowd.look())
-  shutdownHooks.add('the look at the connections', () => keepingRoom.stop())
-  const backupsLoop = new BackgroundLoop('the look at the backups', log, () => backups.look())
+  shutdownHooks.add('the look at the settings of the notifier', () => settingsLoop.stop())
+  const connectionLoop = new BackgroundLoop('room for connections', log, () => connectionLimiter.poll())
+  shutdownHooks.add('the look at the connections', () => connectionLoop.stop())
+  const backupsLoop = new BackgroundLoop('the look at the backups', log, () => backups.poll())
   shutdownHooks.add('the look at the backups', () => backupsLoop.stop())
-  const ownChecksLoop = new BackgroundLoop('the look at the checks of the operators', log, () =>
-    ownChecks.poll(),
+  const customChecksLoop = new BackgroundLoop('the look at the checks of the operators', log, () =>
+    customChecks.poll(),
   )
-  shutdownHooks.add('the look at the checks of the operators', () => ownChecksLoop.stop())
-  const policingLoop = new BackgroundLoop('policing', log, () => policing.look())
+  shutdownHooks.add('the look at the checks of the operators', () => customChecksLoop.stop())
+  const policingLoop = new BackgroundLoop('policing', log, () => policer.poll())
   shutdownHooks.add('the rules of the kernel', async () => {
     await policingLoop.stop()
-    policing.stop()
+    policer.stop()
   })
   controller.start()
   shutdownHooks.add('the control loop', () => controller.stop())
@@ -318,40 +333,40 @@ async function start(parts: CtsAuthParts): Promise<void> {
  */
 async function openSockets(
   api: FastifyInstance,
-  callers: Callers,
-  { paths, log, shutdownHooks }: CtsAuthParts,
+  callers: CallerResolver,
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
-  const changes = createServer((request, reply) => api.routing(request, reply))
+  const adminServer = createServer((request, reply) => api.routing(request, reply))
   const services = readServiceAccount(paths)?.uid ?? process.getuid?.()
-  onlyAdministratorsChange(api, changes, callers, log, services)
-  limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, USERS_QUESTIONS)
+  requireAdminForWrites(api, adminServer, callers, log, services)
+  limitConnectionsPerUser(api.server, callers.peerOf.bind(callers), services, MAX_USER_REQUESTS_PER_SECOND)
   logThrottledClients(api.server, 'the socket', log)
   await api.ready()
   // Not api.listen(), which cannot take a socket that is passed; and so the connections are closed here.
   const passed = takeActivationSockets()
   const group = readAdminGroupId(paths)
-  await listenOnGroupSocket(changes, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
+  await listenOnGroupSocket(adminServer, paths.ctsAdminSocket, group, passed.get('cts-auth-admin'))
   await listenOnPublicSocket(api.server, paths.ctsAuthSocket, passed.get('cts-auth'))
   shutdownHooks.add('the configuration sockets', () => {
-    changes.close()
-    for (const server of [changes, api.server]) server.closeAllConnections()
+    adminServer.close()
+    for (const server of [adminServer, api.server]) server.closeAllConnections()
     return api.close()
   })
 }
 
 /** Which sessions nobody has any more, by this server and by what the others have told. */
-function loggedOutAmong(
-  sessions: Sessions,
+function mergeLogouts(
+  sessions: SessionManager,
   reports: Iterable<ServerReport>,
 ): Pick<ServerReport, 'loggedOut'> {
   const now = Date.now()
-  for (const { loggedOut = [] } of reports) sessions.hear(loggedOut, now)
-  const ended = sessions.ended(now)
+  for (const { loggedOut = [] } of reports) sessions.addLogouts(loggedOut, now)
+  const ended = sessions.listLogouts(now)
   return ended.length > 0 ? { loggedOut: ended } : {}
 }
 
 /** What a member can get from the others it does not have to have. */
-function secretsOfMember(paths: Paths, log: Log): ClusterSecrets | undefined {
+function readMemberSecrets(paths: Paths, log: Log): ClusterSecrets | undefined {
   try {
     return readSecrets(paths)
   } catch (error) {
@@ -365,7 +380,7 @@ function secretsOfMember(paths: Paths, log: Log): ClusterSecrets | undefined {
  * With the log-in of their administrator lost, those that run with it can be reached no more: they are
  * restarted.
  */
-async function logInAnew(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
+async function resetAdminPassword(paths: Paths, services: ServiceSupervisor, log: Log): Promise<string> {
   const password = generateAdminPassword(paths, log.warning)
   for (const service of ['sentinel', 'redis'] as const) {
     if (!hasAdminSocket(paths, service) || !(await services.running(service))) continue
@@ -375,13 +390,13 @@ async function logInAnew(paths: Paths, services: ServiceSupervisor, log: Log): P
   return password
 }
 
-async function agentsOf(store: HealthStore): Promise<AgentSummary | undefined> {
-  const figures = await store.figures().catch(() => undefined)
-  if (!figures) return undefined
-  const { fresh, waiting, rotten } = figures.agents
+async function readAgentSummary(store: StoreStatsReader): Promise<AgentSummary | undefined> {
+  const stats = await store.readStats().catch(() => undefined)
+  if (!stats) return undefined
+  const { fresh, waiting, rotten } = stats.agents
   return {
-    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(figures.spooledSum, 'batch', 'batches')} in their spools`,
-    reporting: figures.reporting,
+    description: `${fresh} fresh, ${waiting} waiting, ${rotten} rotten; ${pluralize(stats.spooledSum, 'batch', 'batches')} in their spools`,
+    reporting: stats.reporting,
   }
 }
 
@@ -390,16 +405,18 @@ async function agentsOf(store: HealthStore): Promise<AgentSummary | undefined> {
  * from that.
  */
 async function serveHealth(
-  store: HealthStore,
-  situation: () => Situation,
+  store: StoreStatsReader,
+  snapshot: () => HealthSnapshot,
   address: string | undefined,
-  refused: RefusedAddresses,
-  { paths, log, shutdownHooks }: CtsAuthParts,
+  throttled: ThrottledClients,
+  { paths, log, shutdownHooks }: ClusterDaemonDeps,
 ): Promise<void> {
-  const past = () =>
-    callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, PAST_MS, { schema: historyStatsSchema })
-  const server = healthServer({ version: VERSION, store, situation, past })
-  logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, refused.add)
+  const readHistoryStats = () =>
+    callDaemon(paths.historySocket, HISTORY_STATS_PATH, {}, HISTORY_STATS_TIMEOUT_MS, {
+      schema: historyStatsSchema,
+    })
+  const server = createHealthServer({ version: VERSION, store, snapshot, readHistoryStats })
+  logThrottledClients(server.server, `port ${HEALTH_PORT}`, log, throttled.add)
   shutdownHooks.add('the port for health', () => server.close())
   try {
     await server.listen({ host: address ?? '0.0.0.0', port: HEALTH_PORT })

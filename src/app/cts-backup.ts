@@ -6,10 +6,10 @@ import { backUpHistory } from '../history/backup/create.ts'
 import { EXIT } from '../model/messages/exit.ts'
 import { createLog, errorMessage, isStderrJournal, type Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
-import { takeBackup } from '../server/backup/create.ts'
-import { roomIn } from '../server/backup/disk-space.ts'
-import { backupsOf } from '../server/backup/files.ts'
-import { wasAskedFor } from '../server/backup/trigger.ts'
+import { createBackup } from '../server/backup/create.ts'
+import { readSpareDiskBytes } from '../server/backup/disk-space.ts'
+import { listBackups } from '../server/backup/files.ts'
+import { consumeBackupRequest } from '../server/backup/trigger.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the
@@ -24,21 +24,21 @@ const HISTORY_RESERVE_FRACTION = 0.1
  * old enough, or `netq config ts backup` has asked for one.
  * @returns the exit status
  */
-export async function backUp(words: readonly string[], paths: Paths): Promise<number> {
-  if (words.some((word) => word !== '--due')) {
+export async function runBackupCommand(argv: readonly string[], paths: Paths): Promise<number> {
+  if (argv.some((arg) => arg !== '--due')) {
     process.stderr.write('Usage: cts-backup [--due]\n')
     return EXIT.failed
   }
-  const log = createLog('cts-backup', 'info', (line) => keepLine(paths, line))
+  const log = createLog('cts-backup', 'info', (line) => appendToLogFile(paths, line))
   try {
-    return await make(paths, log, words.includes('--due') && !wasAskedFor(paths))
+    return await runBackups(paths, log, argv.includes('--due') && !consumeBackupRequest(paths))
   } catch (error) {
     log.error(`no backup was made: ${errorMessage(error)}`)
     return EXIT.negative
   }
 }
 
-async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
+async function runBackups(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
   const { backup: settings } = await readNetqConfig(paths)
   const secrets = readServiceSecrets(paths)
   if (!secrets) throw new Error('this is no telemetry server: cts-auth has not run here yet')
@@ -48,9 +48,9 @@ async function make(paths: Paths, log: Log, ifDue: boolean): Promise<number> {
       log.error(`the history was not backed up: ${errorMessage(error)}`)
       status = EXIT.negative
     })
-  const made = await takeBackup({ paths, secrets, settings, log, ifDue, afterBackup })
-  if (typeof made !== 'string' || ifDue) return status
-  log.info(`no backup was made: ${made}`)
+  const result = await createBackup({ paths, secrets, settings, log, ifDue, afterBackup })
+  if (typeof result !== 'string' || ifDue) return status
+  log.info(`no backup was made: ${result}`)
   return EXIT.negative
 }
 
@@ -60,16 +60,16 @@ async function runHistoryBackup(paths: Paths, { maxAgeMs }: BackupSettings, log:
     root: paths.historyBackups,
     log,
     // The history of a former database is retained for as long as a store backup from its time may be.
-    expireBeforeMs: Math.min(Date.now() - maxAgeMs, backupsOf(paths).at(-1)?.time ?? 0),
+    expireBeforeMs: Math.min(Date.now() - maxAgeMs, listBackups(paths).at(-1)?.time ?? 0),
     readSpareBytes: async () =>
-      (await roomIn(paths.historyBackups)) -
-      STORE_RESERVE_FACTOR * (backupsOf(paths)[0]?.bytes ?? 0) -
+      (await readSpareDiskBytes(paths.historyBackups)) -
+      STORE_RESERVE_FACTOR * (listBackups(paths)[0]?.bytes ?? 0) -
       HISTORY_RESERVE_FRACTION * statSync(paths.history).size,
   })
 }
 
 /** Under systemd rsyslog keeps what is written to standard error; what a person starts keeps it itself. */
-function keepLine({ ctsLogs, backupLog }: Paths, line: string): void {
+function appendToLogFile({ ctsLogs, backupLog }: Paths, line: string): void {
   if (isStderrJournal()) return
   try {
     mkdirSync(ctsLogs, { recursive: true })

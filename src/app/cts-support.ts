@@ -11,12 +11,12 @@ import { createSupportArchive } from '../support/archive.ts'
  * @param address of this server; undefined: it has none yet
  * @returns the exit status
  */
-export async function support(
-  words: readonly string[],
+export async function runSupportCommand(
+  argv: readonly string[],
   paths: Paths,
   address: string | undefined,
 ): Promise<number> {
-  if (words.length > 0) {
+  if (argv.length > 0) {
     process.stderr.write('Usage: cts-support\n')
     return EXIT.failed
   }

@@ -1,22 +1,27 @@
-import type { Controller } from '../server/control/controller.ts'
+import type { ClusterController } from '../server/control/controller.ts'
 import {
-  clockOfMarks,
-  membersOf,
-  namedBySentinels,
-  reportsOf,
+  collectMemberReports,
+  collectReports,
+  findSentinelMaster,
+  getHeartbeatClock,
 } from '../server/control/decide/cluster-facts.ts'
-import type { View } from '../server/control/decide/types.ts'
-import { serverLines } from '../server/control/observe/server-status.ts'
-import type { Watch } from '../server/health/loop-observer.ts'
-import type { Situation } from '../server/health/types.ts'
-import type { CrowdWatch } from '../server/ratelimit/connection-limiter.ts'
+import type { ControlView } from '../server/control/decide/types.ts'
+import { buildServerRows } from '../server/control/observe/server-status.ts'
+import type { LoopObserver } from '../server/health/loop-observer.ts'
+import type { HealthSnapshot } from '../server/health/types.ts'
+import type { ConnectionLimiter } from '../server/ratelimit/connection-limiter.ts'
 
 /** What the health endpoints and `netq config ts check` answer from: what the control loop saw last. */
-export function situationOf(
-  { last, rounds, roundAgeMs, gapMs }: Pick<Watch<View>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
-  { doing }: Pick<Controller, 'doing'>,
-  connections: CrowdWatch['figures'],
-): Situation {
+export function buildHealthSnapshot(
+  {
+    last,
+    rounds,
+    roundAgeMs,
+    gapMs,
+  }: Pick<LoopObserver<ControlView>, 'last' | 'rounds' | 'roundAgeMs' | 'gapMs'>,
+  { activity }: Pick<ClusterController, 'doing'>,
+  connections: ConnectionLimiter['figures'],
+): HealthSnapshot {
   const now = Date.now()
   const loop = {
     now,
@@ -29,16 +34,16 @@ export function situationOf(
   const { mine, peers, self } = last.view
   const { ageMs } = last
   const policed = mine.policed ? { policed: mine.policed } : {}
-  const named = mine.desired && namedBySentinels(membersOf(last.view))?.ip
-  const servers = serverLines({ mine, peers, roles: new Map(), now })
-  const reports = reportsOf({ mine, peers })
+  const named = mine.desired && findSentinelMaster(collectMemberReports(last.view))?.ip
+  const servers = buildServerRows({ mine, peers, roles: new Map(), now })
+  const reports = collectReports({ mine, peers })
   const formed = mine.desired?.formed === true
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : undefined
-  const markNow = clockOfMarks(mine, reports.get(master ?? ''), now - ageMs) + ageMs
+  const heartbeatClock = getHeartbeatClock(mine, reports.get(master ?? ''), now - ageMs) + ageMs
   return {
     ...loop,
     ...policed,
-    now: markNow,
-    look: { ageMs, self, mine, reports, formed, doing, servers, named },
+    now: heartbeatClock,
+    observation: { ageMs, self, mine, reports, formed, doing: activity, servers, sentinelMaster: named },
   }
 }

@@ -14,18 +14,18 @@ import { requireSupportedFiles } from '../platform/versioned-files.ts'
 import { tables } from '../tables/index.ts'
 import { VERSION } from '../version.ts'
 
-interface AgentDaemonParts extends Omit<DaemonDeps, 'address'> {
+interface AgentDaemonDeps extends Omit<DaemonDeps, 'address'> {
   /** Told how much is to be logged. */
   logLevel(level: LogLevel): void
 }
 
 /** How often it looks whether netq.yml has changed, in milliseconds. */
-const LOOKS_EVERY_MS = 2000
+const CONFIG_POLL_INTERVAL_MS = 2000
 /** When it has read everything once, in milliseconds after its start. */
 const STARTED_MS = 10_000
 
 /** The netq-agent of one node. */
-export class AgentDaemon extends Daemon<AgentDaemonParts> {
+export class AgentDaemon extends Daemon<AgentDaemonDeps> {
   async start(): Promise<void> {
     const { paths, log, systemd, shutdownHooks, logLevel } = this.deps
     requireSupportedFiles(paths, 'netq-agent')
@@ -34,7 +34,7 @@ export class AgentDaemon extends Daemon<AgentDaemonParts> {
     const vrf = toVrfDevice(config.vrf)
     // Feeds systemd's watchdog with each reading: every 15 s if nothing happens. Whether a server can be
     // reached is not this process's life.
-    const feeding =
+    const withWatchdog =
       <Rows extends unknown[]>(onRows: (...rows: Rows) => void) =>
       (...rows: Rows) => {
         onRows(...rows)
@@ -52,7 +52,7 @@ export class AgentDaemon extends Daemon<AgentDaemonParts> {
         createSource: (onRows, onReadability, parts) =>
           new Collector({
             tables,
-            onRows: feeding(onRows),
+            onRows: withWatchdog(onRows),
             onHealthChange: onReadability,
             parts,
             log,
@@ -77,14 +77,14 @@ export class AgentDaemon extends Daemon<AgentDaemonParts> {
     })
     commands.start()
     shutdownHooks.add('the commands of user-commands', () => commands.stop())
-    this.followLogLevel()
+    this.watchLogLevel()
     setTimeout(() => void forgetCode().catch(() => {}), STARTED_MS).unref()
     await systemd.ready()
     log.info(`started, version ${VERSION}, for ${config.servers.join(' ')}`)
   }
 
   /** Of the settings of a running agent this one alone is taken when it changes. */
-  private followLogLevel(): void {
+  private watchLogLevel(): void {
     const { paths, log, shutdownHooks, logLevel } = this.deps
     const reread = async () => {
       try {
@@ -94,7 +94,7 @@ export class AgentDaemon extends Daemon<AgentDaemonParts> {
       }
     }
     const listener = () => void reread()
-    watchFile(paths.netqConfig, { interval: LOOKS_EVERY_MS, persistent: false }, listener)
+    watchFile(paths.netqConfig, { interval: CONFIG_POLL_INTERVAL_MS, persistent: false }, listener)
     shutdownHooks.add('the look at netq.yml', async () => unwatchFile(paths.netqConfig, listener))
   }
 }

@@ -11,7 +11,7 @@ import { BUNDLE_DIR } from '../platform/daemon/supervisor.ts'
 import { VERSION } from '../version.ts'
 
 /** How often it is looked whether the plain port is open, in milliseconds. */
-const LOOK_MS = 5000
+const REDIRECT_RETRY_MS = 5000
 
 /** The console of one server. It has no right of its own: netqd and cts-auth answer what it asks. */
 export class ConsoleDaemon extends Daemon {
@@ -24,26 +24,26 @@ export class ConsoleDaemon extends Daemon {
       staticFiles: pages,
       log,
     })
-    const door = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
-    shutdownHooks.add('the port of the console', () => door.close())
+    const httpsServer = new HttpsServer({ paths, address, port: CONSOLE_PORT, listener, log })
+    shutdownHooks.add('the port of the console', () => httpsServer.close())
     // A port that is taken keeps nobody from the other one, nor this service from waiting for it.
-    const opening = new BackgroundLoop(
+    const httpsLoop = new BackgroundLoop(
       'the console',
       log,
-      () => door.reloadCertificate(),
+      () => httpsServer.reloadCertificate(),
       () => systemd.alive(),
     )
-    shutdownHooks.add('the look for the certificate', () => opening.stop())
-    let plain: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
+    shutdownHooks.add('the look for the certificate', () => httpsLoop.stop())
+    let redirectServer: Awaited<ReturnType<typeof startConsoleRedirect>> | undefined
     shutdownHooks.add('the plain port', () => {
-      plain?.close()
-      plain?.closeAllConnections()
+      redirectServer?.close()
+      redirectServer?.closeAllConnections()
     })
-    const leading = new BackgroundLoop('the way to the console', log, async () => {
-      plain ??= await startConsoleRedirect(address)
-      return LOOK_MS
+    const redirectLoop = new BackgroundLoop('the way to the console', log, async () => {
+      redirectServer ??= await startConsoleRedirect(address)
+      return REDIRECT_RETRY_MS
     })
-    shutdownHooks.add('the look at the plain port', () => leading.stop())
+    shutdownHooks.add('the look at the plain port', () => redirectLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -18,9 +18,9 @@ import { createReaderConnection } from '../store/client/local-connection.ts'
 import { VERSION } from '../version.ts'
 
 /** How often it is looked whether something is older than it is to be kept, in milliseconds. */
-const OLD_MS = 60_000
+const RETENTION_INTERVAL_MS = 60_000
 /** The same for the room that all of it takes: a host can send some 10 MB a second. */
-const ROOM_MS = 10_000
+const SIZE_CHECK_INTERVAL_MS = 10_000
 /** How often the history directory is checked for a backup to import. */
 const IMPORT_POLL_MS = 1000
 
@@ -32,59 +32,59 @@ export class HistoryDaemon extends Daemon {
     await migrateHistory(paths.history, log, systemd)
     let file = openHistory(paths.history, log)
     shutdownHooks.add('the past', () => file.close())
-    const own = createReaderConnection({
+    const connection = createReaderConnection({
       paths,
       secrets: () => requireServiceSecrets(paths),
       commandMs: 5000,
     })
-    shutdownHooks.add('the connection to Redis', () => own.close())
-    let follower = new Follower(own, file, log)
+    shutdownHooks.add('the connection to Redis', () => connection.close())
+    let consumer = new Follower(connection, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
-    const mending = (step: () => Promise<number> | number) => async () => {
+    const withRecovery = (step: () => Promise<number> | number) => async () => {
       try {
         return await leavingOut(step, file, log)
       } catch (error) {
         if (!isDamage(error)) throw error
         file.close()
         file = openAnother(paths.history, error, log)
-        follower = new Follower(own, file, log)
+        consumer = new Follower(connection, file, log)
         return 0
       }
     }
-    const following = new BackgroundLoop(
+    const consumerLoop = new BackgroundLoop(
       'the past',
       log,
-      mending(() => follower.step()),
+      withRecovery(() => consumer.step()),
       () => systemd.alive(),
     )
-    shutdownHooks.add('the look at the log', () => following.stop())
-    const forgetting = new BackgroundLoop('what is old of the past', log, async () => {
-      const { redis, keys } = await own.get()
+    shutdownHooks.add('the look at the log', () => consumerLoop.stop())
+    const retentionLoop = new BackgroundLoop('what is old of the past', log, async () => {
+      const { redis, keys } = await connection.get()
       forgetOld(file, await redis.hgetall(keys.limits), Date.now())
-      return OLD_MS
+      return RETENTION_INTERVAL_MS
     })
-    shutdownHooks.add('the look at its age', () => forgetting.stop())
-    const clearing = new BackgroundLoop('room for the past', log, async () => {
+    shutdownHooks.add('the look at its age', () => retentionLoop.stop())
+    const sizeLimitLoop = new BackgroundLoop('room for the past', log, async () => {
       makeRoom(file, paths.history, log)
-      return ROOM_MS
+      return SIZE_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('the look at the disk', () => clearing.stop())
+    shutdownHooks.add('the look at the disk', () => sizeLimitLoop.stop())
     const scrub = new Scrub(log)
-    const scrubbing = new BackgroundLoop(
+    const scrubLoop = new BackgroundLoop(
       'damage of the past',
       log,
-      mending(() => scrub.step(file)),
+      withRecovery(() => scrub.step(file)),
     )
-    shutdownHooks.add('the look for damage', () => scrubbing.stop())
-    const door = pastDoor(
+    shutdownHooks.add('the look for damage', () => scrubLoop.stop())
+    const server = pastDoor(
       () => file,
       paths.history,
       (id) => cutOut(file, id, log),
     )
-    await listenOnGroupSocket(door, paths.historySocket, undefined)
+    await listenOnGroupSocket(server, paths.historySocket, undefined)
     shutdownHooks.add('the socket', () => {
-      door.close()
-      door.closeAllConnections()
+      server.close()
+      server.closeAllConnections()
     })
     const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
     const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
@@ -93,10 +93,10 @@ export class HistoryDaemon extends Daemon {
     shutdownHooks.add('the history import', () => importer.close())
     // One loop for both sources: the database records the progress of a single transfer.
     let backfillDueMs = 0
-    const filling = new BackgroundLoop(
+    const backfillLoop = new BackgroundLoop(
       'history backfill',
       log,
-      mending(async () => {
+      withRecovery(async () => {
         const importWaitMs = await importer.step(file)
         if (importWaitMs !== undefined) return importWaitMs
         if (performance.now() >= backfillDueMs)
@@ -104,7 +104,7 @@ export class HistoryDaemon extends Daemon {
         return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
       }),
     )
-    shutdownHooks.add('the look at the other servers', () => filling.stop())
+    shutdownHooks.add('the look at the other servers', () => backfillLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }

@@ -6,13 +6,13 @@ import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../query/core/collection-warnings.ts'
 import { VERSION } from '../version.ts'
 
-interface NotifierDaemonParts extends DaemonDeps {
+interface NotifierDaemonDeps extends DaemonDeps {
   /** Told how much is to be logged. */
   logLevel(level: LogLevel): void
 }
 
 /** The netq-notifier of one server. */
-export class NotifierDaemon extends Daemon<NotifierDaemonParts> {
+export class NotifierDaemon extends Daemon<NotifierDaemonDeps> {
   async start(): Promise<void> {
     const { log, systemd, shutdownHooks, ...parts } = this.deps
     requireSupportedFiles(parts.paths, 'netq-notifier')

@@ -5,10 +5,10 @@ import { checkPamLogin, INVALID_CREDENTIALS_MESSAGE } from '../platform/native/p
 import type { Paths } from '../platform/paths.ts'
 
 /** Answers a LogInRequest or an AccountRequest, as JSON. Rejects with a sentence if it cannot find out. */
-export async function answerLogIn(json: string, paths: Paths): Promise<LoginResponse | AccountResponse> {
-  const question = questionIn(json)
-  if ('account' in question) return { administers: await administers(question.account, paths) }
-  const { user, password } = question
+export async function handlePamRequest(json: string, paths: Paths): Promise<LoginResponse | AccountResponse> {
+  const request = parseRequest(json)
+  if ('account' in request) return { administers: await administers(request.account, paths) }
+  const { user, password } = request
   // The C library would read a text with a NUL only up to there.
   if (/\0/.test(user + password)) return { ok: false, why: INVALID_CREDENTIALS_MESSAGE }
   const why = await checkPamLogin(user, password, paths.pam)
@@ -21,7 +21,7 @@ async function administers(user: string, paths: Paths): Promise<boolean> {
   return account !== undefined && isAdministrator(account.uid, account.groups, paths)
 }
 
-function questionIn(json: string): LoginRequest | AccountRequest {
+function parseRequest(json: string): LoginRequest | AccountRequest {
   try {
     return JSON.parse(json) as LoginRequest | AccountRequest
   } catch {

@@ -16,7 +16,7 @@ import { VERSION } from '../version.ts'
 /**
  * The netq-stats-pushd of one server: it carries the statistics from the store into this server's InfluxDB.
  */
-export class StatsPushd extends Daemon {
+export class StatsDaemon extends Daemon {
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
     requireSupportedFiles(paths, 'netq-stats-pushd')
@@ -26,23 +26,23 @@ export class StatsPushd extends Daemon {
       [ensureInfluxPassword(paths.influxPassword), ensureInfluxPassword(paths.grafanaPassword)] as const
     const stream = new StatsStream(paths)
     shutdownHooks.add('the connection to Redis', () => stream.close())
-    const filler = new StatsBackfill({
+    const backfill = new StatsBackfill({
       database,
       others: createStatsPeers(paths.ctsAuthSocket),
       retentionDays,
       log,
     })
-    const onGap = () => filler.reset()
-    const pushd = new StatsWriter({ stream, database, passwords, retentionDays, onGap, log })
-    const passed = () => systemd.alive()
-    const pushing = new BackgroundLoop('statistics', log, () => pushd.step(), passed)
-    shutdownHooks.add('the pushing', () => pushing.stop())
-    const filling = new BackgroundLoop('statistics of before', log, (signal) => filler.step(signal))
-    shutdownHooks.add('the filling', () => filling.stop())
-    const door = new InfluxReadProxy(toInfluxEndpoint(paths))
-    shutdownHooks.add('the port for Grafana', () => door.close())
+    const onGap = () => backfill.reset()
+    const writer = new StatsWriter({ stream, database, passwords, retentionDays, onGap, log })
+    const feedWatchdog = () => systemd.alive()
+    const writerLoop = new BackgroundLoop('statistics', log, () => writer.step(), feedWatchdog)
+    shutdownHooks.add('the pushing', () => writerLoop.stop())
+    const backfillLoop = new BackgroundLoop('statistics of before', log, (signal) => backfill.step(signal))
+    shutdownHooks.add('the filling', () => backfillLoop.stop())
+    const proxy = new InfluxReadProxy(toInfluxEndpoint(paths))
+    shutdownHooks.add('the port for Grafana', () => proxy.close())
     try {
-      await door.open(resolveInfluxHost(address), INFLUX_PROXY_PORT)
+      await proxy.open(resolveInfluxHost(address), INFLUX_PROXY_PORT)
     } catch (error) {
       log.warning(`Grafana cannot ask for the statistics here, and all else works: ${errorMessage(error)}`)
     }

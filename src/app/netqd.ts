@@ -23,26 +23,26 @@ import { createQueryRpcListener } from '../query/service/rpc-handler.ts'
 import { VERSION } from '../version.ts'
 
 /** How often netqd asks itself whether it answers, in milliseconds. */
-const ASK_MYSELF_MS = 2000
+const SELF_CHECK_INTERVAL_MS = 2000
 
 /** What a user of this machine may ask in a second: a script may start hundreds of `netq`. */
-const USERS_QUESTIONS = 500
+const MAX_USER_REQUESTS_PER_SECOND = 500
 
 /**
  * The netqd of one machine: it answers questions, of a telemetry server's copy or, on a node, of a server.
  */
-export class Netqd extends Daemon {
-  private readonly copy: QueryDispatcher
+export class QueryDaemon extends Daemon {
+  private readonly dispatcher: QueryDispatcher
   private relay: QueryRelay | undefined
 
   constructor(parts: DaemonDeps) {
     super(parts)
-    this.copy = new QueryDispatcher(parts.paths, parts.address)
+    this.dispatcher = new QueryDispatcher(parts.paths, parts.address)
   }
 
   async start(): Promise<void> {
     const { paths, address, log, systemd, shutdownHooks } = this.deps
-    shutdownHooks.add('the connection to Redis', () => this.copy.close())
+    shutdownHooks.add('the connection to Redis', () => this.dispatcher.close())
     const unread = new ResponseBudget()
     const listener = createQueryRpcListener({
       show: (request) => this.show(request),
@@ -50,17 +50,19 @@ export class Netqd extends Daemon {
       responseBudget: unread,
     })
     const peerOf = await loadPeerCredentialsReader()
-    const own = process.getuid?.()
+    const serviceUid = process.getuid?.()
     // Everybody on this machine may ask what is shown: who it is, is only for taking turns. The console,
     // which runs as the same user, says for whom it asks; the others are who they are.
-    const local = createRestListener({
+    const localRest = createRestListener({
       show: (request) => this.show(request),
-      token: async (name, socket) => ({ name: peerOf(socket)?.uid === own ? name : getClientId(socket) }),
+      token: async (name, socket) => ({
+        name: peerOf(socket)?.uid === serviceUid ? name : getClientId(socket),
+      }),
       log,
       responseBudget: unread,
     })
-    const server = createServer(routeByPath(listener, local))
-    limitConnectionsPerUser(server, peerOf, own, USERS_QUESTIONS)
+    const server = createServer(routeByPath(listener, localRest))
+    limitConnectionsPerUser(server, peerOf, serviceUid, MAX_USER_REQUESTS_PER_SECOND)
     logThrottledClients(server, 'the socket', log)
     await listenOnPublicSocket(server, paths.netqdSocket)
     shutdownHooks.add('the socket', () => {
@@ -68,23 +70,23 @@ export class Netqd extends Daemon {
       server.closeAllConnections()
     })
     const rest = createRestListener({
-      show: (request) => this.copy.show(request),
-      token: (text) => this.copy.token(text),
+      show: (request) => this.dispatcher.show(request),
+      token: (text) => this.dispatcher.token(text),
       log,
       responseBudget: unread,
       // Not on the socket: the console, which asks there, cannot tell when its user logs out.
       watches: new WatchManager(),
     })
-    const door = createQueryHttpsServer({ paths, address, log }, listener, rest)
-    shutdownHooks.add('the port for the nodes', () => door.close())
-    const opening = new BackgroundLoop('answers to the nodes', log, () => door.reloadCertificate())
-    shutdownHooks.add('the look for the certificate', () => opening.stop())
-    const checking = new BackgroundLoop('a question to myself', log, async () => {
+    const httpsServer = createQueryHttpsServer({ paths, address, log }, listener, rest)
+    shutdownHooks.add('the port for the nodes', () => httpsServer.close())
+    const httpsLoop = new BackgroundLoop('answers to the nodes', log, () => httpsServer.reloadCertificate())
+    shutdownHooks.add('the look for the certificate', () => httpsLoop.stop())
+    const selfCheckLoop = new BackgroundLoop('a question to myself', log, async () => {
       await callDaemon(paths.netqdSocket, '/v1/alive')
       systemd.alive()
-      return ASK_MYSELF_MS
+      return SELF_CHECK_INTERVAL_MS
     })
-    shutdownHooks.add('the question to myself', () => checking.stop())
+    shutdownHooks.add('the question to myself', () => selfCheckLoop.stop())
     await systemd.ready()
     log.info(`started, version ${VERSION}`)
   }
@@ -92,7 +94,7 @@ export class Netqd extends Daemon {
   /** From the copy of this server, once cts-auth has made it one; on a node, from a server's netqd. */
   private async show(request: ShowRequest): Promise<HttpReply> {
     const { paths, log } = this.deps
-    if (existsSync(paths.serviceSecrets)) return this.copy.show(request)
+    if (existsSync(paths.serviceSecrets)) return this.dispatcher.show(request)
     if (this.relay) return this.relay.show(request)
     const { servers, vrf } = (await readNetqConfig(paths)).agent
     if (servers.join() === '127.0.0.1') {
@@ -100,8 +102,13 @@ export class Netqd extends Daemon {
         'This node was told of no telemetry server. To tell it: sudo netq config add server <ip>, or the three of a cluster.'
       return toProblemReply(createProblem(503, 'told-of-no-server', problem))
     }
-    const now = () => readUpstreamServers(paths.agentStatus, servers)
-    this.relay = new QueryRelay(now, new KnownServers(paths.knownServers, log), log, toVrfDevice(vrf))
+    const currentServers = () => readUpstreamServers(paths.agentStatus, servers)
+    this.relay = new QueryRelay(
+      currentServers,
+      new KnownServers(paths.knownServers, log),
+      log,
+      toVrfDevice(vrf),
+    )
     return this.relay.show(request)
   }
 }

@@ -1,5 +1,5 @@
-import { backUp } from '../app/cts-backup.ts'
+import { runBackupCommand } from '../app/cts-backup.ts'
 import { resolvePaths } from '../platform/paths.ts'
 
 const { NETQ_ROOT = '/' } = process.env
-process.exitCode = await backUp(process.argv.slice(2), resolvePaths(NETQ_ROOT))
+process.exitCode = await runBackupCommand(process.argv.slice(2), resolvePaths(NETQ_ROOT))

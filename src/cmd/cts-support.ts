@@ -1,5 +1,5 @@
-import { support } from '../app/cts-support.ts'
+import { runSupportCommand } from '../app/cts-support.ts'
 import { resolvePaths } from '../platform/paths.ts'
 
 const { NETQ_ROOT = '/', NETQ_ADDRESS: address } = process.env
-process.exitCode = await support(process.argv.slice(2), resolvePaths(NETQ_ROOT), address)
+process.exitCode = await runSupportCommand(process.argv.slice(2), resolvePaths(NETQ_ROOT), address)

@@ -9,10 +9,10 @@ import { createLog, type LogLevel } from '../platform/log.ts'
 setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1')
 
 let level: LogLevel = 'info'
-const logLevel = (wanted: LogLevel) => {
-  level = wanted
+const logLevel = (newLevel: LogLevel) => {
+  level = newLevel
 }
 runDaemon(
   createLog('netq-agent', () => level),
-  (parts) => new AgentDaemon({ ...parts, logLevel }),
+  (deps) => new AgentDaemon({ ...deps, logLevel }),
 )

@@ -2,4 +2,4 @@ import { ConsoleDaemon } from '../app/netq-gui.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
 import { createLog } from '../platform/log.ts'
 
-runDaemon(createLog('netq-gui'), (parts) => new ConsoleDaemon(parts))
+runDaemon(createLog('netq-gui'), (deps) => new ConsoleDaemon(deps))

@@ -7,4 +7,4 @@ import { createLog } from '../platform/log.ts'
 // grow, and keeps the room: 313 MB at rest after a flood (measured). Packing takes 8 us a change so, not 4.
 setFlagsFromString('--optimize-for-size --semi-space-growth-factor=1')
 
-runDaemon(createLog('netq-history'), (parts) => new HistoryDaemon(parts))
+runDaemon(createLog('netq-history'), (deps) => new HistoryDaemon(deps))

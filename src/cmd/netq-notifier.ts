@@ -3,10 +3,10 @@ import { runDaemon } from '../platform/daemon/daemon.ts'
 import { createLog, type LogLevel } from '../platform/log.ts'
 
 let level: LogLevel = 'info'
-const logLevel = (wanted: LogLevel) => {
-  level = wanted
+const logLevel = (newLevel: LogLevel) => {
+  level = newLevel
 }
 runDaemon(
   createLog('netq-notifier', () => level),
-  (parts) => new NotifierDaemon({ ...parts, logLevel }),
+  (deps) => new NotifierDaemon({ ...deps, logLevel }),
 )

@@ -1,5 +1,5 @@
 import { text } from 'node:stream/consumers'
-import { answerLogIn } from '../app/netq-pam.ts'
+import { handlePamRequest } from '../app/netq-pam.ts'
 import { createLog, errorMessage } from '../platform/log.ts'
 import { resolvePaths } from '../platform/paths.ts'
 
@@ -8,7 +8,7 @@ import { resolvePaths } from '../platform/paths.ts'
  * standard output. Ends with 0 if it could find out, with 1 and a line in the log if not.
  */
 try {
-  const answer = await answerLogIn(await text(process.stdin), resolvePaths(process.env.NETQ_ROOT ?? '/'))
+  const answer = await handlePamRequest(await text(process.stdin), resolvePaths(process.env.NETQ_ROOT ?? '/'))
   process.stdout.write(`${JSON.stringify(answer)}\n`)
 } catch (error) {
   createLog('netq-pam').error(errorMessage(error))

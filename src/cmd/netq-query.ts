@@ -9,7 +9,7 @@ import { createLineReader } from '../text/parse/line-reader.ts'
  * processor and of memory.
  */
 const [seconds = 0, mebibytes = 0] = process.argv.slice(2).map(Number)
-const end = await applySeccompSandbox(seconds, mebibytes * 2 ** 20)
-const next = createLineReader((buffer) => readSync(0, buffer))
-serveSqlRequest(next, (line) => writeFileSync(1, line))
-end()
+const exit = await applySeccompSandbox(seconds, mebibytes * 2 ** 20)
+const nextLine = createLineReader((buffer) => readSync(0, buffer))
+serveSqlRequest(nextLine, (line) => writeFileSync(1, line))
+exit()

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8'
-import { Netqd } from '../app/netqd.ts'
+import { QueryDaemon } from '../app/netqd.ts'
 import { runDaemon } from '../platform/daemon/daemon.ts'
 import { createLog } from '../platform/log.ts'
 
@@ -8,4 +8,4 @@ import { createLog } from '../platform/log.ts'
 // much time (measured).
 setFlagsFromString('--heap-growing-percent=40')
 
-runDaemon(createLog('netqd'), (parts) => new Netqd(parts))
+runDaemon(createLog('netqd'), (deps) => new QueryDaemon(deps))

@@ -8,9 +8,9 @@ import { deriveSecrets } from '../../src/config/secrets.ts'
 import { NotifierStore } from '../../src/notifier/store/store.ts'
 import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
-import { ensureStoreCertificate } from '../../src/server/pki/redis-certificate.ts'
-import { networkRights } from '../../src/server/redis/acl.ts'
-import { redisConfig } from '../../src/server/redis/redis-conf.ts'
+import { ensureRedisCertificate } from '../../src/server/pki/redis-certificate.ts'
+import { buildDefaultUserAcl } from '../../src/server/redis/acl.ts'
+import { formatRedisConfig } from '../../src/server/redis/redis-conf.ts'
 import { ADMIN_USER, NOTIFIER_USER, READER_USER, REDIS_PORT } from '../../src/store/client/constants.ts'
 import { loadLuaLibrary } from '../../src/store/client/functions.ts'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
@@ -32,11 +32,11 @@ export async function startStore() {
   }
   const secrets = deriveSecrets('ab'.repeat(32))
   const [address] = freshAddresses()
-  ensureStoreCertificate(paths, loadIdentity(paths))
+  ensureRedisCertificate(paths, loadIdentity(paths))
   const config = join(root, 'redis.conf')
   writeFileSync(
     config,
-    redisConfig(paths, secrets, 'none', { address, follow: 'nobody', member: false, onlyTls: false }),
+    formatRedisConfig(paths, secrets, 'none', { address, follow: 'nobody', member: false, onlyTls: false }),
   )
   const run = () => spawn('redis-server', [config], { stdio: 'ignore' })
   let child = run()
@@ -67,7 +67,7 @@ export async function startStore() {
     }
     const admin = await answers()
     await admin.call('REPLICAOF', 'NO', 'ONE')
-    await admin.call('ACL', 'SETUSER', 'default', ...networkRights(secrets))
+    await admin.call('ACL', 'SETUSER', 'default', ...buildDefaultUserAcl(secrets))
     await loadLuaLibrary(admin, secrets.prefix)
     return {
       admin,

@@ -12,7 +12,7 @@ import { resolvePaths } from '../../src/platform/paths.ts'
 import { createRestListener, type RestDeps } from '../../src/query/rest/handler.ts'
 import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
-import { ensureDoorCertificate } from '../../src/server/pki/https-certificate.ts'
+import { ensureHttpsCertificate } from '../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
 import { freshAddresses } from './addresses.ts'
 
@@ -78,7 +78,7 @@ export class TestDoor {
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))
     const paths = resolvePaths(this.folder)
-    ensureDoorCertificate(paths, loadIdentity(paths))
+    ensureHttpsCertificate(paths, loadIdentity(paths))
     const keep = (sentence: string) => void this.logged.push(sentence)
     const log = { debug: keep, info: keep, warning: keep, error: keep }
     const show = (asked: ShowRequest): Promise<HttpReply> => parts.show(asked)

@@ -33,9 +33,13 @@ import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
-import { backupsOf, isListed, storesPutAside } from '../backup/files.ts'
-import { backupsJson, backupsText } from '../backup/render.ts'
-import { historyJson, historyText, masterChanges } from '../control/observe/failover-history.ts'
+import { isListedBackup, listBackups, listSafetyCopies } from '../backup/files.ts'
+import { formatBackupListing, toBackupListingJson } from '../backup/render.ts'
+import {
+  formatFailoverHistory,
+  readMasterChanges,
+  toFailoverHistoryJson,
+} from '../control/observe/failover-history.ts'
 import { applyServerList, type ServerListChange } from './cluster/add-server.ts'
 import { waitForPendingLeave } from './cluster/await-leave.ts'
 import { runBackupCommand } from './cluster/backup.ts'
@@ -131,7 +135,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     const { file, yes } = call.body ?? {}
     if (typeof file !== 'string' || file === '') throw new ApiError(apiErrors.create('file-missing'))
     // The console has no files, and this is root.
-    if (call.headers.authorization !== undefined && !isListed(parts.paths, file))
+    if (call.headers.authorization !== undefined && !isListedBackup(parts.paths, file))
       throw new ApiError(apiErrors.create('not-listed'))
     const asked = { file, yes: yes === true }
     return streamed(reply, (say, stays) => restoreBackup(parts, asked, say, stays), call.body)
@@ -139,14 +143,14 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   server.post<{ Body: JsonRequest }>('/v1/backups/show', async (call, reply) => {
     const restored = (await parts.controller.report()).redis?.restored
     const history = findNewestHistoryBackup(parts.paths.historyBackups)
-    const shown = { made: backupsOf(parts.paths), aside: storesPutAside(parts.paths), history, restored }
+    const shown = { made: listBackups(parts.paths), aside: listSafetyCopies(parts.paths), history, restored }
     return call.body?.json
-      ? backupsJson(shown)
-      : reply.type('text/plain').send(backupsText(shown, Date.now()))
+      ? toBackupListingJson(shown)
+      : reply.type('text/plain').send(formatBackupListing(shown, Date.now()))
   })
   server.post<{ Body: JsonRequest }>('/v1/history', async (call, reply) => {
-    const changes = await masterChanges(await parts.local.redis(), parts.controller.secrets.prefix)
-    const shown = { json: () => historyJson(changes), text: () => historyText(changes) }
+    const changes = await readMasterChanges(await parts.local.redis(), parts.controller.secrets.prefix)
+    const shown = { json: () => toFailoverHistoryJson(changes), text: () => formatFailoverHistory(changes) }
     return replyFromLocalStore(parts, reply, call.body, shown)
   })
   server.post<{ Body: JsonRequest }>('/v1/servers/config', async (call, reply) => {
@@ -167,7 +171,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     const enrolment = await readEnrollmentStatus(parts, Date.now()).catch(() => undefined)
     return {
       servers: desired?.order ?? [parts.self],
-      backups: backupsOf(parts.paths).map(({ name }) => name),
+      backups: listBackups(parts.paths).map(({ name }) => name),
       enrolmentTokens: (enrolment?.tokens ?? []).map(({ name }) => name),
       asking: (enrolment?.pending ?? []).map(({ hostname }) => hostname),
       tokens: (await listApiTokens(parts).catch(() => [])).map(({ name }) => name),
@@ -258,7 +262,7 @@ function configure(
   if (!known?.formed) {
     if (request.dryRun) return { kind: 'plan', order }
     state.setDesired({ order, clusterId: '', generation: 0, formed: false })
-    controller.hurry()
+    controller.wakeUp()
     return { kind: 'formation', order, self: mine }
   }
   if (known.order.join(' ') === order.join(' ')) return { kind: 'same', order }

@@ -3,13 +3,13 @@ import type { FastifyInstance } from 'fastify'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
-import type { Callers } from './callers.ts'
+import type { CallerResolver } from './callers.ts'
 
 /**
  * What every user of this machine may ask of cts-auth; everything else, also what is not listed at all, is
  * for administrators.
  */
-const SHOWN: Readonly<Record<string, (body: unknown) => boolean>> = {
+const READ_ONLY_ROUTES: Readonly<Record<string, (body: unknown) => boolean>> = {
   '/v1/backups/show': () => true,
   '/v1/blueprint/show': () => true,
   '/v1/check': () => true,
@@ -39,13 +39,13 @@ const SHOWN: Readonly<Record<string, (body: unknown) => boolean>> = {
  * asks who somebody is, and netq-history and netq-stats-pushd have the past and the samples of other servers.
  * Those are of a hundred megabytes, all of which goes through cts-auth. And they say whom they refuse.
  */
-export const OF_SERVICES: readonly string[] = [
+export const SERVICE_ROUTES: readonly string[] = [
   ...['/v1/notifier/record', '/v1/log-in', '/v1/log-in/session', '/v1/log-in/end'],
   ...['/v1/past/ask', '/v1/stats/ask', '/v1/crowded'],
 ]
 
 /** What the others are called in the log: all that changes something, by its path. */
-export const COMMANDS: Readonly<Record<string, string>> = {
+export const AUDIT_NAMES: Readonly<Record<string, string>> = {
   '/v1/decommission': 'netq decommission',
   '/v1/enrolment/accept': 'netq config ts accept agent',
   '/v1/enrolment/set': 'netq config ts set enrolment',
@@ -86,39 +86,39 @@ export const COMMANDS: Readonly<Record<string, string>> = {
  * to it is decided by the kernel, from its mode. And those for whom the console asks, with the session of an
  * administrator. The others are refused with a sentence, and nothing is changed. Refusals and changes are
  * logged with who it was; what a change was asked to do is not, as it may hold a secret.
- * @param changes takes the same questions as `api.server`, on the socket for administrators
- * @param services the user that the services run as, by number
+ * @param adminServer takes the same questions as `api.server`, on the socket for administrators
+ * @param serviceUid the user that the services run as, by number
  */
-export function onlyAdministratorsChange(
+export function requireAdminForWrites(
   api: FastifyInstance,
-  changes: Server,
-  callers: Callers,
+  adminServer: Server,
+  callers: CallerResolver,
   log: Log,
-  services: number | undefined,
+  serviceUid: number | undefined,
 ): void {
   const peers = new WeakMap<
     Socket,
-    { readonly name: string; readonly service: boolean; readonly mayChange: boolean }
+    { readonly name: string; readonly isService: boolean; readonly isAdmin: boolean }
   >()
-  for (const server of [api.server, changes]) {
+  for (const server of [api.server, adminServer]) {
     server.on('connection', (socket: Socket) => {
       const peer = callers.peerOf(socket)
-      const service = peer !== undefined && peer.uid === services
-      peers.set(socket, { name: userOf(peer), service, mayChange: server === changes })
+      const isService = peer !== undefined && peer.uid === serviceUid
+      peers.set(socket, { name: describePeer(peer), isService, isAdmin: server === adminServer })
     })
   }
-  api.addHook('preHandler', async (call) => {
-    const path = call.routeOptions.url ?? call.url
-    if (SHOWN[path]?.(call.body)) return
-    const command = COMMANDS[path] ?? path
-    const peer = peers.get(call.raw.socket)
-    if (peer?.service && OF_SERVICES.includes(path)) return
-    if (peer?.mayChange) {
+  api.addHook('preHandler', async (request) => {
+    const path = request.routeOptions.url ?? request.url
+    if (READ_ONLY_ROUTES[path]?.(request.body)) return
+    const command = AUDIT_NAMES[path] ?? path
+    const peer = peers.get(request.raw.socket)
+    if (peer?.isService && SERVICE_ROUTES.includes(path)) return
+    if (peer?.isAdmin) {
       log.info(`${command}, by ${peer.name}`)
       return
     }
-    if (peer?.service && call.headers.authorization !== undefined) {
-      log.info(`${command}, by ${await callers.administrator(call.raw, command)} in the console`)
+    if (peer?.isService && request.headers.authorization !== undefined) {
+      log.info(`${command}, by ${await callers.requireConsoleAdmin(request.raw, command)} in the console`)
       return
     }
     log.warning(`refused ${command} to ${peer?.name}, who is not in the group netq`)
@@ -126,5 +126,5 @@ export function onlyAdministratorsChange(
   })
 }
 
-const userOf = (peer: PeerCredentials | undefined) =>
+const describePeer = (peer: PeerCredentials | undefined) =>
   peer ? `uid ${peer.uid} (pid ${peer.pid})` : 'somebody'

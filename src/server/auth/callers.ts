@@ -5,35 +5,35 @@ import { readUserName } from '../../platform/accounts.ts'
 import type { Log } from '../../platform/log.ts'
 import type { PeerCredentials } from '../../platform/native/ffi.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { administersHere } from './login.ts'
-import type { Sessions } from './sessions.ts'
+import { isLocalAdministrator } from './login.ts'
+import type { SessionManager } from './sessions.ts'
 
-export interface CallersParts {
+export interface CallerResolverDeps {
   readonly paths: Paths
-  readonly sessions: Sessions
+  readonly sessions: SessionManager
   readonly log: Log
   /** See peerReader. */
   peerOf(socket: Socket): PeerCredentials | undefined
 }
 
 /** Who asks cts-auth: users of this machine, and those who are logged in to its console. */
-export class Callers {
-  private readonly parts: CallersParts
-  private readonly inConsole = new WeakMap<IncomingMessage, string>()
+export class CallerResolver {
+  private readonly deps: CallerResolverDeps
+  private readonly consoleUsers = new WeakMap<IncomingMessage, string>()
 
-  constructor(parts: CallersParts) {
-    this.parts = parts
+  constructor(deps: CallerResolverDeps) {
+    this.deps = deps
   }
 
   /** Who is at the other end of a connection. */
   peerOf(socket: Socket): PeerCredentials | undefined {
-    return this.parts.peerOf(socket)
+    return this.deps.peerOf(socket)
   }
 
   /** The name of the account that asks. */
-  userOf(call: IncomingMessage): string {
-    const peer = this.peerOf(call.socket)
-    return this.inConsole.get(call) ?? (peer ? readUserName(peer.uid, this.parts.paths) : 'somebody')
+  resolveUser(request: IncomingMessage): string {
+    const peer = this.peerOf(request.socket)
+    return this.consoleUsers.get(request) ?? (peer ? readUserName(peer.uid, this.deps.paths) : 'somebody')
   }
 
   /**
@@ -42,19 +42,19 @@ export class Callers {
    * @param command what is asked for, as the log calls it
    * Throws Declined where one of these is not so.
    */
-  async administrator(call: IncomingMessage, command: string): Promise<string> {
-    const { paths, sessions, log } = this.parts
-    const [, session = ''] = (call.headers.authorization ?? '').split('Bearer ')
-    const user = sessions.userOf(session, Date.now())
+  async requireConsoleAdmin(request: IncomingMessage, command: string): Promise<string> {
+    const { paths, sessions, log } = this.deps
+    const [, session = ''] = (request.headers.authorization ?? '').split('Bearer ')
+    const user = sessions.findUser(session, Date.now())
     if (user === undefined) {
       log.warning(`refused ${command} to the console, which showed no session that is good`)
       throw new ApiError(apiErrors.create('not-logged-in'))
     }
-    if (!sessions.mayChange(session) || !(await administersHere(user, paths))) {
+    if (!sessions.isAdmin(session) || !(await isLocalAdministrator(user, paths))) {
       log.warning(`refused ${command} to ${user} in the console, who may only look`)
       throw new ApiError(apiErrors.create('may-only-look', { user, command }))
     }
-    this.inConsole.set(call, user)
+    this.consoleUsers.set(request, user)
     return user
   }
 }

@@ -12,77 +12,78 @@ import type {
 } from '../../model/protocol/login.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import type { Paths } from '../../platform/paths.ts'
-import type { Sessions } from './sessions.ts'
+import type { SessionManager } from './sessions.ts'
 
 /** A directory service may be slow; whoever logs in has given up by then. Milliseconds. */
-const ANSWER_MS = 20_000
+const PAM_TIMEOUT_MS = 20_000
 /** Each is a process for a few seconds; PAM lets a wrong password wait for two. */
-const AT_ONCE = 4
+const MAX_CONCURRENT_LOGINS = 4
 
 /**
  * Adds the log-in with the accounts of this server: for the console, which runs without rights and asks on
  * its users' behalf. PAM's calls block, so that a helper process makes them.
  */
-export function logInApi(server: FastifyInstance, paths: Paths, sessions: Sessions): void {
-  let busy = 0
-  server.post<{ Body: LoginRequest }>('/v1/log-in', async (call): Promise<LoginSessionResponse> => {
-    const { user, password } = call.body ?? {}
+export function registerLoginRoutes(server: FastifyInstance, paths: Paths, sessions: SessionManager): void {
+  let activeLogins = 0
+  server.post<{ Body: LoginRequest }>('/v1/log-in', async (request): Promise<LoginSessionResponse> => {
+    const { user, password } = request.body ?? {}
     if (typeof user !== 'string' || typeof password !== 'string' || user === '' || password === '')
       return { ok: false, why: 'the user or the password is missing' }
-    if (busy >= AT_ONCE) return { ok: false, why: 'too many log in at once: try again in a few seconds' }
-    busy += 1
+    if (activeLogins >= MAX_CONCURRENT_LOGINS)
+      return { ok: false, why: 'too many log in at once: try again in a few seconds' }
+    activeLogins += 1
     try {
-      const answer = await askHelper<LoginResponse>({ user, password } satisfies LoginRequest, paths)
-      if (!answer.ok) return answer
-      const session = sessions.make(user, Date.now())
-      if (answer.administers) sessions.letChange(session)
-      return { ...answer, session }
+      const result = await runPamHelper<LoginResponse>({ user, password } satisfies LoginRequest, paths)
+      if (!result.ok) return result
+      const session = sessions.create(user, Date.now())
+      if (result.administers) sessions.grantAdmin(session)
+      return { ...result, session }
     } finally {
-      busy -= 1
+      activeLogins -= 1
     }
   })
   server.post<{ Body: SessionRequest }>(
     '/v1/log-in/session',
-    async (call): Promise<SessionLookupResponse> => {
-      const session = String(call.body?.session)
-      const user = sessions.userOf(session, Date.now())
-      return user === undefined ? {} : { user, administers: sessions.mayChange(session) }
+    async (request): Promise<SessionLookupResponse> => {
+      const session = String(request.body?.session)
+      const user = sessions.findUser(session, Date.now())
+      return user === undefined ? {} : { user, administers: sessions.isAdmin(session) }
     },
   )
-  server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (call) => {
-    sessions.end(String(call.body?.session), Date.now())
+  server.post<{ Body: SessionRequest }>('/v1/log-in/end', async (request) => {
+    sessions.end(String(request.body?.session), Date.now())
     return {}
   })
 }
 
 /** Whether this account may administer this server now, as root and the group `netq` may. */
-export async function administersHere(account: string, paths: Paths): Promise<boolean> {
-  const question: AccountRequest = { account }
-  return (await askHelper<AccountResponse>(question, paths)).administers
+export async function isLocalAdministrator(account: string, paths: Paths): Promise<boolean> {
+  const request: AccountRequest = { account }
+  return (await runPamHelper<AccountResponse>(request, paths)).administers
 }
 
 /**
  * One question to the program netq-pam, on its standard input. Rejects with a sentence that has no password
  * in it.
  */
-function askHelper<Answer>(question: object, paths: Paths): Promise<Answer> {
+function runPamHelper<Result>(request: object, paths: Paths): Promise<Result> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [join(BUNDLE_DIR, 'netq-pam.js')], {
       env: { ...process.env, NETQ_ROOT: paths.root },
       stdio: ['pipe', 'pipe', 'inherit'],
     })
-    const timer = setTimeout(() => child.kill('SIGKILL'), ANSWER_MS)
+    const timer = setTimeout(() => child.kill('SIGKILL'), PAM_TIMEOUT_MS)
     let text = ''
-    child.stdout.setEncoding('utf8').on('data', (part: string) => {
-      text += part
+    child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+      text += chunk
     })
     // A helper that ends before it has read is told of by its exit.
     child.stdin.on('error', () => {})
-    child.stdin.end(JSON.stringify(question))
+    child.stdin.end(JSON.stringify(request))
     child.on('error', () => {})
     child.on('close', (code) => {
       clearTimeout(timer)
-      if (code === 0) resolve(JSON.parse(text) as Answer)
+      if (code === 0) resolve(JSON.parse(text) as Result)
       else reject(new Error('the account could not be checked: the log of cts-auth says why'))
     })
   })

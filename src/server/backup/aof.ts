@@ -10,10 +10,10 @@ import { stripAofHoles } from '../../store/aof/repair.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 
 /** How often the files are reopened because Redis has just put others in their place. */
-const TRIES = 20
+const MAX_OPEN_ATTEMPTS = 20
 const CHUNK_BYTES = 1 << 20
 /** Redis puts off writing while its disk is slow, by 2 s at most; milliseconds. */
-const WRITTEN_MS = 5000
+const FLUSH_TIMEOUT_MS = 5000
 
 interface OpenFile {
   readonly handle: FileHandle
@@ -26,7 +26,7 @@ interface OpenFile {
  * the one file that Redis had before version 7 and still loads: `appendonly.aof`. Redis forks nothing for it
  * and writes nothing.
  */
-export class AofCopy {
+export class AofSnapshot {
   private readonly files: readonly OpenFile[]
 
   private constructor(files: readonly OpenFile[]) {
@@ -36,41 +36,41 @@ export class AofCopy {
   /**
    * With everything in it that was applied by now: Redis writes it before it answers, unless its disk is
    * slow.
-   * @param dataFolder Redis' `dir`. Rejects with a sentence if it cannot write, or does not.
+   * @param dataDirectory Redis' `dir`. Rejects with a sentence if it cannot write, or does not.
    */
-  static async written(redis: Redis, dataFolder: string): Promise<AofCopy> {
-    for (const end = performance.now() + WRITTEN_MS; ; ) {
+  static async openWhenFlushed(redis: Redis, dataDirectory: string): Promise<AofSnapshot> {
+    for (const deadline = performance.now() + FLUSH_TIMEOUT_MS; ; ) {
       const info = new RedisInfo(await redis.info('persistence'))
       if (info.text('aof_last_write_status') === 'err')
         throw new Error('Redis cannot write to its disk, so there is nothing to copy: see cts-redis.log')
-      let problem = `Redis has not written to its disk for ${WRITTEN_MS / 1000} s`
+      let problem = `Redis has not written to its disk for ${FLUSH_TIMEOUT_MS / 1000} s`
       if (info.requireNumber('aof_buffer_length') === 0) {
         const expectedBytes = info.requireNumber('aof_current_size')
-        const copy = await AofCopy.open(dataFolder)
+        const copy = await AofSnapshot.open(dataDirectory)
         // Fewer bytes mean a missing or truncated file, unless Redis has just rewritten the AOF.
         if (copy.bytes >= expectedBytes) return copy
         await copy.close()
         problem = `the append-only file has ${copy.bytes} bytes on disk, but Redis wrote ${expectedBytes}`
       }
-      if (performance.now() > end) throw new Error(`${problem}: see cts-redis.log`)
+      if (performance.now() > deadline) throw new Error(`${problem}: see cts-redis.log`)
       await new Promise((resolve) => setTimeout(resolve, 10))
     }
   }
 
-  /** @param dataFolder Redis' `dir`. Rejects with a sentence if there is nothing to copy. */
-  private static async open(dataFolder: string): Promise<AofCopy> {
-    const folder = join(dataFolder, AOF_DIRECTORY)
-    for (let tries = 0; tries < TRIES; tries++) {
+  /** @param dataDirectory Redis' `dir`. Rejects with a sentence if there is nothing to copy. */
+  private static async open(dataDirectory: string): Promise<AofSnapshot> {
+    const directory = join(dataDirectory, AOF_DIRECTORY)
+    for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
       const handles: FileHandle[] = []
       try {
-        const before = readAofManifest(folder)
-        for (const name of parseAofManifest(before)) handles.push(await openIn(folder, name))
+        const manifest = readAofManifest(directory)
+        for (const name of parseAofManifest(manifest)) handles.push(await openUntrusted(directory, name))
         const files = await Promise.all(
           handles.map(async (handle) => ({ handle, bytes: (await handle.stat()).size })),
         )
         // What is open stays readable; a manifest that is the same after says that these were the files of
         // one moment.
-        if (handles.length > 0 && readAofManifest(folder) === before) return new AofCopy(files)
+        if (handles.length > 0 && readAofManifest(directory) === manifest) return new AofSnapshot(files)
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'ENOENT') {
           await closeAll(handles)
@@ -79,7 +79,7 @@ export class AofCopy {
       }
       await closeAll(handles)
     }
-    throw new Error(`${folder} has no append only file of Redis: is Redis running on this server?`)
+    throw new Error(`${directory} has no append only file of Redis: is Redis running on this server?`)
   }
 
   /** How much there is to copy, in bytes. */
@@ -94,16 +94,16 @@ export class AofCopy {
 
   /** Writes it compressed, and whole or not at all; `path` is readable for its owner and the group only. */
   async writeTo(path: string): Promise<void> {
-    const fresh = `${path}.new`
+    const tempPath = `${path}.new`
     try {
       // The fastest level: 98 MB become 40 MB; what a run takes most of its time for is this and the loading
       // (7 s in all).
-      await rm(fresh, { force: true })
-      const target = createWriteStream(fresh, { flags: 'wx', mode: 0o640, flush: true })
+      await rm(tempPath, { force: true })
+      const target = createWriteStream(tempPath, { flags: 'wx', mode: 0o640, flush: true })
       await pipeline(() => this.chunks(), createGzip({ level: 1 }), target)
-      publishFile(fresh, path)
+      publishFile(tempPath, path)
     } catch (error) {
-      await rm(fresh, { force: true })
+      await rm(tempPath, { force: true })
       throw error
     }
   }
@@ -114,24 +114,24 @@ export class AofCopy {
 
   private async *chunks(): AsyncGenerator<Buffer> {
     const [base, ...increments] = this.files
-    if (base) yield* chunksOf(base)
-    for (const file of increments) yield* stripAofHoles(chunksOf(file))
+    if (base) yield* readChunks(base)
+    for (const file of increments) yield* stripAofHoles(readChunks(file))
   }
 }
 
-async function* chunksOf({ handle, bytes }: OpenFile): AsyncGenerator<Buffer> {
-  for (let at = 0; at < bytes; ) {
-    const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - at))
-    const { bytesRead } = await handle.read(chunk, 0, chunk.length, at)
+async function* readChunks({ handle, bytes }: OpenFile): AsyncGenerator<Buffer> {
+  for (let offset = 0; offset < bytes; ) {
+    const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, bytes - offset))
+    const { bytesRead } = await handle.read(chunk, 0, chunk.length, offset)
     if (bytesRead === 0) throw new Error('the append only file became shorter while it was read')
     yield chunk.subarray(0, bytesRead)
-    at += bytesRead
+    offset += bytesRead
   }
 }
 
 /** Who writes there is the services' user, and who reads for a restore is root. */
-async function openIn(folder: string, name: string): Promise<FileHandle> {
-  const file = openUntrustedFile(join(folder, name), true)
+async function openUntrusted(directory: string, name: string): Promise<FileHandle> {
+  const file = openUntrustedFile(join(directory, name), true)
   try {
     return await open(`/proc/self/fd/${file}`)
   } finally {

@@ -10,16 +10,16 @@ import type { Paths } from '../../platform/paths.ts'
 import { connectAsReader } from '../../store/client/local-connection.ts'
 import { pluralize } from '../../text/format/plural.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { type BackupFile, backupName, backupsOf, type Role } from './files.ts'
-import { makeRoom, outdated } from './retention.ts'
+import { type BackupFile, type BackupRole, formatBackupName, listBackups } from './files.ts'
+import { freeBackupSpace, selectExpiredBackups } from './retention.ts'
 import { writeVerifiedCopy } from './verified-copy.ts'
 
 /** A large store takes a while to tell the marks of its agents. Milliseconds. */
-const ANSWER_MS = 10_000
+const COMMAND_TIMEOUT_MS = 10_000
 /** A timer is not exact: a backup that is due within this time is due, in milliseconds. */
-const SLACK_MS = 30_000
+const DUE_TOLERANCE_MS = 30_000
 
-export interface BackupParts {
+export interface BackupOptions {
   readonly paths: Paths
   readonly secrets: ServiceSecrets
   readonly settings: BackupSettings
@@ -35,51 +35,54 @@ export interface BackupParts {
  * compared, and only then given its name. Rejects with a sentence; what there was is then as it was.
  * @returns what was made, or why none was to be
  */
-export async function takeBackup(parts: BackupParts): Promise<BackupFile | string> {
-  const { paths, settings, log } = parts
-  const earlier = backupsOf(paths)
-  const age = Date.now() - (earlier[0]?.time ?? 0)
-  if (parts.ifDue && age >= 0 && age < settings.intervalMs - SLACK_MS) return 'the next backup is not due yet'
-  for (const folder of [paths.backup, paths.olderBackups]) mkdirSync(folder, { recursive: true, mode: 0o750 })
+export async function createBackup(options: BackupOptions): Promise<BackupFile | string> {
+  const { paths, settings, log } = options
+  const earlier = listBackups(paths)
+  const ageMs = Date.now() - (earlier[0]?.time ?? 0)
+  if (options.ifDue && ageMs >= 0 && ageMs < settings.intervalMs - DUE_TOLERANCE_MS)
+    return 'the next backup is not due yet'
+  for (const directory of [paths.backup, paths.olderBackups])
+    mkdirSync(directory, { recursive: true, mode: 0o750 })
   const unlock = lockDirectory(paths.backup, log, {
     label: 'the folder of the backups',
     advice: 'another cts-backup is running; look into its log',
   })
-  const store = await connectStore(parts).catch((error: unknown) => {
+  const store = await connectStore(options).catch((error: unknown) => {
     unlock()
     throw error
   })
   try {
     for (const name of readdirSync(paths.backup)) if (name.endsWith('.new')) rmSync(join(paths.backup, name))
-    const role: Role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
+    const role: BackupRole = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
     if (settings.on === 'master' && role !== 'master')
       return 'this server is a replica, and backups are made on the master only'
-    const made = await make(parts, store, role)
-    await parts.afterBackup()
-    return made
+    const backup = await writeBackup(options, store, role)
+    await options.afterBackup()
+    return backup
   } finally {
     store.disconnect()
     unlock()
   }
 }
 
-async function make(parts: BackupParts, store: Redis, role: Role): Promise<BackupFile> {
-  const { paths, settings, secrets, log } = parts
-  const began = Date.now()
-  const name = freeName(role, backupsOf(paths), began)
-  const fresh = join(paths.backup, `${name}.unchecked.new`)
+async function writeBackup(options: BackupOptions, store: Redis, role: BackupRole): Promise<BackupFile> {
+  const { paths, settings, secrets, log } = options
+  const startedAt = Date.now()
+  const name = pickUnusedName(role, listBackups(paths), startedAt)
+  const tempPath = join(paths.backup, `${name}.unchecked.new`)
   const { uncompressedBytes, agents, method } = await writeVerifiedCopy({
-    ...{ paths, store, prefix: secrets.prefix, target: fresh },
+    ...{ paths, store, prefix: secrets.prefix, target: tempPath },
     async reserveSpace(needs) {
-      const removed = await makeRoom(needs, backupsOf(paths))
+      const removed = await freeBackupSpace(needs, listBackups(paths))
       if (removed.length > 0) log.warning(`removed ${pluralize(removed.length, 'old backup')} to make room`)
     },
   })
-  publish(paths, fresh, name, log)
+  publish(paths, tempPath, name, log)
   const bytes = statSync(join(paths.backup, name)).size
-  for (const { path } of outdated(backupsOf(paths), settings, Date.now())) rmSync(path, { force: true })
+  for (const { path } of selectExpiredBackups(listBackups(paths), settings, Date.now()))
+    rmSync(path, { force: true })
   log.info(
-    `made ${name}: ${formatSiUnits(bytes, 'B')} of ${formatSiUnits(uncompressedBytes, 'B')}, ${pluralize(agents, 'agent')}, in ${((Date.now() - began) / 1000).toFixed(1)} s; ${method}`,
+    `made ${name}: ${formatSiUnits(bytes, 'B')} of ${formatSiUnits(uncompressedBytes, 'B')}, ${pluralize(agents, 'agent')}, in ${((Date.now() - startedAt) / 1000).toFixed(1)} s; ${method}`,
   )
   return { path: join(paths.backup, name), name, role, time: Date.now(), bytes }
 }
@@ -88,19 +91,19 @@ async function make(parts: BackupParts, store: Redis, role: Role): Promise<Backu
  * Names go by the second. Two backups one after the other may be of the same one: the second would take the
  * place of the first, and be moved away as the earlier one.
  */
-function freeName(role: Role, earlier: readonly BackupFile[], now: number): string {
-  const name = backupName(role, now)
-  return earlier.some((file) => file.name === name) ? freeName(role, earlier, now + 1000) : name
+function pickUnusedName(role: BackupRole, earlier: readonly BackupFile[], now: number): string {
+  const name = formatBackupName(role, now)
+  return earlier.some((file) => file.name === name) ? pickUnusedName(role, earlier, now + 1000) : name
 }
 
 /**
  * The new one takes the place of the newest, which goes to the earlier ones; or stays, where their disk is
  * full: it is as good there.
  */
-function publish(paths: Paths, fresh: string, name: string, log: Log): void {
-  const before = backupsOf(paths).filter(({ path }) => path.startsWith(join(paths.backup, '/')))
-  publishFile(fresh, join(paths.backup, name))
-  for (const file of before) {
+function publish(paths: Paths, tempPath: string, name: string, log: Log): void {
+  const previous = listBackups(paths).filter(({ path }) => path.startsWith(join(paths.backup, '/')))
+  publishFile(tempPath, join(paths.backup, name))
+  for (const file of previous) {
     try {
       move(file.path, join(paths.olderBackups, file.name))
     } catch (error) {
@@ -116,18 +119,18 @@ function move(from: string, to: string): void {
     syncDirectory(dirname(to))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EXDEV') throw error
-    const fresh = `${to}.new`
+    const tempPath = `${to}.new`
     try {
-      copyFileSync(from, fresh)
-      publishFile(fresh, to)
+      copyFileSync(from, tempPath)
+      publishFile(tempPath, to)
     } catch (error) {
-      rmSync(fresh, { force: true })
+      rmSync(tempPath, { force: true })
       throw error
     }
     rmSync(from)
   }
 }
 
-function connectStore({ paths, secrets }: BackupParts): Promise<Redis> {
-  return connectAsReader({ paths, commandMs: ANSWER_MS }, secrets.reader)
+function connectStore({ paths, secrets }: BackupOptions): Promise<Redis> {
+  return connectAsReader({ paths, commandMs: COMMAND_TIMEOUT_MS }, secrets.reader)
 }

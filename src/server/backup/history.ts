@@ -21,7 +21,7 @@ import {
   sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { roomIn } from './disk-space.ts'
+import { readSpareDiskBytes } from './disk-space.ts'
 
 /** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
 const IMPORT_SPACE_FACTOR = 2
@@ -92,7 +92,7 @@ export async function stageHistory(
   const directory = dirname(paths.history)
   mkdirSync(directory, { recursive: true, mode: 0o750 })
   const neededBytes = IMPORT_SPACE_FACTOR * sumFileSizes(backups.flatMap(({ manifest }) => manifest.files))
-  const spareBytes = await roomIn(directory)
+  const spareBytes = await readSpareDiskBytes(directory)
   if (spareBytes < neededBytes) {
     throw new Error(
       `Restoring the history needs ${formatSiUnits(neededBytes, 'B')} on the disk of ${directory}, which has ` +

@@ -3,7 +3,7 @@ import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../store/client/keys.ts
 import { pluralize } from '../../text/format/plural.ts'
 
 /** What is in a store, as far as two copies of it can be compared by it. */
-export interface Contents {
+export interface StoreSummary {
   /** What its keys begin with: the secret of the cluster that wrote them. */
   readonly prefix: string
   readonly clusterId: string
@@ -13,18 +13,18 @@ export interface Contents {
   /** Batches that were ever applied. */
   readonly applied: number
   /** The mark of each agent, by host name. */
-  readonly marks: ReadonlyMap<string, number>
+  readonly appliedByHost: ReadonlyMap<string, number>
 }
 
-const KEY = /^(nq:[0-9a-f]{24}:)[dcr]:/
+const KEY_PATTERN = /^(nq:[0-9a-f]{24}:)[dcr]:/
 const SCAN_COUNT = '1000'
 
 /** What a loaded backup holds. Rejects with a sentence if it is not one that can be restored. */
-export async function contentsOfBackup(redis: Redis, path: string): Promise<Contents> {
+export async function readBackupSummary(redis: Redis, path: string): Promise<StoreSummary> {
   const prefixes = new Set<string>()
-  for await (const keys of scan(redis, '*')) {
+  for await (const keys of scanKeys(redis, '*')) {
     for (const key of keys) {
-      const [, prefix] = KEY.exec(key) ?? []
+      const [, prefix] = KEY_PATTERN.exec(key) ?? []
       if (prefix === undefined)
         throw new Error(
           `${path} is not a backup of netq: it holds the key ${JSON.stringify(key.slice(0, 40))}`,
@@ -41,18 +41,18 @@ export async function contentsOfBackup(redis: Redis, path: string): Promise<Cont
       `${path} was written by another version of netq (its data have the format ${format ?? 'of before 1'}, and this version reads ${STORE_FORMAT_VERSION})`,
     )
   }
-  return contentsOf(redis, prefix)
+  return readStoreSummary(redis, prefix)
 }
 
 /** What a store holds whose keys begin with this. */
-export async function contentsOf(redis: Redis, prefix: string): Promise<Contents> {
+export async function readStoreSummary(redis: Redis, prefix: string): Promise<StoreSummary> {
   const keys = buildStoreKeys(prefix)
   const hosts = await redis.smembers(keys.hosts)
   const pipeline = redis.pipeline()
   pipeline.hmget(keys.cluster, 'id', 'marker-n', 'marker-time')
   pipeline.get(keys.applied)
   for (const host of hosts) pipeline.hget(keys.agent(host), 'mark')
-  const [cluster, applied, ...marks] = ((await pipeline.exec()) ?? []).map(([error, value]) => {
+  const [cluster, applied, ...sequences] = ((await pipeline.exec()) ?? []).map(([error, value]) => {
     if (error) throw error
     return value
   })
@@ -63,12 +63,12 @@ export async function contentsOf(redis: Redis, prefix: string): Promise<Contents
     marker: Number(marker ?? 0),
     markerTime: Number(markerTime ?? 0),
     applied: Number(applied ?? 0),
-    marks: new Map(hosts.map((host, i) => [host, Number(marks[i] ?? 0)])),
+    appliedByHost: new Map(hosts.map((host, i) => [host, Number(sequences[i] ?? 0)])),
   }
 }
 
 /** Keys in parts, each as often as it may be: SCAN gives some twice. */
-export async function* scan(redis: Redis, pattern: string): AsyncGenerator<string[]> {
+export async function* scanKeys(redis: Redis, pattern: string): AsyncGenerator<string[]> {
   let cursor = '0'
   do {
     const [next, keys] = await redis.scan(cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT)
@@ -78,16 +78,20 @@ export async function* scan(redis: Redis, pattern: string): AsyncGenerator<strin
 }
 
 /** What is wrong with a copy that was made between two looks at the store; undefined if nothing is. */
-export function differenceOf(copy: Contents, before: Contents, after: Contents): string | undefined {
+export function findCopyMismatch(
+  copy: StoreSummary,
+  before: StoreSummary,
+  after: StoreSummary,
+): string | undefined {
   if (copy.clusterId !== before.clusterId) return 'it names another cluster'
   const within = (value: number, low: number, high: number) => value >= low && value <= high
   if (!within(copy.marker, before.marker, after.marker))
     return `its mark is ${copy.marker}, not that of the store`
   if (!within(copy.applied, before.applied, after.applied))
     return `it has ${pluralize(copy.applied, 'batch', 'batches')}, and the store had ${before.applied} to ${after.applied}`
-  for (const [host, mark] of before.marks) {
-    if (!within(copy.marks.get(host) ?? -1, mark, after.marks.get(host) ?? mark))
-      return `it has ${copy.marks.get(host) ?? 'none'} as the last batch of ${host}, and the store had ${mark}`
+  for (const [host, sequence] of before.appliedByHost) {
+    if (!within(copy.appliedByHost.get(host) ?? -1, sequence, after.appliedByHost.get(host) ?? sequence))
+      return `it has ${copy.appliedByHost.get(host) ?? 'none'} as the last batch of ${host}, and the store had ${sequence}`
   }
   return undefined
 }

@@ -3,14 +3,14 @@ import { readNetqConfig } from '../../config/netq-yml.ts'
 import type { BackupStatus } from '../../model/cluster/report.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
-import { backupsOf } from './files.ts'
+import { listBackups } from './files.ts'
 
 /** How often it looks, in milliseconds. */
-const LOOK_MS = 60_000
+const POLL_INTERVAL_MS = 60_000
 
 /** Looks now and then whether backups are made here: who reports of them each second reads no folder. */
-export class BackupWatch {
-  told: BackupStatus | undefined
+export class BackupMonitor {
+  status: BackupStatus | undefined
   private readonly paths: Paths
   private readonly since = Date.now()
 
@@ -22,11 +22,11 @@ export class BackupWatch {
    * Rejects with ConfigMistakes: cts-backup makes none then.
    * @returns the milliseconds until the next look
    */
-  async look(): Promise<number> {
+  async poll(): Promise<number> {
     const { backup } = await readNetqConfig(this.paths)
-    const [newest] = backupsOf(this.paths)
+    const [newest] = listBackups(this.paths)
     const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
-    this.told = {
+    this.status = {
       ...{ every: backup.intervalMs, since: this.since },
       ...(newest ? { last: newest.time } : {}),
       ...(existsSync(this.paths.history)
@@ -34,6 +34,6 @@ export class BackupWatch {
         : {}),
       ...(backup.on === 'master' ? { onMaster: true } : {}),
     }
-    return LOOK_MS
+    return POLL_INTERVAL_MS
   }
 }

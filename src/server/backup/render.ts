@@ -5,29 +5,32 @@ import { formatSiUnits } from '../../text/format/units.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { BackupFile } from './files.ts'
 
-export interface BackupsShown {
+export interface BackupListing {
   /** What cts-backup made, and what restores put aside; the newest first. */
-  readonly made: readonly BackupFile[]
-  readonly aside: readonly BackupFile[]
+  readonly backups: readonly BackupFile[]
+  readonly safetyCopies: readonly BackupFile[]
   readonly history: HistoryBackup | undefined
   /** The last backup that was restored, and when, ms since the epoch. */
   readonly restored: { readonly name: string; readonly time: number } | undefined
 }
 
 /** `netq config ts show backups`. */
-export function backupsText({ made, aside, history, restored }: BackupsShown, now: number): string {
-  const line = (why: string) => (file: BackupFile) => [
+export function formatBackupListing(
+  { backups, safetyCopies, history, restored }: BackupListing,
+  now: number,
+): string {
+  const toRow = (why: string) => (file: BackupFile) => [
     file.path,
     `${formatAge(now - file.time)} ago`,
     file.role,
     formatSiUnits(file.bytes, 'B'),
     why,
   ]
-  const lines = [...made.map(line('backup')), ...aside.map(line('before a restore'))]
-  const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], lines)
-  const none = 'There are no backups on this server. To make one: netq config ts backup\n'
-  const last = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
-  return (lines.length > 0 ? table + formatHistoryBackup(history, now) : none) + last
+  const rows = [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))]
+  const table = formatTable(['File', 'Made', 'On The', 'Size', 'Why'], rows)
+  const emptyText = 'There are no backups on this server. To make one: netq config ts backup\n'
+  const restoredText = restored ? `\nRestored ${formatAge(now - restored.time)} ago: ${restored.name}\n` : ''
+  return (rows.length > 0 ? table + formatHistoryBackup(history, now) : emptyText) + restoredText
 }
 
 function formatHistoryBackup(history: HistoryBackup | undefined, now: number): string {
@@ -38,8 +41,8 @@ function formatHistoryBackup(history: HistoryBackup | undefined, now: number): s
 }
 
 /** The JSON of the same: times are seconds since the epoch. */
-export function backupsJson({ made, aside, history, restored }: BackupsShown): object {
-  const line = (why: string) => (file: BackupFile) => ({
+export function toBackupListingJson({ backups, safetyCopies, history, restored }: BackupListing): object {
+  const toRow = (why: string) => (file: BackupFile) => ({
     file: file.path,
     made: file.time / 1000,
     role: file.role,
@@ -47,7 +50,7 @@ export function backupsJson({ made, aside, history, restored }: BackupsShown): o
     why,
   })
   return {
-    backups: [...made.map(line('backup')), ...aside.map(line('before a restore'))],
+    backups: [...backups.map(toRow('backup')), ...safetyCopies.map(toRow('before a restore'))],
     history: history
       ? {
           directory: history.directory,

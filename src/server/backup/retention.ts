@@ -1,14 +1,14 @@
 import { rmSync, statSync } from 'node:fs'
 import type { BackupSettings } from '../../config/netq-yml.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { roomIn } from './disk-space.ts'
+import { readSpareDiskBytes } from './disk-space.ts'
 import type { BackupFile } from './files.ts'
 
 /**
  * The backups that are to go, of all that there are (the newest first): those beyond the number, and those
  * that are too old. The newest stays, however old it is.
  */
-export function outdated(
+export function selectExpiredBackups(
   files: readonly BackupFile[],
   { keep, maxAgeMs }: Pick<BackupSettings, 'keep' | 'maxAgeMs'>,
   now: number,
@@ -17,39 +17,39 @@ export function outdated(
 }
 
 /** What a run writes: so many bytes below each of these folders. */
-export type Needs = readonly { readonly folder: string; readonly bytes: number }[]
+export type SpaceRequirements = readonly { readonly directory: string; readonly bytes: number }[]
 
 /**
  * Sees to it that there is room, by removing backups, the oldest first; never the newest, and none where that
  * would not help. Rejects with a sentence if there is none; nothing was removed then.
- * @param room how many bytes a folder has room for
+ * @param readSpare how many bytes a folder has room for
  * @returns what was removed
  */
-export async function makeRoom(
-  needs: Needs,
+export async function freeBackupSpace(
+  needs: SpaceRequirements,
   files: readonly BackupFile[],
-  room: (folder: string) => Promise<number> = roomIn,
+  readSpare: (folder: string) => Promise<number> = readSpareDiskBytes,
 ): Promise<BackupFile[]> {
-  const doomed = new Set<BackupFile>()
-  for (const [disk, here] of Map.groupBy(needs, ({ folder }) => diskOf(folder))) {
-    const [{ folder } = { folder: '' }] = here
-    const needed = here.reduce((sum, { bytes }) => sum + bytes, 0)
-    const free = await room(folder)
+  const toDelete = new Set<BackupFile>()
+  for (const [disk, onDisk] of Map.groupBy(needs, ({ directory }) => getDeviceId(directory))) {
+    const [{ directory } = { folder: '' }] = onDisk
+    const needed = onDisk.reduce((sum, { bytes }) => sum + bytes, 0)
+    const free = await readSpare(directory)
     let freed = 0
     for (const file of files.slice(1).reverse()) {
       if (free + freed >= needed) break
-      if (diskOf(file.path) !== disk) continue
-      doomed.add(file)
+      if (getDeviceId(file.path) !== disk) continue
+      toDelete.add(file)
       freed += file.bytes
     }
     if (free + freed < needed) {
       throw new Error(
-        `there is no room for a backup: it takes up to ${formatSiUnits(needed, 'B')} on the disk of ${folder}, which has ${formatSiUnits(Math.max(0, free), 'B')} to spare. Nothing was changed; make room there`,
+        `there is no room for a backup: it takes up to ${formatSiUnits(needed, 'B')} on the disk of ${directory}, which has ${formatSiUnits(Math.max(0, free), 'B')} to spare. Nothing was changed; make room there`,
       )
     }
   }
-  for (const { path } of doomed) rmSync(path, { force: true })
-  return [...doomed]
+  for (const { path } of toDelete) rmSync(path, { force: true })
+  return [...toDelete]
 }
 
-const diskOf = (path: string) => statSync(path).dev
+const getDeviceId = (path: string) => statSync(path).dev

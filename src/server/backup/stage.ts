@@ -1,43 +1,45 @@
 import type { Redis } from 'ioredis'
 import type { RestoreStage, StageStep, StageWrite } from '../../model/protocol/stage.ts'
 import { buildStoreKeys } from '../../store/client/keys.ts'
-import { scan } from './inspect.ts'
+import { scanKeys } from './inspect.ts'
 
 /** What is read and written at once: few enough entries that neither Redis is held up. */
-const AT_ONCE = 500
+const PAGE_SIZE = 500
 /**
  * Most keys are small, and an answer takes longer to come than to be made: this many are copied side by side.
  */
-const KEYS_AT_ONCE = 32
+const MAX_CONCURRENT_KEYS = 32
 /**
  * How often it is said that the staging goes on, and waited for a replica, whose buffer must not overflow;
  * milliseconds.
  */
-const SAY_EVERY_MS = 500
+const PROGRESS_INTERVAL_MS = 500
 /** How long a replica may take to have what was staged, in milliseconds. */
-export const REPLICA_MS = 10_000
+export const STAGING_REPLICA_TIMEOUT_MS = 10_000
 
 /** The stage in a Redis that is the master. */
-export class StoreStage implements RestoreStage {
+export class LocalStagingArea implements RestoreStage {
   private readonly master: Redis
   private readonly prefix: string
-  private readonly replicas: boolean
+  private readonly hasReplicas: boolean
 
   /**
    * @param master as its administrator
-   * @param ownPrefix what the keys of this cluster begin with
-   * @param replicas whether there are some, at least one of which must have all of it
+   * @param clusterPrefix what the keys of this cluster begin with
+   * @param hasReplicas whether there are some, at least one of which must have all of it
    */
-  constructor(master: Redis, ownPrefix: string, replicas: boolean) {
+  constructor(master: Redis, clusterPrefix: string, hasReplicas: boolean) {
     this.master = master
-    this.prefix = buildStoreKeys(ownPrefix).staged
-    this.replicas = replicas
+    this.prefix = buildStoreKeys(clusterPrefix).staged
+    this.hasReplicas = hasReplicas
   }
 
   async step(step: StageStep, id: string): Promise<void> {
     await this.master.call('FCALL', 'netq_restore', 0, step, id)
-    if (this.replicas && Number(await this.master.call('WAIT', 1, REPLICA_MS)) < 1)
-      throw new Error(`no replica has what was read of the backup within ${REPLICA_MS / 1000} s`)
+    if (this.hasReplicas && Number(await this.master.call('WAIT', 1, STAGING_REPLICA_TIMEOUT_MS)) < 1)
+      throw new Error(
+        `no replica has what was read of the backup within ${STAGING_REPLICA_TIMEOUT_MS / 1000} s`,
+      )
   }
 
   async write(commands: readonly StageWrite[]): Promise<void> {
@@ -47,7 +49,7 @@ export class StoreStage implements RestoreStage {
   }
 }
 
-export interface Staging {
+export interface StagingRequest {
   /** The Redis that has the backup loaded, and what its keys begin with. */
   readonly from: Redis
   readonly prefix: string
@@ -61,40 +63,40 @@ export interface Staging {
  * hold it up. Rejects if anything is not taken; what was staged is then dropped by the master's cts-auth.
  * @returns how many keys
  */
-export async function stage(staging: Staging): Promise<number> {
+export async function stageBackup(staging: StagingRequest): Promise<number> {
   return new Stager(staging).run()
 }
 
 class Stager {
-  private readonly staging: Staging
-  private said = 0
+  private readonly staging: StagingRequest
+  private lastProgressAt = 0
 
-  constructor(staging: Staging) {
+  constructor(staging: StagingRequest) {
     this.staging = staging
   }
 
   async run(): Promise<number> {
     const { from, prefix } = this.staging
-    const left = buildStoreKeys(prefix)
+    const backupKeys = buildStoreKeys(prefix)
     // Which cluster this is, who is what in it, and what was being restored then, are no part of what is
     // restored.
-    const done = new Set([left.cluster, left.roles])
-    const others = done.size
+    const done = new Set([backupKeys.cluster, backupKeys.roles])
+    const excludedCount = done.size
     await this.step('begin')
-    for await (const keys of scan(from, `${prefix}[dc]:*`)) {
-      const fresh = [...new Set(keys)].filter((key) => !done.has(key))
-      for (const key of fresh) done.add(key)
-      for (let i = 0; i < fresh.length; i += KEYS_AT_ONCE)
-        await Promise.all(fresh.slice(i, i + KEYS_AT_ONCE).map((key) => this.copy(key)))
+    for await (const keys of scanKeys(from, `${prefix}[dc]:*`)) {
+      const newKeys = [...new Set(keys)].filter((key) => !done.has(key))
+      for (const key of newKeys) done.add(key)
+      for (let i = 0; i < newKeys.length; i += MAX_CONCURRENT_KEYS)
+        await Promise.all(newKeys.slice(i, i + MAX_CONCURRENT_KEYS).map((key) => this.copy(key)))
     }
     await this.step('ready')
-    return done.size - others
+    return done.size - excludedCount
   }
 
   private async step(step: StageStep): Promise<void> {
     const { to, id } = this.staging
     await to.step(step, id)
-    this.said = Date.now()
+    this.lastProgressAt = Date.now()
   }
 
   private async copy(key: string): Promise<void> {
@@ -102,24 +104,24 @@ class Stager {
     const target = key.slice(prefix.length)
     const type = await from.type(key)
     if (type === 'string') await this.write([['SET', target, (await from.getBuffer(key))!]])
-    else if (type === 'hash') await this.copyParts(['HSCAN', key], ['HSET', target])
-    else if (type === 'set') await this.copyParts(['SSCAN', key], ['SADD', target])
+    else if (type === 'hash') await this.copyCollection(['HSCAN', key], ['HSET', target])
+    else if (type === 'set') await this.copyCollection(['SSCAN', key], ['SADD', target])
     else if (type === 'stream') await this.copyStream(key, target)
     else if (type !== 'none') throw new Error(`the backup holds ${key.slice(prefix.length)} as a ${type}`)
   }
 
-  private async copyParts(
+  private async copyCollection(
     [read, key]: [string, string],
     [add, target]: [StageWrite[0], string],
   ): Promise<void> {
     let cursor = '0'
     do {
-      const answer = await this.staging.from.callBuffer(read, key, cursor, 'COUNT', AT_ONCE)
-      const [next, items] = answer as [Buffer, Buffer[]]
+      const reply = await this.staging.from.callBuffer(read, key, cursor, 'COUNT', PAGE_SIZE)
+      const [next, items] = reply as [Buffer, Buffer[]]
       cursor = next.toString()
       // A field and its value belong together; a small hash comes whole, whatever was asked for.
-      for (let i = 0; i < items.length; i += 2 * AT_ONCE)
-        await this.write([[add, target, ...items.slice(i, i + 2 * AT_ONCE)]])
+      for (let i = 0; i < items.length; i += 2 * PAGE_SIZE)
+        await this.write([[add, target, ...items.slice(i, i + 2 * PAGE_SIZE)]])
     } while (cursor !== '0')
   }
 
@@ -132,11 +134,11 @@ class Stager {
     let after = '-'
     let writing: Promise<void> | undefined
     for (;;) {
-      const [answer] = await Promise.all([
-        from.callBuffer('XRANGE', key, after, '+', 'COUNT', AT_ONCE),
+      const [reply] = await Promise.all([
+        from.callBuffer('XRANGE', key, after, '+', 'COUNT', PAGE_SIZE),
         writing,
       ])
-      const entries = answer as [Buffer, Buffer[]][]
+      const entries = reply as [Buffer, Buffer[]][]
       if (entries.length === 0) break
       writing = this.write(entries.map(([id, fields]): StageWrite => ['XADD', target, id, ...fields]))
       after = `(${entries.at(-1)![0]}`
@@ -148,8 +150,8 @@ class Stager {
 
   private async write(commands: readonly StageWrite[]): Promise<void> {
     await this.staging.to.write(commands)
-    if (Date.now() - this.said < SAY_EVERY_MS) return
-    this.said = Date.now()
+    if (Date.now() - this.lastProgressAt < PROGRESS_INTERVAL_MS) return
+    this.lastProgressAt = Date.now()
     await this.step('stage')
   }
 }

@@ -21,14 +21,14 @@ import { readLiveProcess } from '../../platform/process.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import { roomIn } from './disk-space.ts'
+import { readSpareDiskBytes } from './disk-space.ts'
 
 /** How often the room on the disk is looked at while a backup is unpacked, in bytes. */
-const LOOK_EVERY_BYTES = 16 << 20
+const SPACE_CHECK_INTERVAL_BYTES = 16 << 20
 /** How often it is asked whether it has loaded its data, in milliseconds. */
-const ASK_EVERY_MS = 50
+const LOAD_POLL_INTERVAL_MS = 50
 /** The most that an answer of it may take: while it loads it answers between two parts of it. */
-const ANSWER_MS = 30_000
+const COMMAND_TIMEOUT_MS = 30_000
 /** PrivateTmp and ProtectHome in cts-auth.service hide these. */
 const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
 
@@ -36,37 +36,38 @@ const HIDDEN_DIRECTORIES = ['/tmp/', '/var/tmp/', '/home/', '/root/']
  * A Redis that nobody else knows of, with a backup in it: in a private folder, on a unix socket, and gone
  * with the process that made it, however that ends. Nothing of it is ever taken over into the store as it is.
  */
-export class Scratch {
-  readonly folder: string
+export class TempRedis {
+  readonly directory: string
   private readonly paths: Paths
   private readonly account: FileOwner | undefined
   /** What is put before a program that reads the backup, so that it is not root who does. */
-  private readonly as: readonly string[]
+  private readonly runAsPrefix: readonly string[]
   private child: ChildProcess | undefined
   private redis: Redis | undefined
   private ended = false
   private encoding: AofEncoding | undefined
 
   private constructor(folder: string, paths: Paths) {
-    this.folder = folder
+    this.directory = folder
     this.paths = paths
     this.account = readServiceAccount(paths)
-    this.as = serviceUserCommandPrefix(paths)
+    this.runAsPrefix = serviceUserCommandPrefix(paths)
   }
 
-  static make(paths: Paths): Scratch {
-    const me = readLiveProcess(process.pid)!
+  static create(paths: Paths): TempRedis {
+    const self = readLiveProcess(process.pid)!
     // What root makes is below a folder of root's, where nobody else can put a link in its way.
-    const place = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
-    mkdirSync(place, { recursive: true, mode: 0o750 })
-    for (const name of readdirSync(place)) if (isLeft(name)) removeAsServiceUser(paths, join(place, name))
-    const folder = join(place, `${me.pid}-${me.started}-${Date.now().toString(36)}`)
+    const parent = readServiceAccount(paths) ? paths.restoreTempDir : paths.backupTempDir
+    mkdirSync(parent, { recursive: true, mode: 0o750 })
+    for (const name of readdirSync(parent))
+      if (isOrphaned(name)) removeAsServiceUser(paths, join(parent, name))
+    const folder = join(parent, `${self.pid}-${self.started}-${Date.now().toString(36)}`)
     mkdirSync(folder, { mode: 0o700 })
-    return new Scratch(folder, paths)
+    return new TempRedis(folder, paths)
   }
 
   private get file(): string {
-    return join(this.folder, 'appendonly.aof')
+    return join(this.directory, 'appendonly.aof')
   }
 
   /**
@@ -74,16 +75,16 @@ export class Scratch {
    * file of a Redis' data, or if the disk has no room for it.
    */
   async unpack(path: string): Promise<number> {
-    const { folder } = this
-    let [bytes, looked] = [0, -LOOK_EVERY_BYTES]
-    const counted = new Transform({
+    const { directory } = this
+    let [bytes, checkedAt] = [0, -SPACE_CHECK_INTERVAL_BYTES]
+    const spaceGuard = new Transform({
       async transform(chunk: Buffer, _, done) {
         bytes += chunk.length
-        if (bytes - looked >= LOOK_EVERY_BYTES) {
-          looked = bytes
-          const room = await roomIn(folder).catch(() => 0)
-          if (room < LOOK_EVERY_BYTES) {
-            done(new Error(`there is no room to unpack ${path} in ${folder}: make room on its disk`))
+        if (bytes - checkedAt >= SPACE_CHECK_INTERVAL_BYTES) {
+          checkedAt = bytes
+          const spareBytes = await readSpareDiskBytes(directory).catch(() => 0)
+          if (spareBytes < SPACE_CHECK_INTERVAL_BYTES) {
+            done(new Error(`there is no room to unpack ${path} in ${directory}: make room on its disk`))
             return
           }
         }
@@ -94,12 +95,12 @@ export class Scratch {
       await pipeline(
         createReadStream(path, { fd: openUntrustedFile(path) }),
         createGunzip(),
-        counted,
+        spaceGuard,
         createWriteStream(this.file, { flags: 'wx', mode: 0o600 }),
       )
     } catch (error) {
       throw new Error(
-        unpackProblem(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
+        explainUnpackError(path, error as NodeJS.ErrnoException, this.paths.root === '/' && hasSystemd()),
       )
     }
     this.encoding = readAofEncoding(this.file)
@@ -110,13 +111,13 @@ export class Scratch {
 
   /** Loads what was unpacked. Rejects with a sentence if Redis cannot read all of it. */
   async load(path: string): Promise<Redis> {
-    const socket = join(this.folder, 's')
+    const socket = join(this.directory, 's')
     const settings = {
       port: '0',
       unixsocket: socket,
       unixsocketperm: '700',
-      dir: this.folder,
-      logfile: this.log,
+      dir: this.directory,
+      logfile: this.logPath,
       appendonly: 'yes',
       appendfsync: 'no',
       save: '',
@@ -124,22 +125,29 @@ export class Scratch {
       'auto-aof-rewrite-percentage': '0',
     }
     const argv = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value])
-    this.handOver([this.file])
+    this.chownToService([this.file])
     // It dies with this process, also where that is killed.
-    const [command = '', ...rest] = [...this.as, 'setpriv', '--pdeathsig', 'KILL', 'redis-server', ...argv]
+    const [command = '', ...rest] = [
+      ...this.runAsPrefix,
+      'setpriv',
+      '--pdeathsig',
+      'KILL',
+      'redis-server',
+      ...argv,
+    ]
     this.child = spawn(command, rest, { stdio: 'ignore' })
     this.child.once('error', () => this.end())
     this.child.once('exit', () => this.end())
     for (;;) {
-      if (this.ended) throw new Error(`${path} cannot be loaded: ${this.whyNot()}`)
+      if (this.ended) throw new Error(`${path} cannot be loaded: ${this.explainLoadFailure()}`)
       try {
-        this.redis ??= await connectRedis({ path: socket, commandMs: ANSWER_MS })
+        this.redis ??= await connectRedis({ path: socket, commandMs: COMMAND_TIMEOUT_MS })
         if (new RedisInfo(await this.redis.info('persistence')).text('loading') === '0') return this.redis
       } catch {
         this.redis?.disconnect()
         this.redis = undefined
       }
-      await new Promise((resolve) => setTimeout(resolve, ASK_EVERY_MS))
+      await new Promise((resolve) => setTimeout(resolve, LOAD_POLL_INTERVAL_MS))
     }
   }
 
@@ -148,20 +156,20 @@ export class Scratch {
    * damaged.
    * @param baseBytes the offset at which the increments start
    */
-  async read(path: string, baseBytes: number): Promise<void> {
+  async checkWithoutLoading(path: string, baseBytes: number): Promise<void> {
     const files = [this.file]
     if (this.encoding === 'valkey-rdb') {
       // The checker stops at the end of Valkey's RDB, so the increments need a file of their own.
-      const increments = join(this.folder, 'increments.aof')
+      const increments = join(this.directory, 'increments.aof')
       await pipeline(
         createReadStream(this.file, { start: baseBytes }),
         createWriteStream(increments, { flags: 'wx', mode: 0o600 }),
       )
       files.push(increments)
     }
-    this.handOver(files)
+    this.chownToService(files)
     for (const file of files) {
-      const result = await checkAofFile(file, this.as)
+      const result = await checkAofFile(file, this.runAsPrefix)
       if (result === 'corrupt') throw new Error(`${path} is damaged: redis-check-aof cannot read all of it`)
       if (result === 'unknown') throw new Error(`${path} was not verified: redis-check-aof did not finish`)
     }
@@ -174,21 +182,21 @@ export class Scratch {
       this.child.kill('SIGKILL')
       await gone
     }
-    removeAsServiceUser(this.paths, this.folder)
+    removeAsServiceUser(this.paths, this.directory)
   }
 
   /**
    * What was unpacked is the services' user's from here on: it is about to be read by a program that it may
    * deceive.
    */
-  private handOver(files: readonly string[]): void {
+  private chownToService(files: readonly string[]): void {
     const { account } = this
     if (!account) return
-    for (const path of [...files, this.folder]) chownSync(path, account.uid, account.gid)
+    for (const path of [...files, this.directory]) chownSync(path, account.uid, account.gid)
   }
 
-  private get log(): string {
-    return join(this.folder, 'log')
+  private get logPath(): string {
+    return join(this.directory, 'log')
   }
 
   private end(): void {
@@ -196,9 +204,9 @@ export class Scratch {
   }
 
   /** The folder is the services' user's by then; what it says may stand on root's screen. */
-  private logged(): string {
+  private readLog(): string {
     try {
-      const file = openUntrustedFile(this.log)
+      const file = openUntrustedFile(this.logPath)
       try {
         return readFileSync(file, 'utf8')
       } finally {
@@ -210,8 +218,8 @@ export class Scratch {
   }
 
   /** What Redis wrote last, in an operator's words where they are known. */
-  private whyNot(): string {
-    const text = this.logged()
+  private explainLoadFailure(): string {
+    const text = this.readLog()
     if (/Can't handle RDB format version/.test(text))
       return 'it was made by a newer version of Redis than this server runs. Install that version to restore it'
     if (this.encoding === 'valkey-rdb' && !/Valkey/.test(text))
@@ -224,7 +232,7 @@ export class Scratch {
 }
 
 /** Why a file could not be unpacked, in an operator's words. */
-function unpackProblem(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
+function explainUnpackError(path: string, error: NodeJS.ErrnoException, isSandboxed: boolean): string {
   const isHidden = isSandboxed && HIDDEN_DIRECTORIES.some((directory) => path.startsWith(directory))
   if (isHidden && (error.code === 'ENOENT' || error.code === 'EACCES'))
     return `${path} is in a directory that netq's services cannot see. Copy the backup elsewhere, such as /srv`
@@ -240,7 +248,7 @@ function unpackProblem(path: string, error: NodeJS.ErrnoException, isSandboxed: 
 }
 
 /** Whether a folder is of a process that is no more: `<pid>-<started>-<time>`. */
-function isLeft(name: string): boolean {
+function isOrphaned(name: string): boolean {
   const [pid, started] = name.split('-')
   return readLiveProcess(Number(pid))?.started !== started
 }

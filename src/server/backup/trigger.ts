@@ -7,12 +7,12 @@ import { replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
 
 /** Where it is written that the next run of cts-backup makes a backup, due or not. */
-const wishIn = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
+const getRequestPath = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
 
 /** Whether a backup was asked for since the last run. */
-export function wasAskedFor(paths: Paths): boolean {
-  if (!existsSync(wishIn(paths))) return false
-  unlinkSync(wishIn(paths))
+export function consumeBackupRequest(paths: Paths): boolean {
+  if (!existsSync(getRequestPath(paths))) return false
+  unlinkSync(getRequestPath(paths))
   return true
 }
 
@@ -20,12 +20,12 @@ export function wasAskedFor(paths: Paths): boolean {
  * Has cts-backup make a backup, by its own service where there is systemd: this process may not write where
  * backups are. Resolves once it has ended to whether that was well; its log says what it did.
  */
-export async function backUpNow(paths: Paths): Promise<boolean> {
+export async function triggerBackup(paths: Paths): Promise<boolean> {
   // This is root, and the folder is the services' user's, who may have put a link there.
-  replaceFile(wishIn(paths), '')
-  const isWell = await runBackup(paths)
+  replaceFile(getRequestPath(paths), '')
+  const succeeded = await runBackup(paths)
   // One that was under way had begun without knowing of it.
-  return isWell && existsSync(wishIn(paths)) ? runBackup(paths) : isWell
+  return succeeded && existsSync(getRequestPath(paths)) ? runBackup(paths) : succeeded
 }
 
 function runBackup(paths: Paths): Promise<boolean> {

@@ -3,10 +3,10 @@ import { dirname } from 'node:path'
 import type { Redis } from 'ioredis'
 import type { Paths } from '../../platform/paths.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import { AofCopy } from './aof.ts'
-import { memoryAvailable } from './disk-space.ts'
-import { type Contents, contentsOf, contentsOfBackup, differenceOf } from './inspect.ts'
-import { Scratch } from './temp-redis.ts'
+import { AofSnapshot } from './aof.ts'
+import { readAvailableMemory } from './disk-space.ts'
+import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './inspect.ts'
+import { TempRedis } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */
 const COPY_MEMORY_FACTOR = 1.2
@@ -19,7 +19,7 @@ interface CopyRequest {
   /** Where the copy is written. The caller gives it its final name. */
   readonly target: string
   /** Called before anything is written; rejects if the disks cannot hold the copy. */
-  reserveSpace(needs: readonly { folder: string; bytes: number }[]): Promise<void>
+  reserveSpace(needs: readonly { directory: string; bytes: number }[]): Promise<void>
 }
 
 interface VerifiedCopy {
@@ -35,22 +35,22 @@ interface VerifiedCopy {
  */
 export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedCopy> {
   const { paths, store, prefix, target } = request
-  const before = await contentsOf(store, prefix)
-  const scratch = Scratch.make(paths)
-  let aof: AofCopy | undefined
+  const before = await readStoreSummary(store, prefix)
+  const tempRedis = TempRedis.create(paths)
+  let aof: AofSnapshot | undefined
   try {
-    aof = await AofCopy.written(store, paths.redisData)
+    aof = await AofSnapshot.openWhenFlushed(store, paths.redisData)
     const { bytes } = aof
-    await request.reserveSpace([scratch.folder, dirname(target)].map((folder) => ({ folder, bytes })))
+    await request.reserveSpace([tempRedis.directory, dirname(target)].map((folder) => ({ folder, bytes })))
     await aof.writeTo(target)
-    const method = await verify(request, scratch, before, aof.baseBytes)
-    return { uncompressedBytes: bytes, agents: before.marks.size, method }
+    const method = await verify(request, tempRedis, before, aof.baseBytes)
+    return { uncompressedBytes: bytes, agents: before.appliedByHost.size, method }
   } catch (error) {
     rmSync(target, { force: true })
     throw error
   } finally {
     await aof?.close()
-    await scratch.close()
+    await tempRedis.close()
   }
 }
 
@@ -60,18 +60,18 @@ export async function writeVerifiedCopy(request: CopyRequest): Promise<VerifiedC
  */
 async function verify(
   { store, target }: CopyRequest,
-  scratch: Scratch,
-  before: Contents,
+  tempRedis: TempRedis,
+  before: StoreSummary,
   baseBytes: number,
 ): Promise<string> {
-  await scratch.unpack(target)
+  await tempRedis.unpack(target)
   const usedBytes = new RedisInfo(await store.info('memory')).requireNumber('used_memory')
-  if (memoryAvailable() < COPY_MEMORY_FACTOR * usedBytes) {
-    await scratch.read(target, baseBytes)
+  if (readAvailableMemory() < COPY_MEMORY_FACTOR * usedBytes) {
+    await tempRedis.checkWithoutLoading(target, baseBytes)
     return 'read through, as there is no memory to load it'
   }
-  const copy = await contentsOfBackup(await scratch.load(target), target)
-  const difference = differenceOf(copy, before, await contentsOf(store, before.prefix))
+  const copy = await readBackupSummary(await tempRedis.load(target), target)
+  const difference = findCopyMismatch(copy, before, await readStoreSummary(store, before.prefix))
   if (difference !== undefined)
     throw new Error(`the copy differs from the store and was deleted: ${difference}`)
   return 'loaded and compared'

@@ -7,101 +7,109 @@ import type { ServiceSupervisor } from '../../platform/daemon/supervisor.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { PeerClient } from '../peers/client.ts'
 import type { ClusterState } from '../peers/cluster-state.ts'
-import type { LocalConnections } from '../redis/admin-connections.ts'
-import type { Actor } from './act/executor.ts'
-import { reportsOf } from './decide/cluster-facts.ts'
-import { decide } from './decide/decide.ts'
-import { candidatesAmong, newcomersAmong, type Outcome, outcomeOf } from './decide/proposal.ts'
-import type { Decision, View } from './decide/types.ts'
-import { MasterWatch } from './observe/master-probe.ts'
-import { observe } from './observe/probe.ts'
-import { serverLines } from './observe/server-status.ts'
-import { RowTimes } from './observe/status-age.ts'
-import { Durations } from './observe/timers.ts'
+import type { AdminConnections } from '../redis/admin-connections.ts'
+import type { ActionExecutor } from './act/executor.ts'
+import { collectReports } from './decide/cluster-facts.ts'
+import { decideNextAction } from './decide/decide.ts'
+import {
+  findProposalOutcome,
+  listJoiningServers,
+  listProposedServers,
+  type ProposalOutcome,
+} from './decide/proposal.ts'
+import type { ControlDecision, ControlView } from './decide/types.ts'
+import { MasterProbe } from './observe/master-probe.ts'
+import { probeLocalServices } from './observe/probe.ts'
+import { buildServerRows } from './observe/server-status.ts'
+import { StatusAges } from './observe/status-age.ts'
+import { ConditionTimers } from './observe/timers.ts'
 
 /** How soon the loop looks again: after an action, and when all is in order; milliseconds. */
-const AFTER_ACTION_MS = 50
-const AT_REST_MS = 500
+const AFTER_ACTION_INTERVAL_MS = 50
+const IDLE_INTERVAL_MS = 500
 /** The same while there is no master: until writes are taken again, every look counts. */
-const LEADERLESS_MS = 60
+const FAST_POLL_INTERVAL_MS = 60
 /** The master marks its copy this often, in milliseconds; store/lua/cluster.lua reckons with it. */
-const MARK_MS = 1000
+const HEARTBEAT_INTERVAL_MS = 1000
 
 /** What the loop does not see itself: what strangers do to the store here, and how other services do. */
-type Besides = Pick<ServerReport, 'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'>
+type ExtraReportFields = Pick<
+  ServerReport,
+  'refuses' | 'policed' | 'backups' | 'notifierSilentSeconds' | 'loggedOut'
+>
 
 /** What this server shows who connects. */
-type Shown = Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
+type CertificateFields = Pick<ServerReport, 'fingerprint' | 'certificate' | 'doorFingerprint'>
 
 /** Who is told how the loop goes; it is told, and never asked. */
-export interface LoopWatch {
+export interface LoopListener {
   /** What was seen, and when the question was asked (performance.now()). */
-  looked(view: View, at: number): void
-  roundEnded(): void
+  onObserved(view: ControlView, at: number): void
+  onRoundEnd(): void
 }
 
 /**
  * The one loop of cts-auth: observe, decide, act, again. What it keeps between two rounds are durations only;
  * everything else is seen afresh, so that a restart at any moment loses nothing.
  */
-export class Controller {
+export class ClusterController {
   private readonly self: string
   private readonly version: string
-  private readonly shown: Shown
+  private readonly certificates: CertificateFields
   private readonly services: ServiceSupervisor
-  private readonly local: LocalConnections
+  private readonly local: AdminConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
-  private readonly actor: Actor
+  private readonly executor: ActionExecutor
   private readonly log: Log
-  private readonly watch: LoopWatch
-  private readonly besides: () => Besides
+  private readonly listener: LoopListener
+  private readonly extraFields: () => ExtraReportFields
   private timer: NodeJS.Timeout | undefined
   private stopped = false
-  private hurried = false
+  private wakeRequested = false
   private round: Promise<void> = Promise.resolve()
   // Not the time of day: with that, a master whose clock was set back by an hour did not mark its copy for an
   // hour.
-  private readonly durations = new Durations(() => performance.now())
-  private marked = Number.NEGATIVE_INFINITY
-  private candidatesSeen: readonly string[] = []
-  private greets: readonly string[] = []
-  private readonly masterWatch: MasterWatch
-  readonly rowTimes = new RowTimes()
-  private readonly outcomes = new Map<string, Outcome>()
-  private lastWhy = ''
+  private readonly timers = new ConditionTimers(() => performance.now())
+  private lastHeartbeatAt = Number.NEGATIVE_INFINITY
+  private proposedServers: readonly string[] = []
+  private joiningServers: readonly string[] = []
+  private readonly masterProbe: MasterProbe
+  readonly statusAges = new StatusAges()
+  private readonly outcomes = new Map<string, ProposalOutcome>()
+  private lastLoggedReason = ''
   /** Set by whoever asks this server to give way (step-down.ts); `until` is in ms of performance.now(). */
   stepsDown: { readonly to?: string; readonly until: number } | undefined
   /** The last decision, for operators. */
-  decision: Decision = { action: { do: 'nothing' }, why: controllerReasons.create('starting') }
+  decision: ControlDecision = { action: { do: 'nothing' }, reason: controllerReasons.create('starting') }
   /** What kept the last action from being done. */
   problem: ControllerReason | undefined
 
-  constructor(parts: {
+  constructor(deps: {
     self: string
     version: string
-    shown: Shown
+    certificates: CertificateFields
     services: ServiceSupervisor
-    local: LocalConnections
+    local: AdminConnections
     state: ClusterState
     peers: PeerClient | undefined
-    actor: Actor
+    executor: ActionExecutor
     log: Log
-    watch: LoopWatch
-    besides: () => Besides
+    listener: LoopListener
+    extraFields: () => ExtraReportFields
   }) {
-    this.self = parts.self
-    this.version = parts.version
-    this.shown = parts.shown
-    this.services = parts.services
-    this.local = parts.local
-    this.state = parts.state
-    this.peers = parts.peers
-    this.masterWatch = new MasterWatch(parts.local.address)
-    this.actor = parts.actor
-    this.log = parts.log
-    this.watch = parts.watch
-    this.besides = parts.besides
+    this.self = deps.self
+    this.version = deps.version
+    this.certificates = deps.certificates
+    this.services = deps.services
+    this.local = deps.local
+    this.state = deps.state
+    this.peers = deps.peers
+    this.masterProbe = new MasterProbe(deps.local.address)
+    this.executor = deps.executor
+    this.log = deps.log
+    this.listener = deps.listener
+    this.extraFields = deps.extraFields
   }
 
   start(): void {
@@ -115,43 +123,45 @@ export class Controller {
   }
 
   /** Looks again at once, e.g. because the operator has just configured something. */
-  hurry(): void {
-    this.hurried = true
+  wakeUp(): void {
+    this.wakeRequested = true
     if (this.timer) this.schedule(0)
   }
 
   get secrets(): ClusterSecrets {
-    return this.actor.secrets
+    return this.executor.secrets
   }
 
   /** What this server says of itself now. */
   async report(): Promise<ServerReport> {
-    const { sentinel, redis, ...observed } = await observe(
+    const { sentinel, redis, ...observed } = await probeLocalServices(
       this.services,
       this.local,
-      this.actor.secrets.prefix,
+      this.executor.secrets.prefix,
     )
-    const lost = await this.masterWatch.look(redis)
-    const noQuorumMs = this.durations.withoutQuorum(sentinel)
+    const lost = await this.masterProbe.check(redis)
+    const noQuorumMs = this.timers.trackQuorumLoss(sentinel)
     const filled =
-      redis?.role === 'master' && this.actor.keeping.filled ? { filled: this.actor.keeping.filled } : {}
+      redis?.role === 'master' && this.executor.housekeeping.memoryUsage
+        ? { filled: this.executor.housekeeping.memoryUsage }
+        : {}
     return {
       ip: this.self,
       version: this.version,
       protocol: PROTOCOL_VERSION,
-      ...this.shown,
+      ...this.certificates,
       clock: Date.now(),
       ...(this.state.desired ? { desired: this.state.desired } : {}),
       ...(this.state.proposal ? { proposal: this.state.proposal } : {}),
-      ...(this.actor.refusal ? { refusal: this.actor.refusal } : {}),
+      ...(this.executor.refusal ? { refusal: this.executor.refusal } : {}),
       ...(this.state.left ? { left: this.state.left } : {}),
-      ...(this.actor.outdated.size > 0 ? { outdated: [...this.actor.outdated] } : {}),
-      ...(this.actor.restore.aside ? { aside: this.actor.restore.aside } : {}),
+      ...(this.executor.outdated.size > 0 ? { outdated: [...this.executor.outdated] } : {}),
+      ...(this.executor.restore.aside ? { aside: this.executor.restore.aside } : {}),
       ...(this.stepsDown && this.stepsDown.until > performance.now() ? { stepsDown: this.stepsDown } : {}),
-      greets: this.greets,
+      greets: this.joiningServers,
       voted: this.state.vote.epoch,
-      ...this.besides(),
-      doing: this.doing,
+      ...this.extraFields(),
+      doing: this.activity,
       ...observed,
       ...(redis ? { redis: { ...redis, ...(lost ? { lost } : {}), ...filled } } : {}),
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumMs } } : {}),
@@ -159,11 +169,11 @@ export class Controller {
   }
 
   /** What the other servers of the list say now; all are asked at once. */
-  async askPeers(): Promise<Map<string, PeerObservation>> {
+  async pollPeers(): Promise<Map<string, PeerObservation>> {
     const all = new Set([...(this.state.desired?.order ?? []), ...this.candidates()])
-    const others = [...all].filter((ip) => ip !== this.self)
-    const seen = await Promise.all(others.map((ip) => this.peers!.report(ip)))
-    return new Map(others.map((ip, i) => [ip, seen[i]!]))
+    const addresses = [...all].filter((ip) => ip !== this.self)
+    const seen = await Promise.all(addresses.map((ip) => this.peers!.report(ip)))
+    return new Map(addresses.map((ip, i) => [ip, seen[i]!]))
   }
 
   /**
@@ -171,22 +181,22 @@ export class Controller {
    * belong.
    */
   candidates(): readonly string[] {
-    return [...(this.state.proposal?.order ?? []), ...this.candidatesSeen]
+    return [...(this.state.proposal?.order ?? []), ...this.proposedServers]
   }
 
   /** Takes back a change that was asked for here. Throws a sentence if there is none such. */
   cancel(id: string, by: string): void {
     this.state.cancelProposal(id, by)
-    this.hurry()
+    this.wakeUp()
   }
 
   /** What the loop does, or what keeps it from that. */
-  get doing(): ControllerReason {
-    return this.problem ?? this.decision.why
+  get activity(): ControllerReason {
+    return this.problem ?? this.decision.reason
   }
 
   /** How the change of this id ended; undefined while it is under way. */
-  outcome(id: string): Outcome | undefined {
+  outcome(id: string): ProposalOutcome | undefined {
     return this.outcomes.get(id)
   }
 
@@ -195,36 +205,36 @@ export class Controller {
     clearTimeout(this.timer)
     this.timer = setTimeout(() => {
       this.timer = undefined
-      this.hurried = false
-      this.round = this.runRound().then((next) => this.schedule(this.hurried ? 0 : next))
+      this.wakeRequested = false
+      this.round = this.runRound().then((next) => this.schedule(this.wakeRequested ? 0 : next))
     }, ms)
   }
 
   /** @returns after how many milliseconds to look again */
   private async runRound(): Promise<number> {
     let acted = false
-    const asked = performance.now()
+    const startedAt = performance.now()
     try {
-      const [mine, peers] = await Promise.all([this.report(), this.askPeers()])
-      this.settleProposal(mine, peers)
-      const seen = this.durations.view(this.self, mine, peers)
-      const view: View = this.actor.damaged ? { ...seen, damaged: true } : seen
-      if (mine.redis?.role === 'replica') this.actor.becameMasterBy = MASTER_CHANGE_CAUSES.failover
-      this.watch.looked(view, asked)
-      this.rowTimes.dated(serverLines({ mine, peers, roles: new Map(), now: Date.now() }), Date.now())
-      this.decision = decide(view)
-      const { action, why } = this.decision
-      const sentence = controllerReasons.format(why)
-      if (sentence !== this.lastWhy) this.log.info(`${action.do}: ${sentence}`)
-      this.lastWhy = sentence
+      const [mine, peers] = await Promise.all([this.report(), this.pollPeers()])
+      this.finalizeProposal(mine, peers)
+      const seen = this.timers.buildView(this.self, mine, peers)
+      const view: ControlView = this.executor.isAofCorrupt ? { ...seen, isAofCorrupt: true } : seen
+      if (mine.redis?.role === 'replica') this.executor.promotionCause = MASTER_CHANGE_CAUSES.failover
+      this.listener.onObserved(view, startedAt)
+      this.statusAges.update(buildServerRows({ mine, peers, roles: new Map(), now: Date.now() }), Date.now())
+      this.decision = decideNextAction(view)
+      const { action, reason } = this.decision
+      const message = controllerReasons.format(reason)
+      if (message !== this.lastLoggedReason) this.log.info(`${action.do}: ${message}`)
+      this.lastLoggedReason = message
       if (action.do === 'mark') {
-        if (performance.now() - this.marked < MARK_MS - 100) return this.pause()
-        await this.actor.act(action, view)
-        this.marked = performance.now()
+        if (performance.now() - this.lastHeartbeatAt < HEARTBEAT_INTERVAL_MS - 100) return this.nextInterval()
+        await this.executor.execute(action, view)
+        this.lastHeartbeatAt = performance.now()
       } else {
-        await this.actor.act(action, view)
+        await this.executor.execute(action, view)
         acted = action.do !== 'nothing'
-        this.durations.done(action, mine)
+        this.timers.recordAction(action, mine)
       }
       if (this.problem) this.log.info('that works again')
       this.problem = undefined
@@ -234,29 +244,29 @@ export class Controller {
         this.log.warning(`${this.decision.action.do}: ${problem}`)
       this.problem = controllerReasons.create('failed', { problem })
     } finally {
-      this.watch.roundEnded()
+      this.listener.onRoundEnd()
     }
-    return acted ? AFTER_ACTION_MS : this.pause()
+    return acted ? AFTER_ACTION_INTERVAL_MS : this.nextInterval()
   }
 
-  private pause(): number {
-    const urgent = this.durations.urgent(this.state.desired?.formed === true, this.masterWatch.alarmed)
-    return urgent ? LEADERLESS_MS : AT_REST_MS
+  private nextInterval(): number {
+    const urgent = this.timers.needsFastPoll(this.state.desired?.formed === true, this.masterProbe.isSuspect)
+    return urgent ? FAST_POLL_INTERVAL_MS : IDLE_INTERVAL_MS
   }
 
   /** A change that was asked for on this server ends here. */
-  private settleProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
-    const reports = [...reportsOf({ mine, peers }).values()]
+  private finalizeProposal(mine: ServerReport, peers: Map<string, PeerObservation>): void {
+    const reports = [...collectReports({ mine, peers }).values()]
     const { proposal, desired } = this.state
-    this.candidatesSeen = candidatesAmong(reports)
-    this.greets = newcomersAmong(reports, desired?.order)
-    const outcome = proposal && outcomeOf(proposal, desired, reports, Date.now())
+    this.proposedServers = listProposedServers(reports)
+    this.joiningServers = listJoiningServers(reports, desired?.order)
+    const outcome = proposal && findProposalOutcome(proposal, desired, reports, Date.now())
     if (!proposal || outcome === undefined) return
     this.outcomes.set(proposal.id, outcome)
-    const made = proposal.restore
+    const successMessage = proposal.restore
       ? `${proposal.restore} is restored`
       : `the servers are ${proposal.order.join(' ')} now`
-    this.log.info(outcome === 'made' ? made : controllerReasons.format(outcome))
+    this.log.info(outcome === 'made' ? successMessage : controllerReasons.format(outcome))
     this.state.dropProposal()
   }
 }

@@ -1,10 +1,10 @@
 import { CLUSTER_HEALTH_STATES, type ClusterHealth, createUnknownHealth } from '../../model/cluster/health.ts'
 import { healthReasons } from '../../model/messages/health-reasons.ts'
-import { lookOfNow, type Verdict, verdictOn, writesAt } from './probes.ts'
-import type { Look, Situation } from './types.ts'
+import { evaluateProbe, getFreshObservation, type ProbeResult, probeWrites } from './probes.ts'
+import type { ClusterObservation, HealthSnapshot } from './types.ts'
 
 /** Whether writes are taken, and by whom. */
-interface Writes extends Verdict {
+interface WriteAvailability extends ProbeResult {
   /** False: a server that does not answer may know better. */
   readonly known: boolean
   readonly master?: string
@@ -14,16 +14,16 @@ interface Writes extends Verdict {
  * The servers as a whole, by the same verdicts as the health endpoints of each. It asks nobody: it is what
  * the control loop saw last. What is not known is not in order.
  */
-export function checkOf(situation: Situation): ClusterHealth {
-  const look = lookOfNow(situation)
-  if (!look) return createUnknownHealth(healthReasons.toMessage(verdictOn('health', situation).why))
-  const writes = writesOf(look, situation.now)
-  const { servers, reports, formed, doing, ageMs } = look
-  const silent = reports.get(writes.master ?? '')?.notifierSilentSeconds
+export function checkClusterHealth(snapshot: HealthSnapshot): ClusterHealth {
+  const observation = getFreshObservation(snapshot)
+  if (!observation) return createUnknownHealth(healthReasons.toMessage(evaluateProbe('health', snapshot).why))
+  const writes = checkWrites(observation, snapshot.now)
+  const { servers, reports, formed, doing, ageMs } = observation
+  const notifierSilentSeconds = reports.get(writes.master ?? '')?.notifierSilentSeconds
   const seen = [
     writes.why,
-    ...(writes.master !== undefined && silent !== undefined
-      ? [healthReasons.create('nobody-told', { server: writes.master, seconds: silent })]
+    ...(writes.master !== undefined && notifierSilentSeconds !== undefined
+      ? [healthReasons.create('nobody-told', { server: writes.master, seconds: notifierSilentSeconds })]
       : []),
     ...(servers.length > 1 && !formed ? [healthReasons.create('not-formed', { doing })] : []),
     ...servers.flatMap(({ server, status }) =>
@@ -41,18 +41,18 @@ export function checkOf(situation: Situation): ClusterHealth {
   }
 }
 
-function writesOf(look: Look, now: number): Writes {
-  const { servers, reports, self, formed } = look
-  const masters = servers.flatMap(({ server, role }): Writes[] => {
+function checkWrites(observation: ClusterObservation, now: number): WriteAvailability {
+  const { servers, reports, self, formed } = observation
+  const masters = servers.flatMap(({ server, role }): WriteAvailability[] => {
     // Until the cluster is formed every server is a master of its own; agents write to this one.
     const redis = role === 'master' && (formed || server === self) ? reports.get(server)?.redis : undefined
     if (!redis || redis.loading) return []
-    return [{ ...writesAt(look, server, redis, now, { server }), known: true, master: server }]
+    return [{ ...probeWrites(observation, server, redis, now, { server }), known: true, master: server }]
   })
-  return masters.find(({ ok }) => ok) ?? masters[0] ?? nobody(look)
+  return masters.find(({ ok }) => ok) ?? masters[0] ?? reportNoMaster(observation)
 }
 
-function nobody({ reports, servers }: Look): Writes {
+function reportNoMaster({ reports, servers }: ClusterObservation): WriteAvailability {
   const known = servers.every(({ server }) => reports.has(server))
   return { ok: false, known, why: healthReasons.create(known ? 'no-master' : 'no-master-seen') }
 }

@@ -1,45 +1,47 @@
 import { escapeUnprintable } from '../../text/format/safe-json.ts'
 
 /** The type of the answer, as Prometheus asks for it. */
-export const EXPOSITION_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
+export const PROMETHEUS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /** One metric with its samples. A name ends with its unit in the plural, and a counter's with `_total`. */
-export interface Family {
+export interface MetricFamily {
   readonly name: string
   readonly type: 'gauge' | 'counter'
   readonly help: string
-  readonly samples: readonly Sample[]
+  readonly samples: readonly MetricSample[]
 }
 
-export interface Sample {
+export interface MetricSample {
   readonly labels: Readonly<Record<string, string>>
   readonly value: number
 }
 
 /** Prometheus' text format 0.0.4. What has no samples is left out: nothing is known of it. */
-export function exposition(families: readonly Family[]): string {
+export function formatExposition(families: readonly MetricFamily[]): string {
   return families
     .filter(({ samples }) => samples.length > 0)
     .map(({ name, type, help, samples }) => {
-      const lines = samples.map(({ labels, value }) => `${name}${labelText(labels)} ${number(value)}\n`)
-      return `# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`
+      const lines = samples.map(
+        ({ labels, value }) => `${name}${formatLabels(labels)} ${formatValue(value)}\n`,
+      )
+      return `# HELP ${name} ${escapeText(help)}\n# TYPE ${name} ${type}\n${lines.join('')}`
     })
     .join('')
 }
 
-function labelText(labels: Sample['labels']): string {
+function formatLabels(labels: MetricSample['labels']): string {
   const pairs = Object.entries(labels).map(
-    ([name, value]) => `${name}="${escaped(value).replace(/"/g, '\\"')}"`,
+    ([name, value]) => `${name}="${escapeText(value).replace(/"/g, '\\"')}"`,
   )
   return pairs.length > 0 ? `{${pairs.join(',')}}` : ''
 }
 
-function escaped(text: string): string {
+function escapeText(text: string): string {
   // What cannot be printed, first: two names that differ in nothing else stay two.
   return escapeUnprintable(text).replace(/\\/g, '\\\\').replace(/\n/g, '\\n')
 }
 
-function number(value: number): string {
+function formatValue(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return '+Inf'
   return value === Number.NEGATIVE_INFINITY ? '-Inf' : String(value)
 }

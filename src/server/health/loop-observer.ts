@@ -1,5 +1,5 @@
 /** What the watch itself needs of a look at the servers; whoever hands it over gets it back whole. */
-interface Watched {
+interface ObservedView {
   readonly self: string
   readonly mine: {
     readonly redis?: {
@@ -15,7 +15,7 @@ interface Watched {
 /**
  * A mark of the master: its number, when it was written (ms since the epoch), and in which cluster by whom.
  */
-interface Mark {
+interface Heartbeat {
   readonly n: number
   readonly time: number
   readonly clusterId: string
@@ -26,17 +26,17 @@ interface Mark {
  * A server that saw the new master's marks later than this, by their number, does not know how long the gap
  * was.
  */
-const MARKS_MISSED = 3
+const MAX_MISSED_HEARTBEATS = 3
 
 /**
  * Keeps what the control loop saw last, and how it goes. Told by the loop, it costs a few assignments a round
  * and asks nobody. Ages are by a clock that cannot be set, so that a corrected time of day does not look like
  * a loop that stands.
  */
-export class Watch<View extends Watched> {
+export class LoopObserver<View extends ObservedView> {
   private seen: { view: View; at: number } | undefined
-  private ended = performance.now()
-  private mark: Mark | undefined
+  private roundEndedAt = performance.now()
+  private heartbeat: Heartbeat | undefined
   /** Rounds since the start. */
   rounds = 0
   /**
@@ -52,25 +52,26 @@ export class Watch<View extends Watched> {
     const { redis } = view.mine
     const by = redis?.role === 'master' ? view.self : redis?.follows
     if (!redis || by === undefined) return
-    const mark = { n: redis.marker, time: redis.markerTime, clusterId: redis.clusterId, by }
-    const before = this.mark
-    if (before?.clusterId === mark.clusterId && before.by !== by) {
+    const heartbeat = { n: redis.marker, time: redis.markerTime, clusterId: redis.clusterId, by }
+    const previous = this.heartbeat
+    if (previous?.clusterId === heartbeat.clusterId && previous.by !== by) {
       // What is in the copy is still the former master's.
-      if (mark.n <= before.n) return
-      this.gapMs = mark.n - before.n <= MARKS_MISSED ? mark.time - before.time : undefined
+      if (heartbeat.n <= previous.n) return
+      this.gapMs =
+        heartbeat.n - previous.n <= MAX_MISSED_HEARTBEATS ? heartbeat.time - previous.time : undefined
     }
-    this.mark = mark
+    this.heartbeat = heartbeat
   }
 
   /** A round of the loop has ended, well or not. */
   roundEnded(): void {
     this.rounds += 1
-    this.ended = performance.now()
+    this.roundEndedAt = performance.now()
   }
 
   /** How long ago the last round ended, or the start was; milliseconds. */
   get roundAgeMs(): number {
-    return performance.now() - this.ended
+    return performance.now() - this.roundEndedAt
   }
 
   /** The last look and its age in milliseconds; undefined before the first. */

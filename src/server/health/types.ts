@@ -8,7 +8,7 @@ import type { ServerStatus } from '../../model/messages/server-status.ts'
  * over by cts-auth. The cluster's own reports have these shapes and more.
  */
 
-export interface RedisSeen {
+export interface RedisObservation {
   readonly role: 'master' | 'replica'
   /** The address that this replica follows; undefined for a master, and for a replica of nobody. */
   readonly follows?: string
@@ -34,7 +34,7 @@ export interface RedisSeen {
   readonly applied: number
 }
 
-interface SentinelSeen {
+interface SentinelObservation {
   readonly epoch: number
   readonly replicas: number
   readonly others: number
@@ -45,47 +45,47 @@ interface SentinelSeen {
 /**
  * What a server's processes said. Absent: the process runs not, or answers not (`redisProblem` says which).
  */
-export interface ServerSeen {
+export interface ServerObservation {
   readonly notifierSilentSeconds?: number
-  readonly redis?: RedisSeen
+  readonly redis?: RedisObservation
   readonly redisProblem?: string
-  readonly sentinel?: SentinelSeen
+  readonly sentinel?: SentinelObservation
 }
 
 /** One server of the list as `netq config ts show server` shows it. */
-interface ServerLine {
+interface ServerSummary {
   readonly server: string
   readonly role: string
   readonly master: string
   readonly status: ServerStatus
 }
 
-export interface Look {
+export interface ClusterObservation {
   /** How long ago this was seen, in milliseconds. */
   readonly ageMs: number
   /** The address of this server. */
   readonly self: string
-  readonly mine: ServerSeen
+  readonly mine: ServerObservation
   /** What the servers that answered said, by address; this server among them. */
-  readonly reports: ReadonlyMap<string, ServerSeen>
+  readonly reports: ReadonlyMap<string, ServerObservation>
   /** Whether this server belongs to a cluster of several. */
   readonly formed: boolean
   /** What the control loop does, or what keeps it from that. */
   readonly doing: ControllerReason
-  readonly servers: readonly ServerLine[]
+  readonly servers: readonly ServerSummary[]
   /** The master that a majority of the Sentinels names. */
-  readonly named: string | undefined
+  readonly sentinelMaster: string | undefined
 }
 
 /** Everything that an answer is made from, but what is read of the store. */
-export interface Situation {
+export interface HealthSnapshot {
   /** By the clock that marks are written by, which is the master's; ms since the epoch. */
   readonly now: number
   readonly rounds: number
   /** How long ago the last round of the control loop ended, in milliseconds. */
   readonly roundAgeMs: number
   /** Absent until the first look. */
-  readonly look?: Look
+  readonly observation?: ClusterObservation
   readonly connections?: Readonly<Partial<Record<RedisProcess, ConnectionStats>>>
   readonly policed?: PolicingStatus
   /**
@@ -96,7 +96,7 @@ export interface Situation {
 }
 
 /** What is read of the local store, and only when somebody asks for it. */
-export interface Figures {
+export interface StoreStats {
   readonly memoryUsedBytes: number
   readonly memoryMaxBytes: number
   readonly logEntries: number
@@ -106,7 +106,7 @@ export interface Figures {
   /** Agents that cannot read a table, by its name; those of tables that are not known here are `other`. */
   readonly unreadable: Readonly<Record<string, number>>
   /** Agents that ask for host names which they may not have. */
-  readonly asking: number
+  readonly pendingApproval: number
   /** Batches in the agents' spools, as they last said: of all together, and of the agent that has most. */
   readonly spooledSum: number
   readonly spooledMax: number

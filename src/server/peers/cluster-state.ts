@@ -5,50 +5,50 @@ import { quarantineFile, replaceFile, writeRecoveryCopy } from '../../platform/f
 import type { Paths } from '../../platform/paths.ts'
 import { readVersionedFile } from '../../platform/versioned-files.ts'
 import {
+  type ClusterStateFile,
   formatStateFile,
   hasCorruptKey,
+  type PersistedClusterState,
   parseStateFile,
-  type State,
-  type StateFile,
   updateStateFile,
 } from './state-file.ts'
 
-const INITIAL: State = { pins: {}, vote: { epoch: 0, to: '' } }
+const INITIAL_STATE: PersistedClusterState = { pins: {}, vote: { epoch: 0, to: '' } }
 
 /** What this server must still know after a power loss. Every change is on the disk before it is acted on. */
 export class ClusterState {
   private readonly path: string
-  private readonly copy: string
-  private file: StateFile = { state: INITIAL, json: INITIAL }
+  private readonly copyPath: string
+  private file: ClusterStateFile = { state: INITIAL_STATE, json: INITIAL_STATE }
 
   constructor(paths: Paths) {
     this.path = paths.clusterState
-    this.copy = paths.clusterStateCopy
+    this.copyPath = paths.clusterStateCopy
   }
 
   /**
    * A damaged file is mended from its copy, which is never older. Throws one sentence if there is none:
    * acting on a guess could make a second cluster. Throws NewerFormatError if a later release wrote either.
-   * @param tell is told what was mended
+   * @param warn is told what was mended
    */
-  load(tell: (sentence: string) => void = () => {}): void {
+  load(warn: (message: string) => void = () => {}): void {
     const text = readVersionedFile('cluster-state', this.path)
-    const copyText = readVersionedFile('cluster-state', this.copy)
+    const copyText = readVersionedFile('cluster-state', this.copyPath)
     if (!lstatSync(this.path, { throwIfNoEntry: false })) return
-    const [own, copied] = [parseStateFile(text), parseStateFile(copyText)]
-    if (own && !(copied && hasCorruptKey(own, copied))) {
-      this.file = own
-      if (text !== copyText) writeRecoveryCopy(this.copy, formatStateFile(own))
+    const [primary, copied] = [parseStateFile(text), parseStateFile(copyText)]
+    if (primary && !(copied && hasCorruptKey(primary, copied))) {
+      this.file = primary
+      if (text !== copyText) writeRecoveryCopy(this.copyPath, formatStateFile(primary))
       return
     }
     if (!copied)
       throw new Error(
         `${this.path} is damaged. It was left as it is: restore it, or remove it and run netq config ts add server with the cluster's servers here`,
       )
-    const aside = quarantineFile(this.path)
+    const movedTo = quarantineFile(this.path)
     this.write(copied)
-    tell(
-      `${this.path} was damaged, and is as before again, from ${this.copy}; what was there is kept as ${aside}`,
+    warn(
+      `${this.path} was damaged, and is as before again, from ${this.copyPath}; what was there is kept as ${movedTo}`,
     )
   }
 
@@ -57,16 +57,16 @@ export class ClusterState {
   }
 
   /** The list of the cluster that this server is in. Throws Declined if it is in none. */
-  member(): DesiredConfig {
+  requireMember(): DesiredConfig {
     if (!this.state.desired?.formed) throw new ApiError(apiErrors.create('in-no-cluster'))
     return this.state.desired
   }
 
-  get left(): State['left'] {
+  get left(): PersistedClusterState['left'] {
     return this.state.left
   }
 
-  get vote(): State['vote'] {
+  get vote(): PersistedClusterState['vote'] {
     return this.state.vote
   }
 
@@ -75,7 +75,7 @@ export class ClusterState {
   }
 
   setDesired(desired: DesiredConfig): void {
-    this.change({ ...this.state, desired: { ...desired, order: [...desired.order] } })
+    this.update({ ...this.state, desired: { ...desired, order: [...desired.order] } })
   }
 
   get proposal(): Proposal | undefined {
@@ -83,19 +83,19 @@ export class ClusterState {
   }
 
   propose(proposal: Proposal): void {
-    this.change({ ...this.state, proposal: { ...proposal, order: [...proposal.order] } })
+    this.update({ ...this.state, proposal: { ...proposal, order: [...proposal.order] } })
   }
 
   /** The proposal of this id is not to be carried out any more. Throws Declined if there is none. */
   cancelProposal(id: string, by: string): void {
     const { proposal } = this.state
     if (proposal?.id !== id) throw new ApiError(apiErrors.create('not-asked-for'))
-    this.change({ ...this.state, proposal: { ...proposal, cancelled: by } })
+    this.update({ ...this.state, proposal: { ...proposal, cancelled: by } })
   }
 
   dropProposal(): void {
     const { proposal: _, ...rest } = this.state
-    this.change(rest)
+    this.update(rest)
   }
 
   /**
@@ -106,15 +106,15 @@ export class ClusterState {
     const { pins, vote, desired } = this.state
     const left = ended ? { ...ended, order: [...ended.order] } : undefined
     // A server that only waited for a cluster may hold the data of the one that ended here before.
-    const kept = desired?.formed ? left : this.state.left
-    this.change({ pins, vote, ...(kept ? { left: kept } : {}) })
+    const endedCluster = desired?.formed ? left : this.state.left
+    this.update({ pins, vote, ...(endedCluster ? { left: endedCluster } : {}) })
   }
 
   /** The newest lists of clusters that this server knows and `ip` is not in, or no more with others. */
   listsWithout(ip: string): ClusterMembership[] {
     const { desired, left } = this.state
-    const now = desired?.formed && !desired.order.includes(ip) ? [desired] : []
-    return [...now, ...(left ? [left] : [])].map(({ clusterId, generation, order }) => ({
+    const current = desired?.formed && !desired.order.includes(ip) ? [desired] : []
+    return [...current, ...(left ? [left] : [])].map(({ clusterId, generation, order }) => ({
       clusterId,
       generation,
       order,
@@ -122,29 +122,29 @@ export class ClusterState {
   }
 
   setPin(ip: string, fingerprint: string): void {
-    this.change({ ...this.state, pins: { ...this.state.pins, [ip]: fingerprint } })
+    this.update({ ...this.state, pins: { ...this.state.pins, [ip]: fingerprint } })
   }
 
   /** Gives this server's one vote of an epoch. @returns whether the candidate has it */
   voteFor(epoch: number, candidate: string): boolean {
     const { vote } = this.state
     if (epoch < vote.epoch || (epoch === vote.epoch && vote.to !== candidate)) return false
-    if (epoch > vote.epoch) this.change({ ...this.state, vote: { epoch, to: candidate } })
+    if (epoch > vote.epoch) this.update({ ...this.state, vote: { epoch, to: candidate } })
     return true
   }
 
-  private get state(): State {
+  private get state(): PersistedClusterState {
     return this.file.state
   }
 
-  private change(state: State): void {
+  private update(state: PersistedClusterState): void {
     this.write(updateStateFile(this.file, state))
   }
 
-  private write(file: StateFile): void {
+  private write(file: ClusterStateFile): void {
     const text = formatStateFile(file)
     // First, so that it is never older: a vote that it does not know of could be given twice.
-    writeRecoveryCopy(this.copy, text)
+    writeRecoveryCopy(this.copyPath, text)
     replaceFile(this.path, text, 0o600)
     this.file = file
   }

@@ -3,7 +3,7 @@ import type { Log } from '../../platform/log.ts'
 import type { ClusterState } from './cluster-state.ts'
 
 /** How long a server waits at its start until its network has its address, in milliseconds. */
-const NETWORK_MS = 20_000
+const NETWORK_WAIT_MS = 20_000
 
 /**
  * The address by which the other servers know this one: the one of the operator's list that is an address of
@@ -12,31 +12,31 @@ const NETWORK_MS = 20_000
  * @param waitMs how long, in milliseconds
  * @throws a sentence if the machine has none of the addresses by then
  */
-export async function ownAddress(
+export async function waitForLocalAddress(
   state: Pick<ClusterState, 'desired' | 'left'>,
   log: Log,
-  waitMs = NETWORK_MS,
+  waitMs = NETWORK_WAIT_MS,
 ): Promise<string | undefined> {
   const known = [...(state.desired?.order ?? []), ...(state.left?.order ?? [])]
   if (known.length === 0) return undefined
-  const end = performance.now() + waitMs
-  for (let told = false; ; told = true) {
-    const own = localAddresses()
-    const address = known.find((ip) => own.includes(ip))
+  const deadline = performance.now() + waitMs
+  for (let hasWarned = false; ; hasWarned = true) {
+    const local = listLocalAddresses()
+    const address = known.find((ip) => local.includes(ip))
     if (address !== undefined) return address
-    const sentence = `none of ${known.join(', ')} is an address of this machine (${own.join(', ')})`
-    if (performance.now() > end) {
+    const message = `none of ${known.join(', ')} is an address of this machine (${local.join(', ')})`
+    if (performance.now() > deadline) {
       throw new Error(
-        `${sentence}. Nothing was changed: give it back its address, or replace this server on the others`,
+        `${message}. Nothing was changed: give it back its address, or replace this server on the others`,
       )
     }
-    if (!told) log.warning(`${sentence} yet; waiting for the network`)
+    if (!hasWarned) log.warning(`${message} yet; waiting for the network`)
     await new Promise((resolve) => setTimeout(resolve, 200))
   }
 }
 
 /** The IPv4 addresses of this machine. */
-export function localAddresses(): string[] {
+export function listLocalAddresses(): string[] {
   return Object.values(networkInterfaces()).flatMap((list) =>
     (list ?? []).filter((a) => a.family === 'IPv4').map((a) => a.address),
   )

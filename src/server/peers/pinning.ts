@@ -2,7 +2,7 @@ import { type UnreachableReason, unreachableReasons } from '../../model/messages
 import type { ClusterState } from './cluster-state.ts'
 
 /** A server is not spoken with, for this reason. */
-export class NoReport extends Error {
+export class PeerUnreachableError extends Error {
   readonly reason: UnreachableReason
 
   constructor(reason: UnreachableReason) {
@@ -11,10 +11,10 @@ export class NoReport extends Error {
   }
 }
 /** A peer's certificate is not the one that was pinned, or it is a stranger. */
-export class NotTrusted extends NoReport {}
+export class UntrustedPeerError extends PeerUnreachableError {}
 
 /** The servers that changes under way would add. */
-export type Candidates = () => readonly string[]
+export type CandidateSource = () => readonly string[]
 
 /**
  * Whom this server believes: only addresses of its own list (that `add server` on it is its operator's
@@ -22,25 +22,27 @@ export type Candidates = () => readonly string[]
  * by its fingerprint (server/api/cluster/trust.ts): whoever came knocking last must not be whom the next command
  * believes.
  */
-export function trust(
+export function verifyPeerCertificate(
   state: ClusterState,
   ip: string,
   fingerprint: string | undefined,
-  candidates: Candidates,
+  candidates: CandidateSource,
 ): void {
-  if (!fingerprint) throw new NotTrusted(unreachableReasons.create('no-certificate', { server: ip }))
+  if (!fingerprint) throw new UntrustedPeerError(unreachableReasons.create('no-certificate', { server: ip }))
   const pinned = state.pin(ip)
   const { desired } = state
   if (!desired?.order.includes(ip) && !candidates().includes(ip)) {
     if (pinned === fingerprint && desired?.formed)
-      throw new NotTrusted(unreachableReasons.create('not-a-member', { server: ip, order: desired.order }))
+      throw new UntrustedPeerError(
+        unreachableReasons.create('not-a-member', { server: ip, order: desired.order }),
+      )
     if (pinned === fingerprint && state.left)
-      throw new NotTrusted(unreachableReasons.create('cluster-ended', { server: ip }))
-    throw new NotTrusted(unreachableReasons.create('not-told', { server: ip }))
+      throw new UntrustedPeerError(unreachableReasons.create('cluster-ended', { server: ip }))
+    throw new UntrustedPeerError(unreachableReasons.create('not-told', { server: ip }))
   }
   if (pinned === undefined) state.setPin(ip, fingerprint)
   else if (pinned !== fingerprint)
-    throw new NotTrusted(
+    throw new UntrustedPeerError(
       unreachableReasons.create('other-certificate', { server: ip, pinned, shown: fingerprint }),
     )
 }

@@ -25,20 +25,26 @@ import type { TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
 import type { EnrollmentEdit, EnrollmentOutcome } from '../../model/settings/enrollment.ts'
 import type { LimitEdit } from '../../model/settings/limits.ts'
 import { getPeerFingerprint } from '../../platform/net/tls-connect.ts'
-import type { Identity } from '../pki/identity.ts'
+import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type Candidates, NotTrusted, trust } from './pinning.ts'
+import { type CandidateSource, UntrustedPeerError, verifyPeerCertificate } from './pinning.ts'
 
 /**
  * What this server gives a peer: for its TLS handshake, for a question, and for a connection without any, in
  * milliseconds.
  */
-const HANDSHAKE_MS = 5000
-const REQUEST_MS = 10_000
-const IDLE_MS = 60_000
+const HANDSHAKE_TIMEOUT_MS = 5000
+const REQUEST_TIMEOUT_MS = 10_000
+const IDLE_TIMEOUT_MS = 60_000
 /** The others have 4 connections each; strangers are servers that an operator asks of in a dry run. */
-const PLACES = { all: 200, each: 16, eachPerSecond: 30, strangersPerSecond: 20, questionsPerSecond: 1000 }
-const NO_QUESTION = 'that is no question for this server'
+const CONNECTION_LIMITS = {
+  all: 200,
+  each: 16,
+  eachPerSecond: 30,
+  strangersPerSecond: 20,
+  questionsPerSecond: 1000,
+}
+const INVALID_REQUEST = 'that is no question for this server'
 
 /** What a peer may ask of this server. Handlers throw a sentence to refuse. */
 export interface PeerHandlers {
@@ -49,17 +55,17 @@ export interface PeerHandlers {
   failover(ip: string, epoch: number): Promise<void>
   /** `ip`: where it was asked to take this change back. */
   cancel(id: string, ip: string): void
-  /** @param wanted whether `ip` still waits for the answer */
-  takeOver(ip: string, offset: number, wanted: () => boolean): Promise<void>
+  /** @param isAwaited whether `ip` still waits for the answer */
+  promote(ip: string, offset: number, isAwaited: () => boolean): Promise<void>
   /** Looks again at once. */
-  hurry(): void
-  renewSentinel(master: string, epoch: number): Promise<void>
+  wakeUp(): void
+  restartSentinel(master: string, epoch: number): Promise<void>
   /** The certificate of another member, as an operator named it on `ip`. */
   trust(server: string, fingerprint: string, ip: string): void
   /** Takes what is staged of a backup into the store of this server, the master (remote-staging.ts). */
-  stage(question: StagePeerRequest): Promise<void>
+  stage(request: StagePeerRequest): Promise<void>
   /** Reads or writes what the notifiers of all servers share, in the store of this server, the master. */
-  notifier(question: NotifierPeerRequest): Promise<NotifierPeerResponse>
+  notifier(request: NotifierPeerRequest): Promise<NotifierPeerResponse>
   /** Removes hosts that are gone from the store of this server, the master. */
   decommission(removal: DecommissionPeerRequest): Promise<DecommissionPeerResponse>
   /** Keeps or deletes a token of the REST API in the store of this server, the master. */
@@ -71,15 +77,15 @@ export interface PeerHandlers {
   /** Whether clear text is refused, in the store of this server, the master. */
   clearText(refused: boolean): Promise<void>
   /** What this server's InfluxDB has of the interface statistics; rejects with a sentence. */
-  stats(question: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
+  stats(request: z.infer<typeof peerRequestSchemas.stats>): Promise<object>
   /** What this server's netq-history has; rejects with a sentence. */
-  past(question: HistoryPeerRequest): Promise<object>
-  candidates: Candidates
+  past(request: HistoryPeerRequest): Promise<object>
+  candidates: CandidateSource
 }
 
 /** The server's side; listen with `{ host: address, port: PEER_PORT }`. */
-export function peerServer(
-  identity: Identity,
+export function createPeerServer(
+  identity: ServerIdentity,
   state: ClusterState,
   handlers: PeerHandlers,
 ): FastifyInstance<Server> {
@@ -90,30 +96,30 @@ export function peerServer(
       cert: identity.certificate,
       requestCert: true,
       rejectUnauthorized: false,
-      handshakeTimeout: HANDSHAKE_MS,
+      handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
       connectionsCheckingInterval: SLOW_REQUEST_CHECK_INTERVAL_MS,
     },
     bodyLimit: 64 * 1024,
-    requestTimeout: REQUEST_MS,
-    connectionTimeout: IDLE_MS,
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    connectionTimeout: IDLE_TIMEOUT_MS,
     forceCloseConnections: true,
   })
   const known = (ip: string) => state.desired?.order.includes(ip) || handlers.candidates().includes(ip)
-  limitConnections(server.server, { ...PLACES, isTrusted: known })
-  const mustBeMember = (ip: string) => {
+  limitConnections(server.server, { ...CONNECTION_LIMITS, isTrusted: known })
+  const requireMember = (ip: string) => {
     if (!state.desired?.order.includes(ip))
       throw new ApiError(apiErrors.create('no-other-server', { server: ip }))
   }
-  server.addHook('onRequest', async (call, reply) => {
-    const fingerprint256 = getPeerFingerprint(call.raw.socket)
-    const lists = state.listsWithout(call.ip)
-    if (lists.length > 0 && fingerprint256 === state.pin(call.ip))
+  server.addHook('onRequest', async (request, reply) => {
+    const fingerprint256 = getPeerFingerprint(request.raw.socket)
+    const lists = state.listsWithout(request.ip)
+    if (lists.length > 0 && fingerprint256 === state.pin(request.ip))
       reply.header(MEMBERSHIPS_HEADER, JSON.stringify(lists))
-    trust(state, call.ip, fingerprint256, handlers.candidates)
+    verifyPeerCertificate(state, request.ip, fingerprint256, handlers.candidates)
   })
-  server.setErrorHandler(async (error, call, reply) => {
-    const problem = error instanceof NotTrusted ? problemOfStranger(error) : errorToProblem(error)
-    if (call.headers.accept === PROBLEM_CONTENT_TYPE)
+  server.setErrorHandler(async (error, request, reply) => {
+    const problem = error instanceof UntrustedPeerError ? toUntrustedProblem(error) : errorToProblem(error)
+    if (request.headers.accept === PROBLEM_CONTENT_TYPE)
       return reply.code(problem.status).type(PROBLEM_CONTENT_TYPE).send(problem)
     // A former version knows no other status, and the sentence alone.
     return reply
@@ -122,74 +128,80 @@ export function peerServer(
       .send(problem.detail)
   })
   server.get('/v1/report', async () => encodeServerReport(await handlers.report()))
-  server.post('/v1/join', async (call) => ({ key: handlers.clusterKey(call.ip) }))
-  server.post('/v1/vote', async (call) => {
-    const { epoch } = validateRequest(peerRequestSchemas.vote, call.body, NO_QUESTION)
-    return { granted: handlers.vote(call.ip, epoch) }
+  server.post('/v1/join', async (request) => ({ key: handlers.clusterKey(request.ip) }))
+  server.post('/v1/vote', async (request) => {
+    const { epoch } = validateRequest(peerRequestSchemas.vote, request.body, INVALID_REQUEST)
+    return { granted: handlers.vote(request.ip, epoch) }
   })
-  server.post('/v1/cancel', async (call) => {
-    handlers.cancel(validateRequest(peerRequestSchemas.cancel, call.body, NO_QUESTION).id, call.ip)
+  server.post('/v1/cancel', async (request) => {
+    handlers.cancel(validateRequest(peerRequestSchemas.cancel, request.body, INVALID_REQUEST).id, request.ip)
     return {}
   })
-  server.post('/v1/failover', async (call) => {
-    const { epoch } = validateRequest(peerRequestSchemas.failover, call.body ?? {}, NO_QUESTION)
-    await handlers.failover(call.ip, epoch)
+  server.post('/v1/failover', async (request) => {
+    const { epoch } = validateRequest(peerRequestSchemas.failover, request.body ?? {}, INVALID_REQUEST)
+    await handlers.failover(request.ip, epoch)
     return {}
   })
-  server.post('/v1/take-over', async (call) => {
-    const { offset } = validateRequest(peerRequestSchemas.takeOver, call.body, NO_QUESTION)
-    await handlers.takeOver(call.ip, offset, () => !call.raw.socket.destroyed)
+  server.post('/v1/take-over', async (request) => {
+    const { offset } = validateRequest(peerRequestSchemas.takeOver, request.body, INVALID_REQUEST)
+    await handlers.promote(request.ip, offset, () => !request.raw.socket.destroyed)
     return {}
   })
-  server.post('/v1/renew-sentinel', async (call) => {
-    const { master, epoch } = validateRequest(peerRequestSchemas.renewSentinel, call.body, NO_QUESTION)
-    mustBeMember(master)
-    await handlers.renewSentinel(master, epoch)
+  server.post('/v1/renew-sentinel', async (request) => {
+    const { master, epoch } = validateRequest(peerRequestSchemas.renewSentinel, request.body, INVALID_REQUEST)
+    requireMember(master)
+    await handlers.restartSentinel(master, epoch)
     return {}
   })
-  server.post('/v1/trust', async (call) => {
-    const { server: named, fingerprint } = validateRequest(peerRequestSchemas.trust, call.body, NO_QUESTION)
-    state.member()
-    mustBeMember(named)
-    handlers.trust(named, fingerprint, call.ip)
+  server.post('/v1/trust', async (request) => {
+    const { server: member, fingerprint } = validateRequest(
+      peerRequestSchemas.trust,
+      request.body,
+      INVALID_REQUEST,
+    )
+    state.requireMember()
+    requireMember(member)
+    handlers.trust(member, fingerprint, request.ip)
     return {}
   })
-  server.post('/v1/stage', { bodyLimit: MAX_STAGE_BODY_BYTES }, async (call) => {
-    await handlers.stage(validateRequest(peerRequestSchemas.stage, call.body, NO_QUESTION))
+  server.post('/v1/stage', { bodyLimit: MAX_STAGE_BODY_BYTES }, async (request) => {
+    await handlers.stage(validateRequest(peerRequestSchemas.stage, request.body, INVALID_REQUEST))
     return {}
   })
-  server.post('/v1/notifier', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (call) =>
-    handlers.notifier(validateRequest(peerRequestSchemas.notifier, call.body, NO_QUESTION)),
+  server.post('/v1/notifier', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) =>
+    handlers.notifier(validateRequest(peerRequestSchemas.notifier, request.body, INVALID_REQUEST)),
   )
-  server.post('/v1/decommission', async (call) =>
-    handlers.decommission(validateRequest(peerRequestSchemas.decommission, call.body, NO_QUESTION)),
+  server.post('/v1/decommission', async (request) =>
+    handlers.decommission(validateRequest(peerRequestSchemas.decommission, request.body, INVALID_REQUEST)),
   )
-  server.post('/v1/token', { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS }, async (call) => ({
-    outcome: await handlers.token(validateRequest(peerRequestSchemas.token, call.body, NO_QUESTION)),
+  server.post('/v1/token', { bodyLimit: 2 * MAX_CHECK_INPUT_CHARS }, async (request) => ({
+    outcome: await handlers.token(validateRequest(peerRequestSchemas.token, request.body, INVALID_REQUEST)),
   }))
-  server.post('/v1/clear-text', async (call) => {
-    await handlers.clearText(validateRequest(peerRequestSchemas.clearText, call.body, NO_QUESTION).refused)
+  server.post('/v1/clear-text', async (request) => {
+    await handlers.clearText(
+      validateRequest(peerRequestSchemas.clearText, request.body, INVALID_REQUEST).refused,
+    )
     return {}
   })
-  server.post('/v1/enrolment', async (call) =>
-    handlers.enrolment(validateRequest(peerRequestSchemas.enrolment, call.body, NO_QUESTION)),
+  server.post('/v1/enrolment', async (request) =>
+    handlers.enrolment(validateRequest(peerRequestSchemas.enrolment, request.body, INVALID_REQUEST)),
   )
-  server.post('/v1/limit', async (call) => {
-    await handlers.limit(validateRequest(peerRequestSchemas.limit, call.body, NO_QUESTION))
+  server.post('/v1/limit', async (request) => {
+    await handlers.limit(validateRequest(peerRequestSchemas.limit, request.body, INVALID_REQUEST))
     return {}
   })
-  server.post('/v1/stats', async (call) =>
-    handlers.stats(validateRequest(peerRequestSchemas.stats, call.body, NO_QUESTION)),
+  server.post('/v1/stats', async (request) =>
+    handlers.stats(validateRequest(peerRequestSchemas.stats, request.body, INVALID_REQUEST)),
   )
-  server.post('/v1/past', async (call) =>
-    handlers.past(validateRequest(peerRequestSchemas.past, call.body, NO_QUESTION)),
+  server.post('/v1/past', async (request) =>
+    handlers.past(validateRequest(peerRequestSchemas.past, request.body, INVALID_REQUEST)),
   )
   server.post('/v1/hurry', async () => {
-    handlers.hurry()
+    handlers.wakeUp()
     return {}
   })
   return server as FastifyInstance<Server>
 }
 
-const problemOfStranger = ({ message, reason }: NotTrusted): ProblemDetails =>
+const toUntrustedProblem = ({ message, reason }: UntrustedPeerError): ProblemDetails =>
   createProblem(403, reason.code, message, reason.facts)

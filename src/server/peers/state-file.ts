@@ -25,13 +25,13 @@ const schema = z.object({
   vote: z.object({ epoch: z.number(), to: z.string() }),
 })
 
-export type State = z.infer<typeof schema>
+export type PersistedClusterState = z.infer<typeof schema>
 type JsonObject = Readonly<Record<string, unknown>>
 
 /** The content of cluster.json. */
-export interface StateFile {
+export interface ClusterStateFile {
   /** The keys that this release knows. Only these are acted on and reported to peers. */
-  readonly state: State
+  readonly state: PersistedClusterState
   /** All keys, including those that a later release added. */
   readonly json: JsonObject
 }
@@ -48,16 +48,16 @@ const IDENTIFYING_FIELDS = {
 } as const
 
 /** Returns undefined if the text is corrupt. */
-export function parseStateFile(text: string | undefined): StateFile | undefined {
+export function parseStateFile(text: string | undefined): ClusterStateFile | undefined {
   const json = parseJsonObject(text)
   const state = schema.safeParse(json).data
   return json && state && { state, json }
 }
 
-export const formatStateFile = ({ json }: StateFile): string => `${JSON.stringify(json, null, 2)}\n`
+export const formatStateFile = ({ json }: ClusterStateFile): string => `${JSON.stringify(json, null, 2)}\n`
 
 /** The file for a new state, with the unknown keys of the previous file that still apply. */
-export function updateStateFile(previous: StateFile, state: State): StateFile {
+export function updateStateFile(previous: ClusterStateFile, state: PersistedClusterState): ClusterStateFile {
   const json: Record<string, unknown> = { ...state, ...pickUnknown(previous.json, previous.state) }
   for (const [name, fields] of Object.entries(IDENTIFYING_FIELDS)) {
     const [before, after] = [recordAt(previous.state, name), recordAt(state, name)]
@@ -71,7 +71,7 @@ export function updateStateFile(previous: StateFile, state: State): StateFile {
  * Whether corruption changed the name of a key, which would otherwise pass for a key of a later release. The
  * copy is written first, so a file never has an unknown key in place of one that the copy has.
  */
-export function hasCorruptKey(file: StateFile, copy: StateFile): boolean {
+export function hasCorruptKey(file: ClusterStateFile, copy: ClusterStateFile): boolean {
   const inFile = listKeys(file.json)
   const expected = [...listKeys(file.state), ...listKeys(copy.json)]
   const hasUnexpected = inFile.some((key) => !expected.includes(key))

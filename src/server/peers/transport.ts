@@ -9,37 +9,37 @@ import { membershipListSchema } from '../../model/protocol/peer-report.ts'
 import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
 import { toPrintable } from '../../text/format/table.ts'
 import { parseProblem } from '../../text/parse/problem.ts'
-import type { Identity } from '../pki/identity.ts'
+import type { ServerIdentity } from '../pki/identity.ts'
 import type { ClusterState } from './cluster-state.ts'
-import { type Candidates, NoReport, trust } from './pinning.ts'
+import { type CandidateSource, PeerUnreachableError, verifyPeerCertificate } from './pinning.ts'
 
 /** A server that has not answered by then is shown as unreachable, in milliseconds. */
-export const ANSWER_MS = 1200
+export const PEER_TIMEOUT_MS = 1200
 /**
  * How long a connection to one may take, in milliseconds: longer, so that who asks is told of the answer that
  * is missing.
  */
-const CONNECT_MS = 2 * ANSWER_MS
+const CONNECT_TIMEOUT_MS = 2 * PEER_TIMEOUT_MS
 /** How many connections to a server are kept. It takes 200 from all the others. */
-const CONNECTIONS = 4
+const MAX_IDLE_CONNECTIONS = 4
 /** What is shown of a peer's reason, in characters. */
-const REASON_LENGTH = 1000
+const MAX_REASON_CHARS = 1000
 
 /** A peer says this of this server: status 403. */
-export class TakenForStranger extends NoReport {}
+export class NotAMemberError extends PeerUnreachableError {}
 
-export interface Question<T> {
+export interface PeerRequest<T> {
   readonly path: string
   /** Absent: it is a GET. */
   readonly body?: object
   /** How long the answer may take, in milliseconds, and how many bytes it may have. */
-  readonly ms?: number
-  readonly bytes?: number
-  readonly answer: z.ZodType<T>
+  readonly timeoutMs?: number
+  readonly maxBytes?: number
+  readonly schema: z.ZodType<T>
   /** What it is asked for, as in `10.0.0.6 answered something that is no report`. */
-  readonly what: string
+  readonly description: string
   /** Says whether this certificate is taken, in the place of what is known; throws if not. */
-  readonly judge?: (fingerprint: string | undefined) => void
+  readonly verify?: (fingerprint: string | undefined) => void
   /** Called before the promise is settled, also where the question is refused. */
   readonly onLists?: (lists: ClusterMembership[]) => void
 }
@@ -48,18 +48,18 @@ export interface Question<T> {
  * One question to another server, and its answer: over mutual TLS, in time, no larger than it may be, and as
  * its schema has it.
  */
-export class PeerWire {
+export class PeerTransport {
   private readonly state: ClusterState
   private readonly https: PinnedHttpsClient
-  private readonly candidates: Candidates
+  private readonly candidates: CandidateSource
   private readonly onLost: () => void
 
   /** @param onLost told when a connection to another server ends: it may be gone */
   constructor(
-    identity: Identity,
+    identity: ServerIdentity,
     state: ClusterState,
     address: string,
-    candidates: Candidates,
+    candidates: CandidateSource,
     onLost: () => void,
   ) {
     this.candidates = candidates
@@ -68,56 +68,58 @@ export class PeerWire {
     this.https = new PinnedHttpsClient({
       identity,
       localAddress: address,
-      connectMs: CONNECT_MS,
-      maxKeepAliveSockets: CONNECTIONS,
+      connectMs: CONNECT_TIMEOUT_MS,
+      maxKeepAliveSockets: MAX_IDLE_CONNECTIONS,
     })
   }
 
   /**
    * Only a connection that was of use: one that is refused would be looked for again at once, and for ever.
    */
-  private watch(socket: Socket): void {
+  private watchForClose(socket: Socket): void {
     if (!socket.listeners('close').includes(this.onLost)) socket.once('close', this.onLost)
   }
 
   /** Rejects with a sentence; with NoReport where there is no answer. */
-  async ask<T>(
+  async request<T>(
     ip: string,
     {
       path,
       body,
-      ms = ANSWER_MS,
-      bytes = MAX_PEER_RESPONSE_BYTES,
-      answer,
-      what,
-      judge,
+      timeoutMs = PEER_TIMEOUT_MS,
+      maxBytes = MAX_PEER_RESPONSE_BYTES,
+      schema,
+      description,
+      verify,
       onLists,
-    }: Question<T>,
+    }: PeerRequest<T>,
   ): Promise<T> {
     const { response, abort } = this.https.request({
       host: ip,
       port: PEER_PORT,
       path,
       body: body && JSON.stringify(body),
-      verifyCertificate: judge ?? ((fingerprint) => trust(this.state, ip, fingerprint, this.candidates)),
+      verifyCertificate:
+        verify ?? ((fingerprint) => verifyPeerCertificate(this.state, ip, fingerprint, this.candidates)),
     })
-    const late = () => abort(new NoReport(unreachableReasons.create('no-answer', { server: ip, ms })))
-    const timer = setTimeout(late, ms)
+    const onTimeout = () =>
+      abort(new PeerUnreachableError(unreachableReasons.create('no-answer', { server: ip, ms: timeoutMs })))
+    const timer = setTimeout(onTimeout, timeoutMs)
     try {
-      const answered = await response
+      const incoming = await response
       // At the end of the answer it is gone from it: it is kept for the next question.
-      const { socket, headers } = answered
-      const text = await readResponseBody(answered, bytes, `${ip} answered`)
-      const newest = headers[MEMBERSHIPS_HEADER]
-      if (typeof newest === 'string')
-        onLists?.(parseJsonWithSchema(membershipListSchema, newest, `${ip} told lists that are none`))
-      if (answered.statusCode !== 200) throw refusalOf(ip, answered, text)
-      const value = parseJsonWithSchema(answer, text, `${ip} answered something that is no ${what}`)
-      this.watch(socket)
+      const { socket, headers } = incoming
+      const text = await readResponseBody(incoming, maxBytes, `${ip} answered`)
+      const listsHeader = headers[MEMBERSHIPS_HEADER]
+      if (typeof listsHeader === 'string')
+        onLists?.(parseJsonWithSchema(membershipListSchema, listsHeader, `${ip} told lists that are none`))
+      if (incoming.statusCode !== 200) throw toPeerError(ip, incoming, text)
+      const value = parseJsonWithSchema(schema, text, `${ip} answered something that is no ${description}`)
+      this.watchForClose(socket)
       return value
     } catch (error) {
-      const code = SAID[(error as NodeJS.ErrnoException).code ?? '']
-      throw code ? new NoReport(unreachableReasons.create(code, { server: ip })) : error
+      const code = ERRNO_REASONS[(error as NodeJS.ErrnoException).code ?? '']
+      throw code ? new PeerUnreachableError(unreachableReasons.create(code, { server: ip })) : error
     } finally {
       clearTimeout(timer)
     }
@@ -129,7 +131,7 @@ export class PeerWire {
 }
 
 /** What the codes of the operating system say of a peer. */
-const SAID: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | undefined>> = {
+const ERRNO_REASONS: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | undefined>> = {
   ECONNREFUSED: 'not-running',
   ECONNRESET: 'hung-up',
   EPIPE: 'hung-up',
@@ -138,13 +140,14 @@ const SAID: Readonly<Record<string, 'not-running' | 'hung-up' | 'no-route' | und
 }
 
 /** What a peer says of why it does not answer; it is shown on terminals. */
-function refusalOf(ip: string, { statusCode }: IncomingMessage, text: string): Error {
-  const { code, facts, sentence: said } = parseProblem(text)
+function toPeerError(ip: string, { statusCode }: IncomingMessage, text: string): Error {
+  const { code, facts, sentence: detail } = parseProblem(text)
   // It does not know the question: what it refuses has a code.
   if (statusCode === 404 && code === 'said')
     return new Error(`${ip} runs an older version of netq: upgrade it first`)
-  const sentence = toPrintable(said).slice(0, REASON_LENGTH) || `${ip} answered with status ${statusCode}`
+  const sentence =
+    toPrintable(detail).slice(0, MAX_REASON_CHARS) || `${ip} answered with status ${statusCode}`
   if (statusCode !== 403) return new Error(sentence)
   const reason = unreachableReasons.schema.safeParse({ code, facts }).data
-  return new TakenForStranger(reason ?? unreachableReasons.create('said', { sentence }))
+  return new NotAMemberError(reason ?? unreachableReasons.create('said', { sentence }))
 }

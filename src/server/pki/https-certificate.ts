@@ -5,10 +5,10 @@ import { readServiceAccount } from '../../platform/accounts.ts'
 import { quarantineIfDirectory, readIfRegularFile, replaceFile } from '../../platform/files.ts'
 import { errorMessage } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
-import { type Identity, pemOf, SERVER_NAME } from './identity.ts'
-import { isSignedBy, signedBy } from './issue.ts'
+import { CERTIFICATE_COMMON_NAME, formatIdentityPem, type ServerIdentity } from './identity.ts'
+import { isSignedBy, issueCertificate } from './issue.ts'
 
-const EXTENSIONS = [`subjectAltName=DNS:${SERVER_NAME}`, 'extendedKeyUsage=serverAuth']
+const EXTENSIONS = [`subjectAltName=DNS:${CERTIFICATE_COMMON_NAME}`, 'extendedKeyUsage=serverAuth']
 
 /**
  * Makes the key and the certificate that netqd and the console show (issue.ts), unless there are such of
@@ -16,30 +16,33 @@ const EXTENSIONS = [`subjectAltName=DNS:${SERVER_NAME}`, 'extendedKeyUsage=serve
  *
  * A server that comes from build f0105f5 goes on showing its identity, until an operator removes that file:
  * nodes of that version know it by nothing else. Call it before `ensureStoreCertificate`.
- * @param tell is told what was damaged, what could not be made, and that the services hold the identity
+ * @param warn is told what was damaged, what could not be made, and that the services hold the identity
  * @returns the SHA-256 of the certificate, as a browser shows it; undefined: it could not be written
  */
-export function ensureDoorCertificate(
+export function ensureHttpsCertificate(
   paths: Paths,
-  identity: Identity,
-  tell: (sentence: string) => void = () => {},
+  identity: ServerIdentity,
+  warn: (message: string) => void = () => {},
 ): string | undefined {
   let pem = readIfRegularFile(paths.httpsCertificate) ?? ''
   try {
-    if (pem !== pemOf(identity) && !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)) {
-      pem = isOfFirstVersion(paths) ? pemOf(identity) : made(paths, identity)
-      quarantineIfDirectory(paths.httpsCertificate, tell)
+    if (
+      pem !== formatIdentityPem(identity) &&
+      !isSignedBy({ key: pem, chain: pem }, identity, HTTPS_CERT_SUBJECT)
+    ) {
+      pem = isUpgradeFromFirstRelease(paths) ? formatIdentityPem(identity) : issueHttpsPem(paths, identity)
+      quarantineIfDirectory(paths.httpsCertificate, warn)
       const account = readServiceAccount(paths)
       replaceFile(paths.httpsCertificate, pem, 0o640, account && { uid: 0, gid: account.gid })
     }
     chmodSync(paths.identityKey, 0o600)
   } catch (error) {
     // The cluster needs its control more than its questions.
-    tell(`netqd and the console have no certificate until cts-auth is restarted: ${errorMessage(error)}`)
+    warn(`netqd and the console have no certificate until cts-auth is restarted: ${errorMessage(error)}`)
     return undefined
   }
-  if (pem === pemOf(identity))
-    tell(
+  if (pem === formatIdentityPem(identity))
+    warn(
       'netqd and the console hold the key of this server, as nodes of build f0105f5 know no other. ' +
         `Once all nodes are upgraded, remove ${paths.httpsCertificate} and restart cts-auth, netqd and netq-gui`,
     )
@@ -49,7 +52,7 @@ export function ensureDoorCertificate(
 /**
  * That version let the services read the key, and signed nothing with it. A careless mode alone is no sign.
  */
-function isOfFirstVersion({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
+function isUpgradeFromFirstRelease({ identityKey, httpsCertificate, storeCertificate }: Paths): boolean {
   return (
     (statSync(identityKey).mode & 0o040) !== 0 &&
     !existsSync(httpsCertificate) &&
@@ -57,7 +60,7 @@ function isOfFirstVersion({ identityKey, httpsCertificate, storeCertificate }: P
   )
 }
 
-function made(paths: Paths, identity: Identity): string {
-  const { key, chain } = signedBy(paths, identity, HTTPS_CERT_SUBJECT, EXTENSIONS)
+function issueHttpsPem(paths: Paths, identity: ServerIdentity): string {
+  const { key, chain } = issueCertificate(paths, identity, HTTPS_CERT_SUBJECT, EXTENSIONS)
   return key + chain
 }

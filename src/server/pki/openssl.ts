@@ -3,7 +3,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-const NEW_PAIR = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' ')
+const OPENSSL_REQ_ARGS =
+  'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' ')
 
 /**
  * A new key and its certificate, as PEM, good for 100 years. Throws what openssl says.
@@ -11,23 +12,23 @@ const NEW_PAIR = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -no
  * @param extensions as `openssl req -addext` takes them
  * @param signer the files of who signs it; undefined: it is signed by itself
  */
-export function newPair(
+export function generateKeyPair(
   subject: string,
   extensions: readonly string[],
   signer?: { readonly key: string; readonly certificate: string },
 ): { key: string; certificate: string } {
-  const folder = mkdtempSync(join(tmpdir(), 'netq-pair-'))
+  const directory = mkdtempSync(join(tmpdir(), 'netq-pair-'))
   try {
-    const [key, certificate] = [join(folder, 'key'), join(folder, 'crt')]
+    const [key, certificate] = [join(directory, 'key'), join(directory, 'crt')]
     const argv = [
-      ...[...NEW_PAIR, '-subj', `/${subject}`],
-      ...extensions.flatMap((one) => ['-addext', one]),
+      ...[...OPENSSL_REQ_ARGS, '-subj', `/${subject}`],
+      ...extensions.flatMap((extension) => ['-addext', extension]),
       ...(signer ? ['-CA', signer.certificate, '-CAkey', signer.key] : []),
       ...['-keyout', key, '-out', certificate],
     ]
     execFileSync('openssl', argv, { stdio: 'pipe' })
     return { key: readFileSync(key, 'utf8'), certificate: readFileSync(certificate, 'utf8') }
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 }

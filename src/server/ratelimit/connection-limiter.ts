@@ -8,78 +8,85 @@ import type { Log } from '../../platform/log.ts'
 import { RedisConnectError } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import type { LocalConnections } from '../redis/admin-connections.ts'
-import { type Client, type Excess, excessOf, strangersIn } from '../redis/client-list.ts'
-import { MOST_CONNECTIONS } from '../redis/redis-conf.ts'
-import { endMost } from '../redis/sockets.ts'
+import type { AdminConnections } from '../redis/admin-connections.ts'
+import {
+  type ExcessClients,
+  parseAnonymousClients,
+  type RedisClientInfo,
+  selectExcessClients,
+} from '../redis/client-list.ts'
+import { MAX_REDIS_CONNECTIONS } from '../redis/redis-conf.ts'
+import { killTopClientSockets } from '../redis/sockets.ts'
 
 /** Between two looks, in milliseconds. Each is one short question; the list is read only when it is full. */
-const LOOK_MS = 250
+const POLL_INTERVAL_MS = 250
 /**
  * While more than this share is taken, of the connections or of their memory, the largest holders lose some.
  */
-const SHARE = 0.5
+const EVICTION_THRESHOLD = 0.5
 /** Ended in one go, so that Redis is held up for some milliseconds only: each is looked for among all. */
-const AT_ONCE = 100
+const KILL_BATCH_SIZE = 100
 /** What takes longer to look at has too much to do, in milliseconds: it is 2 at rest. */
-const LATE_MS = 100
+const SLOW_RESPONSE_MS = 100
 /** Where there is no connection, the kernel is asked for room again after so long, in milliseconds. */
-const MAKE_ROOM_AGAIN_MS = 1000
+const KERNEL_KILL_INTERVAL_MS = 1000
 /** How long a refusal is spoken of, in milliseconds. */
-const SAY_MS = 20_000
+const REFUSAL_REPORT_MS = 20_000
 /** Who still crowds is named again after so long, in milliseconds. */
-const NAME_AGAIN_MS = 60_000
+const LOG_INTERVAL_MS = 60_000
 
-const ALL = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
+const ALL_PROGRAMS = Object.keys(REDIS_PROCESS_NAMES) as RedisProcess[]
 
 /**
  * Keeps room for others in the Redis and the Sentinel of this server. Neither has a limit for each address,
  * and what anybody on the network opens is held for as long as they like: a time-out does not end who waits
  * or trickles. So whoever holds most is cut back while, and only while, the room gets scarce.
  */
-export class CrowdWatch {
-  private readonly local: LocalConnections
+export class ConnectionLimiter {
+  private readonly local: AdminConnections
   private readonly log: Log
-  private readonly watched: Record<RedisProcess, Watched>
-  private readonly most: number
+  private readonly states: Record<RedisProcess, ProgramState>
+  private readonly maxConnections: number
 
   /** @param most the connections that each of the two takes */
-  constructor(local: LocalConnections, log: Log, most = MOST_CONNECTIONS) {
-    this.most = most
+  constructor(local: AdminConnections, log: Log, most = MAX_REDIS_CONNECTIONS) {
+    this.maxConnections = most
     this.local = local
     this.log = log
-    this.watched = { redis: new Watched(), sentinel: new Watched() }
+    this.states = { redis: new ProgramState(), sentinel: new ProgramState() }
   }
 
   /** One look at both. @returns after how many milliseconds to look again */
-  async look(): Promise<number> {
-    for (const program of ALL) {
-      const asked = performance.now()
+  async poll(): Promise<number> {
+    for (const program of ALL_PROGRAMS) {
+      const startedAt = performance.now()
       // One that does not run or answer is the control loop's matter.
       await this.local[program]().then(
-        (connection) => this.lookAt(program, connection).catch(() => {}),
-        (error) => this.makeRoom(program, error).catch(() => {}),
+        (connection) => this.enforceLimits(program, connection).catch(() => {}),
+        (error) => this.killViaKernel(program, error).catch(() => {}),
       )
-      this.watched[program].tookMs = performance.now() - asked
+      this.states[program].responseMs = performance.now() - startedAt
     }
-    return LOOK_MS
+    return POLL_INTERVAL_MS
   }
 
   /** Which of them refuses connections, because all are taken. */
-  get refuses(): RedisProcess | undefined {
-    return ALL.find((program) => performance.now() - this.watched[program].refusedAt < SAY_MS)
+  get refusingProgram(): RedisProcess | undefined {
+    return ALL_PROGRAMS.find(
+      (program) => performance.now() - this.states[program].refusedAt < REFUSAL_REPORT_MS,
+    )
   }
 
   /** Which of them took long to answer the last look: they have too much to do. */
-  get late(): readonly RedisProcess[] {
-    return ALL.filter((program) => this.watched[program].tookMs > LATE_MS)
+  get slowPrograms(): readonly RedisProcess[] {
+    return ALL_PROGRAMS.filter((program) => this.states[program].responseMs > SLOW_RESPONSE_MS)
   }
 
-  get figures(): Partial<Record<RedisProcess, ConnectionStats>> {
+  get stats(): Partial<Record<RedisProcess, ConnectionStats>> {
     return Object.fromEntries(
-      ALL.flatMap((program) => {
-        const { crowd } = this.watched[program]
-        return crowd ? [[program, crowd]] : []
+      ALL_PROGRAMS.flatMap((program) => {
+        const { stats } = this.states[program]
+        return stats ? [[program, stats]] : []
       }),
     )
   }
@@ -89,90 +96,107 @@ export class CrowdWatch {
    * of them. Redis keeps no place for that. One that does not run has none either: the kernel is not asked
    * then, as that takes a process each time.
    */
-  private async makeRoom(program: RedisProcess, problem: unknown): Promise<void> {
-    if (problem instanceof RedisConnectError && problem.isNotRunning) return
-    const watched = this.watched[program]
-    if (performance.now() - watched.madeRoomAt < MAKE_ROOM_AGAIN_MS) return
-    watched.madeRoomAt = performance.now()
-    const ended = await endMost(program, this.local.address, SHARE * this.most)
-    if (!ended) return
+  private async killViaKernel(program: RedisProcess, error: unknown): Promise<void> {
+    if (error instanceof RedisConnectError && error.isNotRunning) return
+    const state = this.states[program]
+    if (performance.now() - state.kernelKillAt < KERNEL_KILL_INTERVAL_MS) return
+    state.kernelKillAt = performance.now()
+    const killed = await killTopClientSockets(
+      program,
+      this.local.address,
+      EVICTION_THRESHOLD * this.maxConnections,
+    )
+    if (!killed) return
     this.log.warning(
-      `${ended.ip} held all connections of ${REDIS_PROCESS_NAMES[program]} here: the kernel has ended its ${ended.holds}`,
+      `${killed.ip} held all connections of ${REDIS_PROCESS_NAMES[program]} here: the kernel has ended its ${killed.holds}`,
     )
   }
 
-  private async lookAt(program: RedisProcess, connection: Redis): Promise<void> {
-    const watched = this.watched[program]
-    const before = watched.crowd
-    const crowd = { ...(await figuresOf(program, connection)), ended: before?.ended ?? 0 }
-    watched.crowd = crowd
+  private async enforceLimits(program: RedisProcess, connection: Redis): Promise<void> {
+    const state = this.states[program]
+    const previous = state.stats
+    const stats = { ...(await readConnectionStats(program, connection)), ended: previous?.ended ?? 0 }
+    state.stats = stats
     // It was restarted where it counts less than before.
-    if (before && crowd.refused > before.refused) this.refused(program, crowd)
-    if (before && crowd.evicted > before.evicted) this.evicted(program, crowd.evicted - before.evicted)
-    const { connections, connectionsMax, bytes = 0, bytesMax = 0 } = crowd
-    const many = connections > SHARE * connectionsMax
-    const large = bytesMax > 0 && bytes > SHARE * bytesMax
-    if (!many && !large) return this.calm(program)
-    const strangers = strangersIn((await connection.call('CLIENT', 'LIST')) as string)
+    if (previous && stats.refused > previous.refused) this.onRefused(program, stats)
+    if (previous && stats.evicted > previous.evicted)
+      this.onEvicted(program, stats.evicted - previous.evicted)
+    const { connections, connectionsMax, bytes = 0, bytesMax = 0 } = stats
+    const hasTooMany = connections > EVICTION_THRESHOLD * connectionsMax
+    const usesTooMuchMemory = bytesMax > 0 && bytes > EVICTION_THRESHOLD * bytesMax
+    if (!hasTooMany && !usesTooMuchMemory) return this.logRecovery(program)
+    const anonymous = parseAnonymousClients((await connection.call('CLIENT', 'LIST')) as string)
     // Who belongs here has its place, whatever strangers hold.
-    const own = connections - strangers.length
-    const excess = many
-      ? excessOf(strangers, Math.max(0, SHARE * connectionsMax - own), () => 1, longestIdle)
-      : excessOf(strangers, SHARE * bytesMax, ({ bytes }) => bytes, largest)
+    const authenticated = connections - anonymous.length
+    const excess = hasTooMany
+      ? selectExcessClients(
+          anonymous,
+          Math.max(0, EVICTION_THRESHOLD * connectionsMax - authenticated),
+          () => 1,
+          byLongestIdle,
+        )
+      : selectExcessClients(anonymous, EVICTION_THRESHOLD * bytesMax, ({ bytes }) => bytes, byLargest)
     if (excess.length === 0) return
-    this.crowded(program, crowd, excess)
-    await end(connection, excess)
-    const ended = excess.reduce((sum, one) => sum + one.ended.length, 0)
-    watched.crowd = { ...crowd, ended: crowd.ended + ended }
-    watched.endedNow += ended
+    this.logOverload(program, stats, excess)
+    await killClients(connection, excess)
+    const killedCount = excess.reduce((sum, entry) => sum + entry.toKill.length, 0)
+    state.stats = { ...stats, ended: stats.ended + killedCount }
+    state.killedSinceRecovery += killedCount
   }
 
-  private refused(program: RedisProcess, { connectionsMax }: ConnectionStats): void {
-    const watched = this.watched[program]
-    if (this.refuses !== program)
+  private onRefused(program: RedisProcess, { connectionsMax }: ConnectionStats): void {
+    const state = this.states[program]
+    if (this.refusingProgram !== program)
       this.log.error(
         `${REDIS_PROCESS_NAMES[program]} here refuses connections: all ${connectionsMax} are taken`,
       )
-    watched.refusedAt = performance.now()
+    state.refusedAt = performance.now()
   }
 
-  private evicted(program: RedisProcess, ended: number): void {
+  private onEvicted(program: RedisProcess, evictedCount: number): void {
     this.log.warning(
-      `${REDIS_PROCESS_NAMES[program]} here has ended ${pluralize(ended, 'connection')}: all of them took more memory than they may`,
+      `${REDIS_PROCESS_NAMES[program]} here has ended ${pluralize(evictedCount, 'connection')}: all of them took more memory than they may`,
     )
   }
 
-  private crowded(program: RedisProcess, { connections }: ConnectionStats, excess: readonly Excess[]): void {
-    const watched = this.watched[program]
-    if (performance.now() - watched.namedAt < NAME_AGAIN_MS) return
-    watched.namedAt = performance.now()
-    const [most] = excess.toSorted((a, b) => b.holds - a.holds)
+  private logOverload(
+    program: RedisProcess,
+    { connections }: ConnectionStats,
+    excess: readonly ExcessClients[],
+  ): void {
+    const state = this.states[program]
+    if (performance.now() - state.loggedAt < LOG_INTERVAL_MS) return
+    state.loggedAt = performance.now()
+    const [largestHolder] = excess.toSorted((a, b) => b.connectionCount - a.connectionCount)
     this.log.warning(
-      `${most!.ip} holds ${most!.holds} of ${pluralize(connections, 'connection')} of ${REDIS_PROCESS_NAMES[program]} here, and others need room: ${pluralize(most!.ended.length, 'connection')} of it are ended, and what it opens more`,
+      `${largestHolder!.ip} holds ${largestHolder!.connectionCount} of ${pluralize(connections, 'connection')} of ${REDIS_PROCESS_NAMES[program]} here, and others need room: ${pluralize(largestHolder!.toKill.length, 'connection')} of it are ended, and what it opens more`,
     )
   }
 
-  private calm(program: RedisProcess): void {
-    const watched = this.watched[program]
-    if (watched.endedNow === 0 || performance.now() - watched.namedAt < NAME_AGAIN_MS) return
+  private logRecovery(program: RedisProcess): void {
+    const state = this.states[program]
+    if (state.killedSinceRecovery === 0 || performance.now() - state.loggedAt < LOG_INTERVAL_MS) return
     this.log.info(
-      `${REDIS_PROCESS_NAMES[program]} here has room again; ${pluralize(watched.endedNow, 'connection')} were ended in all`,
+      `${REDIS_PROCESS_NAMES[program]} here has room again; ${pluralize(state.killedSinceRecovery, 'connection')} were ended in all`,
     )
-    watched.endedNow = 0
+    state.killedSinceRecovery = 0
   }
 }
 
-class Watched {
-  crowd: ConnectionStats | undefined
-  tookMs = 0
-  madeRoomAt = Number.NEGATIVE_INFINITY
+class ProgramState {
+  stats: ConnectionStats | undefined
+  responseMs = 0
+  kernelKillAt = Number.NEGATIVE_INFINITY
   refusedAt = Number.NEGATIVE_INFINITY
-  namedAt = Number.NEGATIVE_INFINITY
+  loggedAt = Number.NEGATIVE_INFINITY
   /** Ended since the last calm. */
-  endedNow = 0
+  killedSinceRecovery = 0
 }
 
-async function figuresOf(program: RedisProcess, connection: Redis): Promise<Omit<ConnectionStats, 'ended'>> {
+async function readConnectionStats(
+  program: RedisProcess,
+  connection: Redis,
+): Promise<Omit<ConnectionStats, 'ended'>> {
   const pipeline = connection.pipeline()
   for (const section of ['clients', 'stats', ...(program === 'redis' ? ['memory'] : [])])
     pipeline.info(section)
@@ -182,24 +206,26 @@ async function figuresOf(program: RedisProcess, connection: Redis): Promise<Omit
     return value
   })
   const info = new RedisInfo(replies.join('\n'))
-  const [, most] = (program === 'redis' ? replies.at(-1) : []) as string[]
+  const [, maxBytes] = (program === 'redis' ? replies.at(-1) : []) as string[]
   return {
     connections: info.number('connected_clients'),
     connectionsMax: info.number('maxclients'),
-    ...(most === undefined ? {} : { bytes: info.number('mem_clients_normal'), bytesMax: Number(most) }),
+    ...(maxBytes === undefined
+      ? {}
+      : { bytes: info.number('mem_clients_normal'), bytesMax: Number(maxBytes) }),
     refused: info.number('rejected_connections'),
     evicted: info.number('evicted_clients'),
   }
 }
 
-async function end(connection: Redis, excess: readonly Excess[]): Promise<void> {
-  const clients = excess.flatMap(({ ended }) => ended)
-  for (let i = 0; i < clients.length; i += AT_ONCE) {
+async function killClients(connection: Redis, excess: readonly ExcessClients[]): Promise<void> {
+  const clients = excess.flatMap(({ toKill }) => toKill)
+  for (let i = 0; i < clients.length; i += KILL_BATCH_SIZE) {
     const pipeline = connection.pipeline()
-    for (const { id } of clients.slice(i, i + AT_ONCE)) pipeline.call('CLIENT', 'KILL', 'ID', id)
+    for (const { id } of clients.slice(i, i + KILL_BATCH_SIZE)) pipeline.call('CLIENT', 'KILL', 'ID', id)
     await pipeline.exec()
   }
 }
 
-const longestIdle = (a: Client, b: Client) => b.idleSeconds - a.idleSeconds
-const largest = (a: Client, b: Client) => b.bytes - a.bytes
+const byLongestIdle = (a: RedisClientInfo, b: RedisClientInfo) => b.idleSeconds - a.idleSeconds
+const byLargest = (a: RedisClientInfo, b: RedisClientInfo) => b.bytes - a.bytes

@@ -8,53 +8,53 @@ import { readServiceAccount, readUserName } from '../../platform/accounts.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import type { Paths } from '../../platform/paths.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import { LATE_S, MOST, portsOfAll, rules } from './nft-rules.ts'
+import { formatStorePorts, rules, STORE_RATE_LIMIT_TEXT, STRICT_PERIOD_SECONDS } from './nft-rules.ts'
 
 /** Between two looks at how soon Redis and the Sentinel answer, and at whom the rules hold back; in ms. */
-const LOOK_MS = 250
-const LIST_MS = 2000
+const POLL_INTERVAL_MS = 250
+const LIST_INTERVAL_MS = 2000
 /** Where the kernel does not do it, it is asked again after so long, in milliseconds. */
-const TRY_AGAIN_MS = 600_000
-const ANSWER_MS = 5000
+const RETRY_INTERVAL_MS = 600_000
+const NFT_TIMEOUT_MS = 5000
 const LOOPBACK = '127.0.0.1'
 /** Who else is held back is logged after so long, in milliseconds: an attacker may have many addresses. */
-const TELL_AGAIN_MS = 10_000
+const LOG_INTERVAL_MS = 10_000
 
 /**
  * Has the kernel police what each address sends to Redis and the Sentinel here, as a switch polices its
  * control plane. Neither of them has a limit of time: 50 connections that ask as fast as they are answered
  * stopped all writes for as long as they did (15 s of 15, measured).
  */
-export class StorePolicing {
-  private readonly late: () => readonly RedisProcess[]
+export class NftPolicer {
+  private readonly slowPrograms: () => readonly RedisProcess[]
   private readonly paths: Paths
   private readonly address: string | undefined
   private readonly exempt: () => readonly string[]
   private readonly log: Log
   private readonly table: string
   private readonly program: string
-  private nft: Nft | undefined
+  private nft: NftProcess | undefined
   private exempted = ''
   private state: PolicingStatus = { held: [] }
-  private held: readonly Held[] = []
-  private toldAt = Number.NEGATIVE_INFINITY
+  private held: readonly ThrottledSource[] = []
+  private loggedAt = Number.NEGATIVE_INFINITY
   private listedAt = Number.NEGATIVE_INFINITY
   private strictAt = Number.NEGATIVE_INFINITY
 
   /**
    * @param members the servers' own addresses, which are not policed
-   * @param late which of the two answer late now (server/ratelimit/connection-limiter.ts)
+   * @param slowPrograms which of the two answer late now (server/ratelimit/connection-limiter.ts)
    */
   constructor(
     paths: Paths,
     address: string | undefined,
     members: () => readonly string[],
-    late: () => readonly RedisProcess[],
+    slowPrograms: () => readonly RedisProcess[],
     log: Log,
     program = 'nft',
   ) {
     this.paths = paths
-    this.late = late
+    this.slowPrograms = slowPrograms
     this.address = address
     this.program = program
     this.exempt = () => [LOOPBACK, ...members()]
@@ -71,16 +71,16 @@ export class StorePolicing {
    * Writes the rules where they are not, and looks whom they hold back.
    * @returns when to look again, in milliseconds
    */
-  async look(): Promise<number> {
+  async poll(): Promise<number> {
     try {
-      this.beStrict(this.late())
-      if (performance.now() - this.listedAt < LIST_MS) return LOOK_MS
+      this.tightenLimits(this.slowPrograms())
+      if (performance.now() - this.listedAt < LIST_INTERVAL_MS) return POLL_INTERVAL_MS
       this.listedAt = performance.now()
-      const held = await this.heldBack()
-      this.tell(held.filter(({ name }) => this.held.every((before) => before.name !== name)))
+      const held = await this.readThrottled()
+      this.logThrottled(held.filter(({ name }) => this.held.every((previous) => previous.name !== name)))
       this.held = held
       this.state = { held: [...new Set(held.map(({ ip }) => ip))].slice(0, MAX_THROTTLED_ADDRESSES) }
-      return LOOK_MS
+      return POLL_INTERVAL_MS
     } catch (error) {
       this.stop()
       const off = errorMessage(error)
@@ -88,7 +88,7 @@ export class StorePolicing {
         // Most containers may not: that is how they are, and nothing that went wrong.
         this.log.info(`what an address may send to Redis and the Sentinel here is not limited: ${off}`)
       this.state = { held: [], off }
-      return TRY_AGAIN_MS
+      return RETRY_INTERVAL_MS
     }
   }
 
@@ -99,69 +99,77 @@ export class StorePolicing {
   }
 
   /** The rules are stricter with those that send too much while one of these answers late. */
-  private beStrict(late: readonly RedisProcess[]): void {
-    if (late.length === 0 || performance.now() - this.strictAt < LATE_S * 1000) return
+  private tightenLimits(slowPrograms: readonly RedisProcess[]): void {
+    if (slowPrograms.length === 0 || performance.now() - this.strictAt < STRICT_PERIOD_SECONDS * 1000) return
     this.strictAt = performance.now()
-    this.nft?.say(`add element ip ${this.table} late { ${portsOfAll(...late)} }`)
+    this.nft?.send(`add element ip ${this.table} late { ${formatStorePorts(...slowPrograms)} }`)
   }
 
   /** @param more those that were not held back before */
-  private tell([first, ...more]: readonly Held[]): void {
-    if (first === undefined || performance.now() - this.toldAt < TELL_AGAIN_MS) return
-    this.toldAt = performance.now()
-    const { name, most } = first
-    const who = more.length === 0 ? `${name} sends` : `${name} and ${pluralize(more.length, 'other')} send`
-    this.log.warning(`${who} Redis or a Sentinel more than ${most} a second: slowed down to that`)
+  private logThrottled([first, ...others]: readonly ThrottledSource[]): void {
+    if (first === undefined || performance.now() - this.loggedAt < LOG_INTERVAL_MS) return
+    this.loggedAt = performance.now()
+    const { name, limit } = first
+    const subject =
+      others.length === 0 ? `${name} sends` : `${name} and ${pluralize(others.length, 'other')} send`
+    this.log.warning(`${subject} Redis or a Sentinel more than ${limit} a second: slowed down to that`)
   }
 
-  private async heldBack(): Promise<readonly Held[]> {
+  private async readThrottled(): Promise<readonly ThrottledSource[]> {
     if (!this.nft?.running) {
-      this.nft = new Nft(this.program)
+      this.nft = new NftProcess(this.program)
       const services = readServiceAccount(this.paths)?.uid
-      this.nft.say(rules(this.table, this.address, services === undefined ? '0' : `0, ${services}`))
+      this.nft.send(rules(this.table, this.address, services === undefined ? '0' : `0, ${services}`))
       this.exempted = ''
     }
     const exempt = [...new Set(this.exempt())].join(', ')
     if (exempt !== this.exempted)
-      this.nft.say(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
+      this.nft.send(`flush set ip ${this.table} exempt; add element ip ${this.table} exempt { ${exempt} }`)
     this.exempted = exempt
-    const [addresses, users] = [await this.listed(this.nft, 'held'), await this.listed(this.nft, 'user_held')]
+    const [addresses, users] = [
+      await this.listSet(this.nft, 'held'),
+      await this.listSet(this.nft, 'user_held'),
+    ]
     return [
-      ...addresses.map((ip) => ({ ip: String(ip), name: String(ip), most: MOST.ofAddress })),
+      ...addresses.map((ip) => ({
+        ip: String(ip),
+        name: String(ip),
+        most: STORE_RATE_LIMIT_TEXT.perAddress,
+      })),
       ...users.map((uid) => ({
         ip: this.address ?? LOOPBACK,
         name: `${readUserName(Number(uid), this.paths)}, a user of this server,`,
-        most: MOST.ofUser,
+        most: STORE_RATE_LIMIT_TEXT.perUser,
       })),
     ]
   }
 
-  private async listed(nft: Nft, set: string): Promise<readonly (string | number)[]> {
-    const { nftables } = JSON.parse(await nft.ask(`list set ip ${this.table} ${set}`)) as Listed
-    return nftables.flatMap((one) => one.set?.elem ?? []).map(({ elem }) => elem.val)
+  private async listSet(nft: NftProcess, set: string): Promise<readonly (string | number)[]> {
+    const { nftables } = JSON.parse(await nft.request(`list set ip ${this.table} ${set}`)) as NftSetListing
+    return nftables.flatMap((entry) => entry.set?.elem ?? []).map(({ elem }) => elem.val)
   }
 }
 
 /** Who is held back: an address, or a user of this server, who has its address. */
-interface Held {
+interface ThrottledSource {
   readonly ip: string
   readonly name: string
   /** What that may send, in words. */
-  readonly most: string
+  readonly limit: string
 }
 
 /** What `nft -j list set` prints. */
-interface Listed {
+interface NftSetListing {
   readonly nftables: readonly {
     readonly set?: { readonly elem?: { readonly elem: { readonly val: string | number } }[] }
   }[]
 }
 
 /** One nft that takes commands until it is ended, or with whoever has started it. */
-class Nft {
+class NftProcess {
   private readonly child: ChildProcessWithoutNullStreams
   private readonly ended: Promise<never>
-  private said = ''
+  private output = ''
   running = true
 
   constructor(program: string) {
@@ -170,9 +178,9 @@ class Nft {
     this.child = spawn(program, ['--json', '--interactive'], { env: { PATH: path, HOME: '/dev/null' } })
     // It says at once what it cannot do, and goes on.
     this.ended = new Promise((_, reject) => {
-      const end = (why: string) => {
+      const end = (reason: string) => {
         this.running = false
-        reject(new Error(why))
+        reject(new Error(reason))
       }
       this.child.stderr.setEncoding('utf8').on('data', (text: string) => end(text.split('\n')[0]!))
       this.child.on('error', (error) => end(errorMessage(error)))
@@ -181,31 +189,31 @@ class Nft {
     this.ended.catch(() => {})
     this.child.stdin.on('error', () => {})
     this.child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.said += text
+      this.output += text
     })
   }
 
-  say(command: string): void {
+  send(command: string): void {
     this.child.stdin.write(`${command}\n`)
   }
 
   /** @returns the line that it answers */
-  async ask(command: string): Promise<string> {
-    this.said = ''
-    this.say(command)
+  async request(command: string): Promise<string> {
+    this.output = ''
+    this.send(command)
     const { stdout } = this.child
-    const answered = new Promise<string>((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error('nft does not answer')), ANSWER_MS)
-      const look = () => {
-        if (!this.said.endsWith('\n')) return
+    const response = new Promise<string>((resolve, reject) => {
+      const timer = setTimeout(() => reject(new Error('nft does not answer')), NFT_TIMEOUT_MS)
+      const onData = () => {
+        if (!this.output.endsWith('\n')) return
         clearTimeout(timer)
-        stdout.off('data', look)
-        resolve(this.said)
+        stdout.off('data', onData)
+        resolve(this.output)
       }
-      stdout.on('data', look)
+      stdout.on('data', onData)
     })
-    answered.catch(() => {})
-    return Promise.race([answered, this.ended])
+    response.catch(() => {})
+    return Promise.race([response, this.ended])
   }
 
   end(): void {

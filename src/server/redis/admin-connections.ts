@@ -5,16 +5,16 @@ import { connectAsAdmin } from '../../store/client/admin-connection.ts'
 import { LocalRedisConnection } from '../../store/client/local-connection.ts'
 
 /** Shorter than the others wait for this server's report: a frozen Sentinel is then seen as just that. */
-const LIMITS = { connectMs: 300, commandMs: 500 }
+const TIMEOUTS = { connectMs: 300, commandMs: 500 }
 /** For a backup that is brought into the store: 50,000 keys take half a second. */
-const PATIENT = { commandMs: 30_000 }
+const LONG_TIMEOUTS = { commandMs: 30_000 }
 
 /** cts-auth's connections to the Redis and the Sentinel of its own server, as their administrator. */
-export class LocalConnections {
+export class AdminConnections {
   readonly address: string
   readonly paths: Paths
   private readonly toRedis: LocalRedisConnection<ClusterSecrets>
-  private readonly toRedisPatiently: LocalRedisConnection<ClusterSecrets>
+  private readonly toRedisSlow: LocalRedisConnection<ClusterSecrets>
   private readonly toSentinel: LocalRedisConnection<ClusterSecrets>
 
   /**
@@ -30,17 +30,20 @@ export class LocalConnections {
   ) {
     this.address = address ?? '127.0.0.1'
     this.paths = paths
-    const own = (service: 'redis' | 'sentinel', limits: { connectMs?: number; commandMs: number }) =>
+    const createConnection = (
+      service: 'redis' | 'sentinel',
+      timeouts: { connectMs?: number; commandMs: number },
+    ) =>
       new LocalRedisConnection(secrets, (secrets) =>
-        connectAsAdmin({ paths, address, secrets }, service, limits),
+        connectAsAdmin({ paths, address, secrets }, service, timeouts),
       )
     this.toRedis = new LocalRedisConnection(secrets, async (secrets) => {
-      const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', LIMITS)
+      const redis = await connectAsAdmin({ paths, address, secrets }, 'redis', TIMEOUTS)
       redis.once('end', onRedisLost)
       return redis
     })
-    this.toRedisPatiently = own('redis', PATIENT)
-    this.toSentinel = own('sentinel', LIMITS)
+    this.toRedisSlow = createConnection('redis', LONG_TIMEOUTS)
+    this.toSentinel = createConnection('sentinel', TIMEOUTS)
   }
 
   async redis(): Promise<Redis> {
@@ -52,13 +55,13 @@ export class LocalConnections {
   }
 
   /** For commands that may take long, up to half a minute. */
-  async patientRedis(): Promise<Redis> {
-    return (await this.toRedisPatiently.get()).redis
+  async redisWithLongTimeout(): Promise<Redis> {
+    return (await this.toRedisSlow.get()).redis
   }
 
   close(): void {
     this.toRedis.close()
-    this.toRedisPatiently.close()
+    this.toRedisSlow.close()
     this.toSentinel.close()
   }
 }

@@ -21,7 +21,7 @@ import { pluralize } from '../../text/format/plural.ts'
  * Whether the append only file of a stopped Redis cannot be loaded. redis-check-aof says so; of a Redis that
  * ends while it loads, its own log alone would, which is for people.
  */
-export async function isDamaged(paths: Paths): Promise<boolean> {
+export async function isAofCorrupt(paths: Paths): Promise<boolean> {
   const directory = join(paths.redisData, AOF_DIRECTORY)
   for (const file of listFilesToCheck(directory))
     if ((await checkAofFile(file, serviceUserCommandPrefix(paths))) === 'corrupt') return true
@@ -45,11 +45,11 @@ function listFilesToCheck(directory: string): string[] {
  * only file. The folder is the services' user's, who alone writes there: root that did could be made to write
  * elsewhere.
  */
-export async function prepareData({ paths, log }: { paths: Paths; log: Log }): Promise<void> {
+export async function prepareDataDirectory({ paths, log }: { paths: Paths; log: Log }): Promise<void> {
   const { redisData } = paths
   const account = readServiceAccount(paths)
-  const made = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
-  if (made && account) chownSync(redisData, account.uid, account.gid)
+  const wasCreated = mkdirSync(redisData, { recursive: true, mode: 0o750 }) !== undefined
+  if (wasCreated && account) chownSync(redisData, account.uid, account.gid)
   for await (const _ of findAofHoles(redisData)) {
     const [command = '', ...rest] = [
       ...serviceUserCommandPrefix(paths),

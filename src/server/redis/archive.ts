@@ -20,17 +20,17 @@ const { O_DIRECTORY, O_NOFOLLOW } = constants
  * What is put there: data that had to make room, and data that are damaged, of which a newer copy is about to
  * come. So many of each are kept: the archive must not fill the disk.
  */
-const KEEP = { redis: 5, damaged: 1 }
-type Kept = keyof typeof KEEP
+const MAX_ARCHIVES = { redis: 5, damaged: 1 }
+type ArchiveKind = keyof typeof MAX_ARCHIVES
 
 /** Puts the data of a stopped Redis aside, so that it starts empty. @returns where they are now */
-export function moveToArchive(paths: Paths, as: Kept = 'redis'): string {
-  const place = newPlace(paths, as)
+export function moveToArchive(paths: Paths, kind: ArchiveKind = 'redis'): string {
+  const directory = allocateArchivePath(paths, kind)
   if (existsSync(paths.redisData)) {
-    renameSync(paths.redisData, place)
-    for (const folder of [paths.archive, dirname(paths.redisData)]) syncDirectory(folder)
+    renameSync(paths.redisData, directory)
+    for (const dir of [paths.archive, dirname(paths.redisData)]) syncDirectory(dir)
   }
-  return place
+  return directory
 }
 
 /**
@@ -38,25 +38,26 @@ export function moveToArchive(paths: Paths, as: Kept = 'redis'): string {
  * and no room; Redis writes its next files under new names. @returns where they are
  */
 export function linkToArchive(paths: Paths): string {
-  const place = newPlace(paths)
+  const directory = allocateArchivePath(paths)
   // Held open: a link that takes the folder's place meanwhile leads nowhere.
-  const folder = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
+  const dir = openSync(join(paths.redisData, AOF_DIRECTORY), O_DIRECTORY | O_NOFOLLOW)
   try {
-    const from = `/proc/self/fd/${folder}`
-    mkdirSync(place, { mode: 0o750 })
-    for (const name of readdirSync(from)) linkSync(join(from, name), join(place, name))
+    const from = `/proc/self/fd/${dir}`
+    mkdirSync(directory, { mode: 0o750 })
+    for (const name of readdirSync(from)) linkSync(join(from, name), join(directory, name))
   } finally {
-    closeSync(folder)
+    closeSync(dir)
   }
-  for (const folder of [place, paths.archive]) syncDirectory(folder)
-  return place
+  for (const dir of [directory, paths.archive]) syncDirectory(dir)
+  return directory
 }
 
 /** The name of a new folder in the archive; the oldest ones make room for it. */
-export function newPlace(paths: Paths, as: Kept = 'redis'): string {
+export function allocateArchivePath(paths: Paths, kind: ArchiveKind = 'redis'): string {
   mkdirSync(paths.archive, { recursive: true, mode: 0o750 })
-  const all = readdirSync(paths.archive).filter((name) => name.startsWith(`${as}_`))
-  const old = all.sort().reverse()
-  for (const name of old.slice(KEEP[as] - 1)) removeAsServiceUser(paths, join(paths.archive, name))
-  return join(paths.archive, `${as}_${new Date().toISOString().replace(/[:.]/g, '')}`)
+  const names = readdirSync(paths.archive).filter((name) => name.startsWith(`${kind}_`))
+  const newestFirst = names.sort().reverse()
+  for (const name of newestFirst.slice(MAX_ARCHIVES[kind] - 1))
+    removeAsServiceUser(paths, join(paths.archive, name))
+  return join(paths.archive, `${kind}_${new Date().toISOString().replace(/[:.]/g, '')}`)
 }

@@ -1,5 +1,5 @@
 /** A connection of Redis or of a Sentinel as its CLIENT LIST tells it. */
-export interface Client {
+export interface RedisClientInfo {
   readonly id: string
   /** The address that it comes from. */
   readonly ip: string
@@ -12,68 +12,68 @@ export interface Client {
  * the unix socket. A server's address makes nobody belong: any user of that server has it. (The replica and
  * the Sentinel of a member log in a moment after they have connected, and who came last is ended last.)
  */
-export function strangersIn(list: string): Client[] {
-  const all: Client[] = []
+export function parseAnonymousClients(list: string): RedisClientInfo[] {
+  const clients: RedisClientInfo[] = []
   for (const line of list.split('\n')) {
-    const of = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1] ?? ''
-    if (of('user') !== 'default' || /[SMU]/.test(of('flags'))) continue
-    const address = of('addr')
+    const field = (name: string) => new RegExp(` ${name}=(\\S*)`).exec(line)?.[1] ?? ''
+    if (field('user') !== 'default' || /[SMU]/.test(field('flags'))) continue
+    const address = field('addr')
     const ip = address.slice(0, address.lastIndexOf(':'))
     if (ip === '') continue
     const [, id = ''] = /^id=(\d+) /.exec(line) ?? []
-    all.push({ id, ip, idleSeconds: Number(of('idle')), bytes: Number(of('tot-mem')) })
+    clients.push({ id, ip, idleSeconds: Number(field('idle')), bytes: Number(field('tot-mem')) })
   }
-  return all
+  return clients
 }
 
 /** What an address holds too many of. */
-export interface Excess {
+export interface ExcessClients {
   readonly ip: string
-  readonly holds: number
-  readonly ended: readonly Client[]
+  readonly connectionCount: number
+  readonly toKill: readonly RedisClientInfo[]
 }
 
 /**
  * Which connections have to end so that all weigh no more than `room` together: those of the addresses that
  * hold most, which afterwards hold the same. An address that holds less loses nothing.
- * @param first of an address's connections, which goes first
+ * @param compare of an address's connections, which goes first
  */
-export function excessOf(
-  clients: readonly Client[],
-  room: number,
-  weigh: (client: Client) => number,
-  first: (a: Client, b: Client) => number,
-): Excess[] {
+export function selectExcessClients(
+  clients: readonly RedisClientInfo[],
+  capacity: number,
+  weigh: (client: RedisClientInfo) => number,
+  compare: (a: RedisClientInfo, b: RedisClientInfo) => number,
+): ExcessClients[] {
   const byAddress = Map.groupBy(clients, ({ ip }) => ip)
-  const holdings = [...byAddress].map(([ip, own]) => ({
+  const holdings = [...byAddress].map(([ip, owned]) => ({
     ip,
-    own,
-    weight: own.reduce((sum, client) => sum + weigh(client), 0),
+    own: owned,
+    weight: owned.reduce((sum, client) => sum + weigh(client), 0),
   }))
-  const share = shareOf(
+  const share = computeFairShare(
     holdings.map(({ weight }) => weight),
-    room,
+    capacity,
   )
-  return holdings.flatMap(({ ip, own, weight }) => {
-    const ended: Client[] = []
-    let left = weight
-    for (const client of own.toSorted(first)) {
-      if (left <= share) break
-      ended.push(client)
-      left -= weigh(client)
+  return holdings.flatMap(({ ip, own: owned, weight }) => {
+    const toKill: RedisClientInfo[] = []
+    let remaining = weight
+    for (const client of owned.toSorted(compare)) {
+      if (remaining <= share) break
+      toKill.push(client)
+      remaining -= weigh(client)
     }
-    return ended.length === 0 ? [] : [{ ip, holds: own.length, ended }]
+    return toKill.length === 0 ? [] : [{ ip, holds: owned.length, ended: toKill }]
   })
 }
 
 /** The most that each may have so that all have no more than `room`, where who has less keeps it. */
-function shareOf(weights: readonly number[], room: number): number {
-  let left = room
-  const rising = weights.toSorted((a, b) => a - b)
-  for (const [i, weight] of rising.entries()) {
-    const share = left / (rising.length - i)
+function computeFairShare(weights: readonly number[], capacity: number): number {
+  let remaining = capacity
+  const ascending = weights.toSorted((a, b) => a - b)
+  for (const [i, weight] of ascending.entries()) {
+    const share = remaining / (ascending.length - i)
     if (weight > share) return share
-    left -= weight
+    remaining -= weight
   }
   return Number.POSITIVE_INFINITY
 }

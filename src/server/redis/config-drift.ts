@@ -1,12 +1,12 @@
 import type { Paths } from '../../platform/paths.ts'
-import { isOfOthers } from './config-hash.ts'
-import { redisMark } from './redis-conf.ts'
-import { sentinelMark } from './sentinel-conf.ts'
+import { hasConfigDrift } from './config-hash.ts'
+import { REDIS_CONFIG_HASH } from './redis-conf.ts'
+import { SENTINEL_CONFIG_HASH } from './sentinel-conf.ts'
 
 /** What runs here may have been started by another version of this software, with other settings. */
-export function outdatedIn({ redisConfig, sentinelConfig }: Paths): ('redis' | 'sentinel')[] {
+export function findOutdatedServices({ redisConfig, sentinelConfig }: Paths): ('redis' | 'sentinel')[] {
   return [
-    ...(isOfOthers(redisConfig, redisMark) ? (['redis'] as const) : []),
-    ...(isOfOthers(sentinelConfig, sentinelMark) ? (['sentinel'] as const) : []),
+    ...(hasConfigDrift(redisConfig, REDIS_CONFIG_HASH) ? (['redis'] as const) : []),
+    ...(hasConfigDrift(sentinelConfig, SENTINEL_CONFIG_HASH) ? (['sentinel'] as const) : []),
   ]
 }

@@ -3,11 +3,11 @@ import { lstatSync } from 'node:fs'
 import { readFileIfExists, readIfRegularFile } from '../../platform/files.ts'
 
 /** Where the units of an installed machine are. */
-const UNITS = '/usr/lib/systemd/system'
+const UNIT_DIRECTORY = '/usr/lib/systemd/system'
 /**
  * The line of a configuration that says of which settings it is. Redis keeps it when it rewrites the file.
  */
-const LINE = /^# settings [0-9a-f]+$/m
+const HASH_LINE = /^# settings [0-9a-f]+$/m
 
 /**
  * What tells the settings of two versions of this software from each other.
@@ -15,8 +15,8 @@ const LINE = /^# settings [0-9a-f]+$/m
  * @param unit the systemd unit with which it runs on an installed machine; what is said in comments does not
  * count
  */
-export function markOf(template: string, unit: string): string {
-  const commands = readFileIfExists(`${UNITS}/${unit}`)?.replace(/^#.*\n/gm, '') ?? ''
+export function formatConfigHash(template: string, unit: string): string {
+  const commands = readFileIfExists(`${UNIT_DIRECTORY}/${unit}`)?.replace(/^#.*\n/gm, '') ?? ''
   const digest = createHash('sha256').update(`${template}\n${commands}`).digest('hex')
   return `# settings ${digest.slice(0, 16)}`
 }
@@ -25,8 +25,8 @@ export function markOf(template: string, unit: string): string {
  * Whether a configuration was written by another version with other settings; one that is gone says nothing,
  * and one that is no file is to be rewritten.
  */
-export function isOfOthers(path: string, mark: string): boolean {
+export function hasConfigDrift(path: string, hashLine: string): boolean {
   if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory()) return true
   const text = readIfRegularFile(path)
-  return text !== undefined && LINE.exec(text)?.[0] !== mark
+  return text !== undefined && HASH_LINE.exec(text)?.[0] !== hashLine
 }

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../store/client/constants.ts'
-import { pairs } from './fcall.ts'
+import { parseFieldPairs } from './fcall.ts'
 
 /**
  * Has the Sentinel of this server fail over from the master that it watches, in an epoch above `epoch`, the
@@ -9,8 +9,10 @@ import { pairs } from './fcall.ts'
  * ever.
  * @param from the master that is to be replaced: rejects if this Sentinel watches another one
  */
-export async function failOver(sentinel: Redis, epoch: number, from?: string): Promise<void> {
-  const master = pairs((await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[])
+export async function forceSentinelFailover(sentinel: Redis, epoch: number, from?: string): Promise<void> {
+  const master = parseFieldPairs(
+    (await sentinel.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)) as string[],
+  )
   const ip = master.get('ip') ?? ''
   if (from !== undefined && ip !== from) throw new Error(`the Sentinel here does not name ${from} but ${ip}`)
   if (Number(master.get('config-epoch')) < epoch) {

@@ -8,10 +8,10 @@ import {
   SENTINEL_PORT,
   SENTINEL_USER,
 } from '../../store/client/constants.ts'
-import { sentinelUsers } from './acl.ts'
-import { markOf } from './config-hash.ts'
-import { MOST_CONNECTIONS } from './redis-conf.ts'
-import { portSettings } from './tls-conf.ts'
+import { buildSentinelAcl } from './acl.ts'
+import { formatConfigHash } from './config-hash.ts'
+import { MAX_REDIS_CONNECTIONS } from './redis-conf.ts'
+import { formatPortSettings } from './tls-conf.ts'
 
 /**
  * How long a master must not answer until a Sentinel holds it for lost, in milliseconds: longer than a
@@ -26,13 +26,13 @@ const DOWN_AFTER_MS = 3000
 const FAILOVER_TIMEOUT_MS = 4000
 
 /** What the connections of a Sentinel may take together, in bytes: 10,000 that are idle take 150 MiB. */
-const CONNECTIONS_MEMORY = 256 * 2 ** 20
+const MAX_CLIENT_MEMORY_BYTES = 256 * 2 ** 20
 /** The longest argument of a command, in bytes: the least that Redis takes for it. */
-const LONGEST_ARGUMENT = 2 ** 20
+const MAX_ARGUMENT_BYTES = 2 ** 20
 /** A connection on which nothing is said for so many seconds is ended; who belongs here asks every second. */
-const IDLE_S = 60
+const IDLE_TIMEOUT_SECONDS = 60
 
-export interface Watch {
+export interface SentinelOptions {
   readonly address: string
   readonly order: readonly string[]
   readonly clusterId: string
@@ -49,36 +49,46 @@ export interface Watch {
  * The whole of snt1.conf, rewritten before every start: the membership comes from the operator's list, not
  * from what the Sentinel once heard, so that none that is gone stays known and a damaged file does no harm.
  */
-export function sentinelConfig(paths: Paths, secrets: ClusterSecrets, admin: string, watch: Watch): string {
-  return `# Written by cts-auth at every start of the Sentinel, and by the Sentinel while it runs.\n${sentinelMark}\n${settings(paths, secrets, admin, watch)}`
+export function formatSentinelConfig(
+  paths: Paths,
+  secrets: ClusterSecrets,
+  admin: string,
+  options: SentinelOptions,
+): string {
+  return `# Written by cts-auth at every start of the Sentinel, and by the Sentinel while it runs.\n${SENTINEL_CONFIG_HASH}\n${formatSettings(paths, secrets, admin, options)}`
 }
 
-function settings(paths: Paths, secrets: ClusterSecrets, admin: string, watch: Watch): string {
-  const { address, order, master, epoch } = watch
-  const others = order.filter((ip) => ip !== address)
+function formatSettings(
+  paths: Paths,
+  secrets: ClusterSecrets,
+  admin: string,
+  options: SentinelOptions,
+): string {
+  const { address, order, master, epoch } = options
+  const peers = order.filter((ip) => ip !== address)
   const replicas = order.filter((ip) => ip !== master)
   const name = SENTINEL_MASTER_NAME
   return `${[
-    ...portSettings(SENTINEL_PORT, watch.onlyTls, paths),
+    ...formatPortSettings(SENTINEL_PORT, options.onlyTls, paths),
     `bind ${address}`,
     `bind-source-addr ${address}`,
     'protected-mode no',
     `unixsocket ${paths.sentinelSocket}`,
     'unixsocketperm 700',
-    `maxclients ${MOST_CONNECTIONS}`,
-    `maxmemory-clients ${CONNECTIONS_MEMORY}`,
-    `proto-max-bulk-len ${LONGEST_ARGUMENT}`,
-    `client-query-buffer-limit ${LONGEST_ARGUMENT}`,
+    `maxclients ${MAX_REDIS_CONNECTIONS}`,
+    `maxmemory-clients ${MAX_CLIENT_MEMORY_BYTES}`,
+    `proto-max-bulk-len ${MAX_ARGUMENT_BYTES}`,
+    `client-query-buffer-limit ${MAX_ARGUMENT_BYTES}`,
     'client-output-buffer-limit normal 8mb 1mb 10',
-    `timeout ${IDLE_S}`,
+    `timeout ${IDLE_TIMEOUT_SECONDS}`,
     'tcp-keepalive 30',
     'daemonize no',
     `dir ${dirname(paths.sentinelConfig)}`,
     `logfile ${paths.logs.sentinel}`,
-    ...sentinelUsers(secrets, admin).map((user) => `user ${user}`),
+    ...buildSentinelAcl(secrets, admin).map((user) => `user ${user}`),
     `sentinel sentinel-user ${SENTINEL_USER}`,
     `sentinel sentinel-pass ${secrets.sentinel}`,
-    `sentinel myid ${sentinelId(watch.clusterId, address)}`,
+    `sentinel myid ${sentinelId(options.clusterId, address)}`,
     `sentinel announce-ip ${address}`,
     `sentinel announce-port ${SENTINEL_PORT}`,
     'sentinel resolve-hostnames no',
@@ -90,18 +100,18 @@ function settings(paths: Paths, secrets: ClusterSecrets, admin: string, watch: W
     `sentinel auth-user ${name} ${SENTINEL_USER}`,
     `sentinel auth-pass ${name} ${secrets.sentinel}`,
     `sentinel config-epoch ${name} ${epoch}`,
-    `sentinel leader-epoch ${name} ${Math.max(epoch, watch.votedEpoch)}`,
+    `sentinel leader-epoch ${name} ${Math.max(epoch, options.votedEpoch)}`,
     ...replicas.map((ip) => `sentinel known-replica ${name} ${ip} ${REDIS_PORT}`),
-    ...others.map(
-      (ip) => `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${sentinelId(watch.clusterId, ip)}`,
+    ...peers.map(
+      (ip) => `sentinel known-sentinel ${name} ${ip} ${SENTINEL_PORT} ${sentinelId(options.clusterId, ip)}`,
     ),
-    `sentinel current-epoch ${Math.max(epoch, watch.votedEpoch)}`,
+    `sentinel current-epoch ${Math.max(epoch, options.votedEpoch)}`,
   ].join('\n')}\n`
 }
 
 /** The settings of this version, whatever the server and its cluster; see isOfOthers. */
-export const sentinelMark = markOf(
-  settings(resolvePaths('/'), deriveSecrets(''), '', {
+export const SENTINEL_CONFIG_HASH = formatConfigHash(
+  formatSettings(resolvePaths('/'), deriveSecrets(''), '', {
     address: '0.0.0.0',
     order: [],
     clusterId: '',
@@ -117,8 +127,11 @@ export const sentinelMark = markOf(
  * An epoch of the Sentinel that wrote this file: in which its master was chosen (config), or in which it gave
  * its last vote (leader); 0 if the file does not say.
  */
-export function epochIn(config: string | undefined, which: 'config-epoch' | 'leader-epoch'): number {
-  return Number(new RegExp(`^sentinel ${which} \\S+ (\\d+)`, 'm').exec(config ?? '')?.[1] ?? 0)
+export function parseSentinelEpoch(
+  config: string | undefined,
+  directive: 'config-epoch' | 'leader-epoch',
+): number {
+  return Number(new RegExp(`^sentinel ${directive} \\S+ (\\d+)`, 'm').exec(config ?? '')?.[1] ?? 0)
 }
 
 /** A Sentinel's identity, the same on every start and known to the others without asking. 40 hex digits. */

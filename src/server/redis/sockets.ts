@@ -6,7 +6,7 @@ import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../store/client/constan
 const run = promisify(execFile)
 
 /** The ports of the store, in clear text and over TLS. */
-export function portsOf(program: RedisProcess): readonly [number, number] {
+export function listServicePorts(program: RedisProcess): readonly [number, number] {
   const port = program === 'redis' ? REDIS_PORT : SENTINEL_PORT
   return [port, toTlsPort(port)]
 }
@@ -15,7 +15,7 @@ export function portsOf(program: RedisProcess): readonly [number, number] {
  * Where Redis listens on a server with this address: the programs of the server need not know it, as they use
  * the loopback.
  */
-export const boundAt = (address: string): readonly string[] =>
+export const listBindAddresses = (address: string): readonly string[] =>
   address.startsWith('127.') ? [address] : [address, '127.0.0.1']
 
 /**
@@ -25,23 +25,25 @@ export const boundAt = (address: string): readonly string[] =>
  * of its users does it: its replica and its Sentinel connect again, and go on where they were.
  * @param address this server's own; undefined: any of this machine
  */
-export async function endMost(
+export async function killTopClientSockets(
   program: RedisProcess,
   address: string | undefined,
-  many: number,
+  threshold: number,
 ): Promise<{ readonly ip: string; readonly holds: number } | undefined> {
-  const ports = portsOf(program).flatMap((port) =>
-    (address === undefined ? [''] : boundAt(address)).map((own) => `src ${own}:${port}`),
+  const ports = listServicePorts(program).flatMap((port) =>
+    (address === undefined ? [''] : listBindAddresses(address)).map(
+      (bindAddress) => `src ${bindAddress}:${port}`,
+    ),
   )
-  const here = ['--no-header', '--tcp', '--numeric', 'state', 'established', `( ${ports.join(' or ')} )`]
-  const { stdout } = await run('ss', here, { maxBuffer: 2 ** 24 })
-  const holds = new Map<string, number>()
+  const filter = ['--no-header', '--tcp', '--numeric', 'state', 'established', `( ${ports.join(' or ')} )`]
+  const { stdout } = await run('ss', filter, { maxBuffer: 2 ** 24 })
+  const counts = new Map<string, number>()
   for (const line of stdout.split('\n')) {
     const [, ip = ''] = /(\S+):\d+\s*$/.exec(line) ?? []
-    if (ip !== '') holds.set(ip, (holds.get(ip) ?? 0) + 1)
+    if (ip !== '') counts.set(ip, (counts.get(ip) ?? 0) + 1)
   }
-  const [most] = [...holds].sort(([, a], [, b]) => b - a)
-  if (!most || most[1] <= many) return undefined
-  await run('ss', ['--kill', ...here, 'and', 'dst', most[0]], { maxBuffer: 2 ** 24 })
-  return { ip: most[0], holds: most[1] }
+  const [top] = [...counts].sort(([, a], [, b]) => b - a)
+  if (!top || top[1] <= threshold) return undefined
+  await run('ss', ['--kill', ...filter, 'and', 'dst', top[0]], { maxBuffer: 2 ** 24 })
+  return { ip: top[0], holds: top[1] }
 }

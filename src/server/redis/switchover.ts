@@ -8,18 +8,18 @@ import { RedisInfo } from '../../store/client/info.ts'
  * How long writes may be paused; then Redis takes them again by itself. Less than the Sentinels' patience;
  * milliseconds.
  */
-const PAUSE_MS = 900
+const WRITE_PAUSE_MS = 900
 /**
  * How long the successor may take to have everything, in milliseconds: far less, so that the pause still
  * holds.
  */
-const CATCH_UP_MS = 400
+const CATCH_UP_TIMEOUT_MS = 400
 /**
  * How long its answer may take, in milliseconds: whether it is the master is asked after that, and within the
  * pause.
  */
-export const TAKE_OVER_MS = 600
-const LOOK_MS = 200
+export const PROMOTE_TIMEOUT_MS = 600
+const ROLE_PROBE_TIMEOUT_MS = 200
 
 /**
  * Hands the master's role over without losing a write: writes are paused, the successor is told the master's
@@ -35,7 +35,7 @@ const LOOK_MS = 200
  * @param promote has the successor take over at this offset of the replication (bytes)
  * @param judge how the successor is judged over TLS, where clear text is refused
  */
-export async function handOver(
+export async function demoteMaster(
   master: Redis,
   to: string,
   promote: (offset: number) => Promise<void>,
@@ -46,7 +46,7 @@ export async function handOver(
   const period = ((await master.config('GET', 'repl-ping-replica-period')) as string[])[1] ?? '10'
   await master.config('SET', 'repl-ping-replica-period', '3600')
   try {
-    await master.call('CLIENT', 'PAUSE', PAUSE_MS, 'WRITE')
+    await master.call('CLIENT', 'PAUSE', WRITE_PAUSE_MS, 'WRITE')
     try {
       await promote(new RedisInfo(await master.info('replication')).requireNumber('master_repl_offset'))
     } catch (error) {
@@ -65,34 +65,39 @@ export async function handOver(
  * has taken writes since, because its pause has run out, is further: a request that comes late does no harm.
  * Rejects with a sentence if it was not promoted.
  * @param ip the successor's address
- * @param wanted whether the master still waits for the answer
+ * @param isAwaited whether the master still waits for the answer
  */
-export async function takeOver(
-  successor: Redis,
+export async function promoteAtOffset(
+  candidate: Redis,
   ip: string,
   master: string,
   offset: number,
-  wanted: () => boolean = () => true,
+  isAwaited: () => boolean = () => true,
 ): Promise<void> {
-  for (const end = performance.now() + CATCH_UP_MS; ; ) {
-    const info = new RedisInfo(await successor.info('replication'))
-    if (info.text('master_host') !== master) throw notTakenOver(`${ip} does not follow ${master}`)
-    const own = info.requireNumber('slave_repl_offset')
-    if (!wanted() || own > offset) throw notTakenOver(`${master} has gone on meanwhile; nothing was changed`)
-    if (own === offset) break
-    if (performance.now() > end)
-      throw notTakenOver(`${ip} did not catch up within ${CATCH_UP_MS} ms; nothing was changed`)
+  for (const deadline = performance.now() + CATCH_UP_TIMEOUT_MS; ; ) {
+    const info = new RedisInfo(await candidate.info('replication'))
+    if (info.text('master_host') !== master) throw toPromotionError(`${ip} does not follow ${master}`)
+    const localOffset = info.requireNumber('slave_repl_offset')
+    if (!isAwaited() || localOffset > offset)
+      throw toPromotionError(`${master} has gone on meanwhile; nothing was changed`)
+    if (localOffset === offset) break
+    if (performance.now() > deadline)
+      throw toPromotionError(`${ip} did not catch up within ${CATCH_UP_TIMEOUT_MS} ms; nothing was changed`)
   }
-  await successor.call('REPLICAOF', 'NO', 'ONE')
+  await candidate.call('REPLICAOF', 'NO', 'ONE')
 }
 
-const notTakenOver = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
+const toPromotionError = (problem: string) => new ApiError(apiErrors.create('not-taken-over', { problem }))
 
 /** Whether the Redis of a server says that it is a master; anybody may ask it that. */
 async function isMaster(host: string, judge: RedisConnectOptions['verifyCertificate']): Promise<boolean> {
   try {
-    const limits = { connectMs: LOOK_MS, commandMs: LOOK_MS, ...(judge ? { judge } : {}) }
-    const redis = await connectRedis({ host, port: REDIS_PORT, ...limits })
+    const timeouts = {
+      connectMs: ROLE_PROBE_TIMEOUT_MS,
+      commandMs: ROLE_PROBE_TIMEOUT_MS,
+      ...(judge ? { judge } : {}),
+    }
+    const redis = await connectRedis({ host, port: REDIS_PORT, ...timeouts })
     try {
       return ((await redis.call('ROLE')) as string[])[0] === 'master'
     } finally {

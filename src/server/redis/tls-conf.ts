@@ -8,7 +8,7 @@ import { toTlsPort } from '../../store/client/constants.ts'
  * @param onlyTls nothing else is listened for, on the page's port; what they connect to themselves is over
  * TLS then, too, and has to show a certificate that a member vouches for
  */
-export function portSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
+export function formatPortSettings(port: number, onlyTls: boolean, paths: Paths): string[] {
   const { storeKey, storeCertificate, peerCaBundle } = paths
   return [
     `port ${onlyTls ? 0 : port}`,

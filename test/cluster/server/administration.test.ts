@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { readAdminPassword, readSecrets } from '../../../src/config/secrets.ts'
 import { readFileIfExists } from '../../../src/platform/files.ts'
-import { backupsOf } from '../../../src/server/backup/files.ts'
+import { listBackups } from '../../../src/server/backup/files.ts'
 import {
   ADMIN_USER,
   LEGACY_ADMIN_USER,
@@ -130,7 +130,7 @@ test('nobody administers over the network: not to hand over, and not to restore'
   expect((await cluster.agreed(three)).master).toBe(b)
   const ts01 = cluster.named('ts01')
   expect(await runOn(ts01, 'cts-backup')).toMatchObject({ status: 0 })
-  const name = backupsOf(ts01.paths)[0]!.name
+  const name = listBackups(ts01.paths)[0]!.name
   expect(await cluster.netq('ts01', 'config', 'ts', 'restore', name, 'yes')).toMatchObject({ status: 0 })
   await cluster.agreed(three)
   expect(seen).toEqual([])

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { decide } from '../../../src/server/control/decide/decide.ts'
+import { decideNextAction } from '../../../src/server/control/decide/decide.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { A, B, C, healthy, sentinel, view } from '../../support/server/model/reports.ts'
@@ -9,14 +9,15 @@ import { until } from '../../support/until.ts'
 describe('a Sentinel that watches another master than the others', () => {
   const astray = healthy(A, { [B]: { sentinel: sentinel(C) } })
   const doing = (parts: Parameters<typeof view>[1], reports = astray) =>
-    decide(view(reports(B), parts)).action.do
+    decideNextAction(view(reports(B), parts)).action.do
   test('is given time to hear of the right one, and then restarted, not over and over', () => {
-    expect(doing({ sentinelAstrayMs: 3000 })).toBe('nothing')
-    expect(doing({ sentinelAstrayMs: 9000 })).toBe('stop-sentinel')
-    expect(doing({ sentinelAstrayMs: 9000, sinceSentinelRestartMs: 5000 })).toBe('nothing')
+    expect(doing({ sentinelDisagreesMs: 3000 })).toBe('nothing')
+    expect(doing({ sentinelDisagreesMs: 9000 })).toBe('stop-sentinel')
+    expect(doing({ sentinelDisagreesMs: 9000, sinceSentinelRestartMs: 5000 })).toBe('nothing')
   })
   test('is left alone in a failover, in TILT, and while the one that they name is no master', () => {
-    const but = (parts: Parameters<typeof healthy>[1]) => doing({ sentinelAstrayMs: 9000 }, healthy(A, parts))
+    const but = (parts: Parameters<typeof healthy>[1]) =>
+      doing({ sentinelDisagreesMs: 9000 }, healthy(A, parts))
     expect(but({ [B]: { sentinel: sentinel(C) }, [C]: { sentinel: sentinel(A, { failover: true }) } })).toBe(
       'nothing',
     )

@@ -7,7 +7,7 @@ import { PinnedHttpsClient, readResponseBody } from '../../../src/http/pinned-cl
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../src/model/protocol/peer-report.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadIdentity, type ServerIdentity } from '../../../src/server/pki/identity.ts'
 import { shortenFingerprint } from '../../../src/text/net/fingerprint.ts'
 import { parseProblem } from '../../../src/text/parse/problem.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -17,7 +17,7 @@ import { until } from '../../support/until.ts'
 let cluster: TestCluster
 let folder: string
 /** Of who takes the address of a lost server. */
-let rogue: Identity
+let rogue: ServerIdentity
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'consent-'))
   rogue = loadIdentity(resolvePaths(folder))

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
-import { handOver, takeOver } from '../../../src/server/redis/switchover.ts'
+import { demoteMaster, promoteAtOffset } from '../../../src/server/redis/switchover.ts'
 import { SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { adminOf } from '../../support/admin.ts'
 import {
@@ -103,7 +103,7 @@ describe('a change of master', () => {
           if (((await from.role()) as string[])[0] === 'master') {
             const known = await adminOf(at(next), 'sentinel', 'SENTINEL', 'REPLICAS', SENTINEL_MASTER_NAME)
             expect(String(known)).toContain('slave-priority,1,')
-            await handOver(from, next, (offset) => takeOver(to, next, master, offset))
+            await demoteMaster(from, next, (offset) => promoteAtOffset(to, next, master, offset))
           }
           return true
         } finally {

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net'
 import { expect, test } from 'vitest'
-import { MasterWatch } from '../../../src/server/control/observe/master-probe.ts'
+import { MasterProbe } from '../../../src/server/control/observe/master-probe.ts'
 import { REDIS_PORT, SENTINEL_MASTER_NAME } from '../../../src/store/client/constants.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import type { Ground } from '../../support/ground.ts'
@@ -60,18 +60,18 @@ test('a master that only stands still is not replaced by them, nor one that a si
 
 test('what refuses connections is lost once the link to it is down; what accepts them is not', async () => {
   const [master, self] = freshAddresses()
-  const watch = new MasterWatch(self)
+  const watch = new MasterProbe(self)
   const orphan = following(master, { linkUp: false })
-  await until('it refuses', async () => (await watch.look(orphan)) === 'refuses')
-  expect(watch.alarmed).toBe(true)
+  await until('it refuses', async () => (await watch.check(orphan)) === 'refuses')
+  expect(watch.isSuspect).toBe(true)
   // The link of before is up: that Redis lives, whatever refuses new ones.
-  expect(await watch.look(following(master, { silentSeconds: 1 }))).toBeUndefined()
+  expect(await watch.check(following(master, { silentSeconds: 1 }))).toBeUndefined()
   const accepts = createServer().listen(REDIS_PORT, master)
   try {
-    await until('it accepts', async () => (await watch.look(orphan)) === undefined && !watch.alarmed)
+    await until('it accepts', async () => (await watch.check(orphan)) === undefined && !watch.isSuspect)
   } finally {
     accepts.close()
   }
-  expect(await watch.look(following(master, { silentSeconds: 0 }))).toBeUndefined()
-  expect(await watch.look(undefined)).toBeUndefined()
+  expect(await watch.check(following(master, { silentSeconds: 0 }))).toBeUndefined()
+  expect(await watch.check(undefined)).toBeUndefined()
 })

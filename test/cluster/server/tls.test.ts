@@ -10,7 +10,7 @@ import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
-import { ensureStoreCertificate } from '../../../src/server/pki/redis-certificate.ts'
+import { ensureRedisCertificate } from '../../../src/server/pki/redis-certificate.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
 import { createAgentDialer } from '../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../support/addresses.ts'
@@ -129,7 +129,7 @@ test('a server that is not the known one is told nothing; screen and log say wha
     socket.on('error', () => {}).on('data', (data) => (told += data))
   }
   const rogue = loadIdentity(resolvePaths(folder))
-  ensureStoreCertificate(resolvePaths(folder), rogue)
+  ensureRedisCertificate(resolvePaths(folder), rogue)
   const { storeKey, storeCertificate } = resolvePaths(folder)
   const pair = { key: readFileSync(storeKey), cert: readFileSync(storeCertificate) }
   const servers = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [

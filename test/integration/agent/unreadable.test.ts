@@ -10,10 +10,10 @@ import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
-import { exposition } from '../../../src/server/health/exposition.ts'
-import { metricsOf } from '../../../src/server/health/metrics.ts'
-import { HealthStore } from '../../../src/server/health/store-stats.ts'
-import type { Figures } from '../../../src/server/health/types.ts'
+import { formatExposition } from '../../../src/server/health/exposition.ts'
+import { collectMetrics } from '../../../src/server/health/metrics.ts'
+import { StoreStatsReader } from '../../../src/server/health/store-stats.ts'
+import type { StoreStats } from '../../../src/server/health/types.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import type { LocalStoreReader } from '../../../src/store/read/reader.ts'
@@ -107,16 +107,19 @@ function node() {
     return told.filter(({ type, hostname }) => type === 'Agent' && hostname === host)
   }
   const metric = async () => {
-    const health = new HealthStore({ paths: store.paths, secrets: () => store.secrets }, evaluateLiveness)
+    const health = new StoreStatsReader(
+      { paths: store.paths, secrets: () => store.secrets },
+      evaluateLiveness,
+    )
     try {
       // On a machine with other work a reading may be late, which it says; the next one is asked for then.
-      let figures: Figures | undefined
+      let figures: StoreStats | undefined
       await until('the figures are read', async () => {
-        figures = await health.figures()
+        figures = await health.readStats()
         return true
       })
-      const families = metricsOf(situation(master), figures, '0.1.0')
-      return exposition(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
+      const families = collectMetrics(situation(master), figures, '0.1.0')
+      return formatExposition(families).match(/^netq_agents_unreadable\{table="bgp"\} .*$/m)?.[0]
     } finally {
       health.close()
     }

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { CtsAuth } from '../../../src/app/cts-auth.ts'
+import { ClusterDaemon } from '../../../src/app/cts-auth.ts'
 import { createSystemdNotifier } from '../../../src/platform/daemon/sd-notify.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import { createChildProcessSupervisor } from '../../../src/platform/daemon/supervisor.ts'
@@ -16,7 +16,7 @@ const [address] = freshAddresses()
 let paths: Paths
 let said: string[]
 let ends: number
-let daemon: CtsAuth
+let daemon: ClusterDaemon
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'cts-auth-')))
   said = []
@@ -31,20 +31,20 @@ afterEach(async () => {
 })
 
 /** One that runs in this process, with an address of its own. */
-function made(): CtsAuth {
+function made(): ClusterDaemon {
   const tell = (sentence: string) => said.push(sentence)
   const log: Log = { debug: () => {}, info: tell, warning: tell, error: tell }
   const end = () => {
     ends += 1
   }
   const manager = createSystemdNotifier({})
-  return new CtsAuth({
+  return new ClusterDaemon({
     paths,
-    given: address,
+    configuredAddress: address,
     log,
     systemd: manager,
     shutdownHooks: new ShutdownHooks(),
-    end,
+    restart: end,
   })
 }
 

@@ -5,8 +5,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { AgentDaemon } from '../../../src/app/netq-agent.ts'
 import { HistoryDaemon } from '../../../src/app/netq-history.ts'
 import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
-import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
-import { Netqd } from '../../../src/app/netqd.ts'
+import { StatsDaemon } from '../../../src/app/netq-stats-pushd.ts'
+import { QueryDaemon } from '../../../src/app/netqd.ts'
 import type { DaemonDeps } from '../../../src/platform/daemon/daemon.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Log } from '../../../src/platform/log.ts'
@@ -48,7 +48,7 @@ const logLevel = (wanted: string) => {
 }
 
 test('netqd does nothing before it is started; then it answers, stops, and starts again', async () => {
-  const first = made((parts) => new Netqd(parts))
+  const first = made((parts) => new QueryDaemon(parts))
   expect(existsSync(paths.netqdSocket)).toBe(false)
   await first.start()
   expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
@@ -59,7 +59,7 @@ test('netqd does nothing before it is started; then it answers, stops, and start
   )
   await first.stop()
   await expect(callDaemon(paths.netqdSocket, '/v1/alive')).rejects.toThrow()
-  const second = made((parts) => new Netqd(parts))
+  const second = made((parts) => new QueryDaemon(parts))
   await second.start()
   expect(await callDaemon(paths.netqdSocket, '/v1/alive')).toEqual({})
 })
@@ -84,7 +84,7 @@ test('netq-stats-pushd says for how long it keeps samples, goes on without Influ
   writeFileSync(paths.netqConfig, 'netq-stats:\n  retention: 3d\n')
   for (let i = 0; i < 2; i++) {
     events = []
-    const daemon = made((parts) => new StatsPushd(parts))
+    const daemon = made((parts) => new StatsDaemon(parts))
     await daemon.start()
     await until('it has tried', () => events.includes('alive'))
     await daemon.stop()

@@ -16,14 +16,14 @@ import {
   readResponseBody,
 } from '../../../src/http/pinned-client.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
-import { type Identity, loadIdentity } from '../../../src/server/pki/identity.ts'
+import { loadIdentity, type ServerIdentity } from '../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../support/addresses.ts'
 import { until } from '../../support/until.ts'
 
 const PORT = 9001
 let folder: string
-let theirs: Identity
-let mine: Identity
+let theirs: ServerIdentity
+let mine: ServerIdentity
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'pi-'))
   theirs = loadIdentity(resolvePaths(join(folder, 'theirs')))

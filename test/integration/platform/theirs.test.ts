@@ -18,9 +18,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ensureServiceLogFile, readServiceAccount } from '../../../src/platform/accounts.ts'
 import { replaceFile } from '../../../src/platform/files.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
-import { AofCopy } from '../../../src/server/backup/aof.ts'
-import { Scratch } from '../../../src/server/backup/temp-redis.ts'
-import { linkToArchive, newPlace } from '../../../src/server/redis/archive.ts'
+import { AofSnapshot } from '../../../src/server/backup/aof.ts'
+import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
+import { allocateArchivePath, linkToArchive } from '../../../src/server/redis/archive.ts'
 import { collectSupportFiles } from '../../../src/support/collect.ts'
 import { skip } from '../../setup/skip.ts'
 
@@ -84,13 +84,13 @@ test('what is put aside is removed by that user: what it may not remove stays', 
     mkdirSync(join(place, 'of-root', 'inside'), { recursive: true, mode: 0o700 })
   }
   rmSync(join(paths.archive, 'redis_2', 'of-root'), { recursive: true })
-  newPlace(paths)
-  newPlace(paths)
+  allocateArchivePath(paths)
+  allocateArchivePath(paths)
   // Root would have removed what is of root, and so have gone into folders that are another's.
   expect(existsSync(join(paths.archive, 'redis_1', 'of-root', 'inside'))).toBe(true)
   rmSync(join(paths.archive, 'redis_1'), { recursive: true })
   mkdirSync(join(paths.archive, 'redis_6'))
-  newPlace(paths)
+  allocateArchivePath(paths)
   expect(readdirSync(paths.archive).sort()).toEqual(places.map((_, i) => `redis_${i + 2}`).slice(1))
 })
 
@@ -102,14 +102,14 @@ test.each([
   symlinkSync(secret, join(folder, 'link'))
   writeFileSync(join(folder, 'appendonly.aof.manifest'), `file ${name} seq 1 type b\n`)
   const fakeRedis = { info: async () => 'aof_buffer_length:0\r\naof_current_size:0\r\n' } as unknown as Redis
-  await expect(AofCopy.written(fakeRedis, paths.redisData)).rejects.toThrow(message)
+  await expect(AofSnapshot.openWhenFlushed(fakeRedis, paths.redisData)).rejects.toThrow(message)
 })
 
 test('a backup that is a link is not unpacked', async () => {
   const backup = join(theirs(paths.backup), 'appendonly.aof_master_2026-11-23_194221.gz')
   symlinkSync(secret, backup)
   mkdirSync(paths.restoreTempDir)
-  const scratch = Scratch.make(paths)
+  const scratch = TempRedis.create(paths)
   await expect(scratch.unpack(backup)).rejects.toThrow(`${backup} is a link, which is not followed`)
   await scratch.close()
 })

@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
 import { Spool } from '../../../src/agent/spool/spool.ts'
-import { CtsAuth } from '../../../src/app/cts-auth.ts'
+import { ClusterDaemon } from '../../../src/app/cts-auth.ts'
 import { AgentDaemon } from '../../../src/app/netq-agent.ts'
 import { NotifierDaemon } from '../../../src/app/netq-notifier.ts'
-import { StatsPushd } from '../../../src/app/netq-stats-pushd.ts'
+import { StatsDaemon } from '../../../src/app/netq-stats-pushd.ts'
 import { getConnectionStatus, readLocalAgentState } from '../../../src/cli/commands/agent-status.ts'
 import {
   readAdminPassword,
@@ -22,7 +22,7 @@ import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
 import type { Paths } from '../../../src/platform/paths.ts'
 import { FILES_BY_DAEMON } from '../../../src/platform/versioned-files.ts'
 import { readUpstreamServers } from '../../../src/query/relay/upstreams.ts'
-import { observe } from '../../../src/server/control/observe/probe.ts'
+import { probeLocalServices } from '../../../src/server/control/observe/probe.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -49,10 +49,10 @@ function writeNewer(path: string): void {
 }
 
 const DAEMONS = {
-  'cts-auth': CtsAuth,
+  'cts-auth': ClusterDaemon,
   'netq-agent': AgentDaemon,
   'netq-notifier': NotifierDaemon,
-  'netq-stats-pushd': StatsPushd,
+  'netq-stats-pushd': StatsDaemon,
 }
 
 const daemonFiles = Object.entries(FILES_BY_DAEMON).flatMap(([daemon, files]) =>
@@ -71,12 +71,12 @@ test.each(daemonFiles)('%s does not start with a newer %s, and writes nothing', 
   const daemon = new DAEMONS[name]({
     paths,
     address,
-    given: address,
+    configuredAddress: address,
     systemd: manager,
     log: createLog(),
     shutdownHooks: new ShutdownHooks(),
     logLevel: ignore,
-    end: ignore,
+    restart: ignore,
   })
   onTestFinished(() => daemon.stop())
   await expect(daemon.start()).rejects.toThrow(refusalFor(paths[file]))
@@ -142,7 +142,8 @@ test('a newer store is not reported to the control loop, queried, or copied into
   const { admin, secrets } = store
   const keys = buildStoreKeys(secrets.prefix)
   const services = { running: async (name: string) => (name === 'redis' ? { pid: 1 } : undefined) }
-  const report = () => observe(services as never, { redis: async () => admin } as never, secrets.prefix)
+  const report = () =>
+    probeLocalServices(services as never, { redis: async () => admin } as never, secrets.prefix)
   await admin.hset(keys.cluster, 'format', '1')
   expect(await report()).toMatchObject({ redis: { role: 'master' } })
   await admin.hset(keys.cluster, 'format', '2')

@@ -27,10 +27,10 @@ import { FORMAT_VERSIONS, type StorageFormat } from '../../../src/platform/stora
 import { evaluateLiveness } from '../../../src/query/core/agent-liveness.ts'
 import { listUnreadableTables } from '../../../src/query/core/collection-warnings.ts'
 import { readUpstreamServers } from '../../../src/query/relay/upstreams.ts'
-import { contentsOfBackup } from '../../../src/server/backup/inspect.ts'
-import { Scratch } from '../../../src/server/backup/temp-redis.ts'
+import { readBackupSummary } from '../../../src/server/backup/inspect.ts'
+import { TempRedis } from '../../../src/server/backup/temp-redis.ts'
 import { ClusterState } from '../../../src/server/peers/cluster-state.ts'
-import { ensureDoorCertificate } from '../../../src/server/pki/https-certificate.ts'
+import { ensureHttpsCertificate } from '../../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
 import { ensureInfluxPassword } from '../../../src/stats/influx/credentials.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
@@ -100,12 +100,12 @@ const readText = (path: string) => readFileSync(path, 'utf8')
 const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Promise<void> | void> = {
   async store(paths) {
     const backup = join(paths.root, 'backup.gz')
-    const scratch = Scratch.make(paths)
+    const scratch = TempRedis.create(paths)
     onTestFinished(() => scratch.close())
     await scratch.unpack(backup)
     const redis = await scratch.load(backup)
-    const { prefix, marks } = await contentsOfBackup(redis, backup)
-    expect(Object.fromEntries(marks)).toEqual(captured.marks)
+    const { prefix, appliedByHost } = await readBackupSummary(redis, backup)
+    expect(Object.fromEntries(appliedByHost)).toEqual(captured.marks)
     const keys = buildStoreKeys(prefix)
     const entries = await allEntriesOf(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {
@@ -153,7 +153,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     )
     const identity = loadIdentity(paths)
     expect(identity).toMatchObject({ key: readText(paths.identityKey), fingerprint: own })
-    expect(ensureDoorCertificate(paths, identity)).toBe(door)
+    expect(ensureHttpsCertificate(paths, identity)).toBe(door)
   },
   secrets(paths) {
     const before = readText(paths.secrets)

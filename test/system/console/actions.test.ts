@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { post } from '../../../src/cli/core/http-client.ts'
 import type { ConsoleOutput } from '../../../src/model/protocol/console.ts'
-import { COMMANDS, OF_SERVICES } from '../../../src/server/auth/authorize.ts'
+import { AUDIT_NAMES, SERVICE_ROUTES } from '../../../src/server/auth/authorize.ts'
 import { ntpTable } from '../../../src/tables/host/ntp.ts'
 import { needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { Consoles, consoleOf, serversOn } from '../../support/console.ts'
@@ -118,7 +118,7 @@ it('lets nobody change anything who may only look, by whatever way it is asked',
   expect(await command(page, ['show', 'agents'])).toMatchObject({ status: 200 })
 
   const [{ value: session } = { value: '' }] = await page.context().cookies()
-  const changes = Object.keys(COMMANDS).filter((path) => !OF_SERVICES.includes(path))
+  const changes = Object.keys(AUDIT_NAMES).filter((path) => !SERVICE_ROUTES.includes(path))
   expect(changes.length).toBeGreaterThan(15)
   for (const path of changes) {
     for (const [shown, code] of [

@@ -1,4 +1,4 @@
-import { healthServer } from '../../../src/server/health/http.ts'
+import { createHealthServer } from '../../../src/server/health/http.ts'
 import { master, NOW, replica, situation } from '../../support/server/health/situations.ts'
 import { describeJson } from './describe.ts'
 
@@ -25,11 +25,11 @@ export async function listMetricFacts(): Promise<string[]> {
   const facts: string[] = []
   for (const redis of ROLES) {
     const top = { gapMs: 300, connections: { redis: CONNECTIONS }, policed: { held: [] } }
-    const server = healthServer({
+    const server = createHealthServer({
       version: '1',
-      situation: () => situation(redis, { top }),
-      store: { figures: async () => FIGURES, since: async () => NOW },
-      past: async () => ({ begin: NOW, until: NOW, unknownMs: 0, bytes: 1, most: 2 }),
+      snapshot: () => situation(redis, { top }),
+      store: { readStats: async () => FIGURES, readRoleSince: async () => NOW },
+      readHistoryStats: async () => ({ begin: NOW, until: NOW, unknownMs: 0, bytes: 1, most: 2 }),
     })
     const { body } = await server.inject('/metrics')
     for (const [, name, type] of body.matchAll(/^# TYPE (\w+) (\w+)$/gm))

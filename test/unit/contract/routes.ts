@@ -13,8 +13,8 @@ import { createLog } from '../../../src/platform/log.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { createRestListener } from '../../../src/query/rest/handler.ts'
 import { createQueryRpcListener } from '../../../src/query/service/rpc-handler.ts'
-import { healthServer } from '../../../src/server/health/http.ts'
-import { peerServer } from '../../../src/server/peers/server.ts'
+import { createHealthServer } from '../../../src/server/health/http.ts'
+import { createPeerServer } from '../../../src/server/peers/server.ts'
 import { INFLUX_PROXY_PORT } from '../../../src/stats/influx/constants.ts'
 import { InfluxReadProxy } from '../../../src/stats/influx/read-proxy.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
@@ -51,8 +51,8 @@ export async function listRouteFacts(): Promise<string[]> {
   return [
     ...Object.entries(PORTS).map(([name, port]) => `port ${name}: ${port}`),
     ...(await listFastifyRoutes('cts-auth', () => createSampleApi(paths))),
-    ...(await listFastifyRoutes('peer', () => peerServer(deps, deps, deps))),
-    ...(await listFastifyRoutes('health', () => healthServer(deps))),
+    ...(await listFastifyRoutes('peer', () => createPeerServer(deps, deps, deps))),
+    ...(await listFastifyRoutes('health', () => createHealthServer(deps))),
     ...[HISTORY_STATS_PATH, CORRUPT_CHUNK_PATH].map((path) => `route history POST ${path}`),
     ...(await probeRoutes('netqd', createQueryRpcListener(deps), ['POST /v1/show', 'POST /v1/alive'])),
     ...(await probeRoutes('rest', createRestListener(deps), ['GET /api/v1/openapi.json'])),

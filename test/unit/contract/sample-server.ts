@@ -19,10 +19,10 @@ import { registerSnapshotRoutes } from '../../../src/server/api/settings/named-s
 import { registerSuppressionRoutes } from '../../../src/server/api/settings/suppressions.ts'
 import { registerClearTextRoutes } from '../../../src/server/api/settings/tls-mode.ts'
 import { registerValidationRoutes } from '../../../src/server/api/settings/validations.ts'
-import { logInApi } from '../../../src/server/auth/login.ts'
-import { backupName } from '../../../src/server/backup/files.ts'
-import { checkOf } from '../../../src/server/health/cluster-check.ts'
-import { RefusedAddresses } from '../../../src/server/ratelimit/throttled-clients.ts'
+import { registerLoginRoutes } from '../../../src/server/auth/login.ts'
+import { formatBackupName } from '../../../src/server/backup/files.ts'
+import { checkClusterHealth } from '../../../src/server/health/cluster-check.ts'
+import { ThrottledClients } from '../../../src/server/ratelimit/throttled-clients.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { formatChainName } from '../../../src/store/history-backup.ts'
 import { master, situation } from '../../support/server/health/situations.ts'
@@ -83,7 +83,7 @@ export function createSampleApi(paths: Paths): FastifyInstance {
     keeper: { mistakes: MISTAKES },
     agents: async () => undefined,
     view: async () => ({ servers: [{ role: 'master', notifierSilentSeconds: DURATION_SECONDS }] }),
-    check: () => checkOf(situation(master)),
+    check: () => checkClusterHealth(situation(master)),
   } as never
   const api = createAdminApi(parts)
   const modules = [
@@ -96,8 +96,8 @@ export function createSampleApi(paths: Paths): FastifyInstance {
   ]
   for (const addRoutes of [...modules, registerLimitRoutes, registerClearTextRoutes]) addRoutes(api, parts)
   registerCheckInputRoutes(api, parts, { mistakes: MISTAKES } as never)
-  logInApi(api, paths, parts)
-  new RefusedAddresses().hearOn(api)
+  registerLoginRoutes(api, paths, parts)
+  new ThrottledClients().registerRoute(api)
   return api
 }
 
@@ -122,7 +122,7 @@ export function writeSampleFiles(paths: Paths): void {
     // The CLI believes the agent's status only while the process of the PID file is alive.
     [join(paths.pids, 'netq-agent')]: readFileSync('/proc/self/stat', 'utf8'),
     [paths.notifierStatus]: JSON.stringify(notifier),
-    [join(paths.backup, backupName('master', now))]: 'backup',
+    [join(paths.backup, formatBackupName('master', now))]: 'backup',
     [join(
       paths.historyBackups,
       formatChainName({ store: 'a'.repeat(16), databaseId: 'b'.repeat(16), startedMs: now }),

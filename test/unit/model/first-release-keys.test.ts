@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { toRedactedOverview } from '../../../src/notifier/render.ts'
-import { historyJson } from '../../../src/server/control/observe/failover-history.ts'
-import { detailJson } from '../../../src/server/control/observe/server-detail.ts'
-import { serverLines } from '../../../src/server/control/observe/server-status.ts'
+import { toFailoverHistoryJson } from '../../../src/server/control/observe/failover-history.ts'
+import { toServerDetailJson } from '../../../src/server/control/observe/server-detail.ts'
+import { buildServerRows } from '../../../src/server/control/observe/server-status.ts'
 import { agent, FakeReader, NOW, show } from '../../support/query/fake-reader.ts'
 import { A, asMaster, B, member, sentinel } from '../../support/server/model/reports.ts'
 
@@ -16,7 +16,7 @@ it('show agents has skew, in seconds', async () => {
 
 it('show history has gap, in milliseconds, and omits it where it is unknown', () => {
   const change = { time: NOW, from: A, to: B, why: 'failover', epoch: 2, resent: 0 }
-  const { changes } = historyJson([
+  const { changes } = toFailoverHistoryJson([
     { ...change, gap: 380, exact: true, stopped: false },
     { ...change, gap: 9000, exact: false, stopped: true },
     change,
@@ -32,8 +32,8 @@ it('show server <ip> has noQuorumMs, the lag of replicas in seconds, and newer',
     sentinel: sentinel(A, { noQuorumMs: 700 }),
   })
   const newer = { clusterId: 'cluster', generation: 2, order: [A] }
-  const [line] = serverLines({ mine: report, peers: new Map(), roles: new Map(), now: NOW })
-  expect(detailJson(line!, { report, newer })).toMatchObject({
+  const [line] = buildServerRows({ mine: report, peers: new Map(), roles: new Map(), now: NOW })
+  expect(toServerDetailJson(line!, { report, newer })).toMatchObject({
     newer,
     report: {
       redis: { replicas: [{ lag: 2, lagSeconds: 2 }] },

@@ -7,7 +7,7 @@ import { formatSlackMessage } from '../../../src/notifier/channels/slack/text.ts
 import { formatLogFileLine } from '../../../src/notifier/channels/syslog/line.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 import { createLog } from '../../../src/platform/log.ts'
-import { exposition } from '../../../src/server/health/exposition.ts'
+import { formatExposition } from '../../../src/server/health/exposition.ts'
 import { toSafeJson } from '../../../src/text/format/safe-json.ts'
 import { formatTable } from '../../../src/text/format/table.ts'
 import { wrapText } from '../../../src/text/format/wrap.ts'
@@ -61,7 +61,9 @@ test.each([
   ],
   [
     'a metric',
-    exposition([{ name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] }]),
+    formatExposition([
+      { name: 'a', type: 'gauge', help: 'b', samples: [{ labels: { host: HOSTILE }, value: 1 }] },
+    ]),
   ],
   ['the log of the notifier', formatLogFileLine(notification, 'ts01', 1)],
   ['Slack', formatSlackMessage([notification], undefined)],
@@ -80,7 +82,7 @@ test('a log is harmless', () => {
 
 test('two names that differ in what cannot be seen are two labels', () => {
   const samples = ['a', 'a\u200b'].map((host) => ({ labels: { host }, value: 1 }))
-  const lines = exposition([{ name: 'm', type: 'gauge', help: 'h', samples }])
+  const lines = formatExposition([{ name: 'm', type: 'gauge', help: 'h', samples }])
     .split('\n')
     .slice(2, 4)
   expect(lines).toEqual(['m{host="a"} 1', 'm{host="a\\\\u200b"} 1'])

@@ -2,7 +2,7 @@ import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { listToldTo, masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport, getPendingServerList } from '../../control/decide/cluster-facts.ts'
 import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import {
   buildConvergedStep,
@@ -48,7 +48,7 @@ export async function applyServerList(
   const { emit } = telling
   if (taken.kind === 'formation') return followFormation(parts, taken.order, telling)
   const { reports, peers } = await pollCluster(parts)
-  const master = masterOf(reports)?.ip
+  const master = findMasterReport(reports)?.ip
   if (taken.kind === 'same') {
     emit(
       progressSteps.create('list-kept', { order: taken.order, ...(master === undefined ? {} : { master }) }),
@@ -79,7 +79,7 @@ function planOf(
   const [first = '', ...others] = to
   if (!from) return [progressSteps.create('ha-to-be-on', { master: first, replicas: others })]
   const plan: ProgressStep[] = []
-  const master = masterOf(reports)?.ip
+  const master = findMasterReport(reports)?.ip
   const added = to.find((ip) => !from.includes(ip))
   const removed = from.find((ip) => !to.includes(ip))
   if (master !== first) {
@@ -150,7 +150,7 @@ async function followChange(
     },
   })
   if (exit !== undefined) return exit
-  emit(progressSteps.create('incomplete', { reason: lack ?? controller.doing }))
+  emit(progressSteps.create('incomplete', { reason: lack ?? controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
   return EXIT.indeterminate
 }
@@ -172,7 +172,7 @@ async function followFormation(
       const ended = isEarly() && isOneLate(looked) ? undefined : tellFormation(parts, order, looked, emit)
       if (ended === undefined)
         telling.remindIfQuiet((so) =>
-          progressSteps.create('doing', { server: self, reason: controller.doing, ...so }),
+          progressSteps.create('doing', { server: self, reason: controller.activity, ...so }),
         )
       return ended
     },
@@ -180,7 +180,7 @@ async function followFormation(
   if (exit !== undefined) return exit
   const { reports } = await pollCluster(parts)
   const lack = parts.state.desired?.formed ? findConvergenceGap(reports, order) : undefined
-  emit(progressSteps.create('cluster-incomplete', { reason: lack ?? controller.doing }))
+  emit(progressSteps.create('cluster-incomplete', { reason: lack ?? controller.activity }))
   emit(progressSteps.create('goes-on'))
   return EXIT.indeterminate
 }
@@ -198,13 +198,14 @@ function tellFormation(
   const { mine, reports } = looked
   const missing = order.filter(
     (ip) =>
-      ip !== self && !reports.some((r) => r.ip === ip && listToldTo(r, state.left)?.join() === order.join()),
+      ip !== self &&
+      !reports.some((r) => r.ip === ip && getPendingServerList(r, state.left)?.join() === order.join()),
   )
   const replacing = reports.some((r) => r.desired?.formed && r.proposal?.order.join() === order.join())
   if (replacing && !state.desired?.formed) say(progressSteps.create('cluster-told'))
   else if (missing.length > 0 && !state.desired?.formed) return tellMissing(order, missing, looked, say)
   if (!findConvergenceGap(reports, order) && mine.desired?.formed) {
-    const master = masterOf(reports)?.ip ?? ''
+    const master = findMasterReport(reports)?.ip ?? ''
     say(progressSteps.create('ha-on', { master, replicas: order.filter((ip) => ip !== master) }))
     return EXIT.success
   }

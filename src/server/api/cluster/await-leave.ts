@@ -18,7 +18,7 @@ export async function waitForPendingLeave(parts: CommandDeps): Promise<void> {
       ({ newer }) => newer !== undefined && (newer.order.length === 1 || !newer.order.includes(self)),
     )
     if (!isOut || !state.desired?.formed) return
-    controller.hurry()
+    controller.wakeUp()
   }
   throw new ApiError(apiErrors.create('still-leaving'))
 }

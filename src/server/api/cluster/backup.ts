@@ -2,8 +2,8 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
-import { backupsOf } from '../../backup/files.ts'
-import { backUpNow } from '../../backup/trigger.ts'
+import { listBackups } from '../../backup/files.ts'
+import { triggerBackup } from '../../backup/trigger.ts'
 import { ProgressReporter } from '../core/progress.ts'
 
 /** How often it is looked whether it has to be said that it goes on, in milliseconds. */
@@ -14,7 +14,7 @@ export async function runBackupCommand(
   { paths }: { readonly paths: Paths },
   say: EmitProgress,
 ): Promise<number> {
-  const before = backupsOf(paths)[0]?.name
+  const before = listBackups(paths)[0]?.name
   const startedMs = Date.now()
   const telling = new ProgressReporter(say)
   telling.reportWaiting((so) => progressSteps.create('backing-up', so))
@@ -22,8 +22,8 @@ export async function runBackupCommand(
     () => telling.remindIfQuiet((so) => progressSteps.create('backing-up', so)),
     LOOK_MS,
   )
-  const isWell = await backUpNow(paths).finally(() => clearInterval(looking))
-  const [made] = backupsOf(paths)
+  const isWell = await triggerBackup(paths).finally(() => clearInterval(looking))
+  const [made] = listBackups(paths)
   if (!made || made.name === before) {
     say(progressSteps.create('no-backup', { log: paths.backupLog }))
     return EXIT.negative

@@ -2,7 +2,7 @@ import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { errorMessage } from '../../../platform/log.ts'
-import { masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { isRestored } from '../../control/decide/restore.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges, type PendingChange } from '../core/pending.ts'
@@ -62,7 +62,7 @@ async function cancel(
   }
   for await (const { mine, reports } of pollClusterWhile(parts, createDeadlineCheck(FOLLOW_MS))) {
     const there = reports.find((r) => r.ip === origin)
-    const list = (masterOf(reports) ?? mine).desired?.order.join()
+    const list = (findMasterReport(reports) ?? mine).desired?.order.join()
     if (there && there.proposal?.id !== proposal.id) {
       const made = proposal.restore
         ? isRestored(proposal.id, reports, there.desired?.formed === true)
@@ -72,7 +72,7 @@ async function cancel(
         return EXIT.negative
       }
       emit(progressSteps.create('taken-back', { change: formatProposalCommand(proposal) }))
-      const master = masterOf(reports)
+      const master = findMasterReport(reports)
       if (master && handedOver(master, proposal))
         emit(progressSteps.create('master-changed', { server: master.ip }))
       return EXIT.success

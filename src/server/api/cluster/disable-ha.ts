@@ -1,7 +1,7 @@
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
-import { masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
@@ -33,7 +33,7 @@ export async function disableHa(
     return EXIT.success
   }
   const { reports } = await pollCluster(parts)
-  const master = masterOf(reports)?.ip
+  const master = findMasterReport(reports)?.ip
   if (master === undefined) {
     emit(progressSteps.create('none-to-go-on'))
     return EXIT.negative
@@ -70,7 +70,7 @@ export async function disableHa(
     },
   })
   if (exit !== undefined) return exit
-  emit(progressSteps.create('not-done-yet', { reason: controller.doing }))
+  emit(progressSteps.create('not-done-yet', { reason: controller.activity }))
   emit(progressSteps.create('goes-on-or-back'))
   return EXIT.indeterminate
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { PeerObservation, Proposal } from '../../../model/cluster/report.ts'
 import { type ChangeBlocker, changeBlockers } from '../../../model/messages/blockers.ts'
-import { lacksQuorum, masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport, lacksQuorum } from '../../control/decide/cluster-facts.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { formatProposalCommand, listPendingChanges } from '../core/pending.ts'
 import { type ClusterPoll, createDeadlineCheck, pollClusterWhile } from '../core/poll.ts'
@@ -49,7 +49,7 @@ export async function proposeChange(
     return { proposal: before, reports }
   const proposal = { id: `${self}-${randomUUID()}`, ...asked, at: Date.now() }
   state.propose(proposal)
-  controller.hurry()
+  controller.wakeUp()
   return { proposal, reports }
 }
 
@@ -73,7 +73,7 @@ export function findChangeBlocker(
   order: readonly string[],
   { reports, peers }: Pick<ClusterPoll, 'reports' | 'peers'>,
 ): ChangeBlocker | undefined {
-  const master = masterOf(reports)
+  const master = findMasterReport(reports)
   const [first = ''] = order
   if (master?.redis?.role !== 'master') return changeBlockers.create('no-master')
   if (master.ip === first || order.length === 1) return undefined

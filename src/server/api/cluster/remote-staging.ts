@@ -1,13 +1,13 @@
 import type { StagePeerRequest } from '../../../model/protocol/peer.ts'
 import type { RestoreStage, StageStep, StageWrite } from '../../../model/protocol/stage.ts'
-import { REPLICA_MS, StoreStage } from '../../backup/stage.ts'
+import { LocalStagingArea, STAGING_REPLICA_TIMEOUT_MS } from '../../backup/stage.ts'
 import type { PeerClient } from '../../peers/client.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /** How much is asked of the master's cts-auth at once, in bytes; a single write may be larger. */
 const AT_ONCE_BYTES = 1 << 20
 /** How long its answer may take, in milliseconds. */
-const ANSWER_MS = REPLICA_MS + 5000
+const ANSWER_MS = STAGING_REPLICA_TIMEOUT_MS + 5000
 
 type Wire = [name: StageWrite[0], key: string, ...args: string[]]
 
@@ -79,10 +79,10 @@ export class RemoteRestoreStage implements RestoreStage {
 /** The part of the master: does what another member's PeerStage asks. Rejects with a sentence. */
 export async function handleStageRequest(
   question: StagePeerRequest,
-  local: LocalConnections,
+  local: AdminConnections,
   prefix: string,
 ): Promise<void> {
-  const stage = new StoreStage(await local.patientRedis(), prefix, true)
+  const stage = new LocalStagingArea(await local.redisWithLongTimeout(), prefix, true)
   if ('step' in question) return stage.step(question.step, question.id)
   await stage.write(
     question.writes.map(([name, key, ...args]) => [

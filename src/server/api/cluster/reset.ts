@@ -3,10 +3,10 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import {
-  highestEpoch,
-  mastersAmong,
-  membersOf,
-  namedBySentinels,
+  collectMemberReports,
+  findHighestEpoch,
+  findSentinelMaster,
+  listMasters,
 } from '../../control/decide/cluster-facts.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
@@ -31,9 +31,9 @@ export async function resetCluster(parts: Parts, really: boolean, say: EmitProgr
     say(progressSteps.create('no-cluster'))
     return EXIT.negative
   }
-  const members = membersOf(await pollCluster(parts))
-  const masters = mastersAmong(members)
-  const named = namedBySentinels(members)?.ip
+  const members = collectMemberReports(await pollCluster(parts))
+  const masters = listMasters(members)
+  const named = findSentinelMaster(members)?.ip
   const master =
     named !== undefined && masters.includes(named) ? named : masters.length === 1 ? masters[0] : undefined
   for (const ip of desired.order)
@@ -46,17 +46,17 @@ export async function resetCluster(parts: Parts, really: boolean, say: EmitProgr
     )
     return EXIT.negative
   }
-  const epoch = highestEpoch(members) + 1
+  const epoch = findHighestEpoch(members) + 1
   const present = desired.order.filter((ip) => members.has(ip))
   say(progressSteps.create('master-stays', { server: master }))
   say(progressSteps.create('renewing', { servers: present, planned: !really, epoch }))
   if (!really) return EXIT_NEEDS_CONFIRMATION
   for (const ip of present) {
     if (ip === parts.self) await parts.renewSentinel(master, epoch)
-    else await parts.peers!.renewSentinel(ip, master, epoch)
+    else await parts.peers!.restartSentinel(ip, master, epoch)
     let knows = false
     for await (const looked of pollClusterWhile(parts, createDeadlineCheck(KNOW_MS))) {
-      const sentinel = membersOf(looked).get(ip)?.sentinel
+      const sentinel = collectMemberReports(looked).get(ip)?.sentinel
       knows = sentinel?.master === master && sentinel.others === desired.order.length - 1
       if (knows) break
     }

@@ -13,12 +13,12 @@ import { PROTOCOL } from '../../../model/protocol/version.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
 import { formatSiUnits } from '../../../text/format/units.ts'
-import { memoryAvailable } from '../../backup/disk-space.ts'
-import { pathOf } from '../../backup/files.ts'
-import { type Contents, contentsOfBackup } from '../../backup/inspect.ts'
-import { StoreStage, stage } from '../../backup/stage.ts'
-import { Scratch } from '../../backup/temp-redis.ts'
-import { clockOfMarks } from '../../control/decide/cluster-facts.ts'
+import { readAvailableMemory } from '../../backup/disk-space.ts'
+import { resolveBackupPath } from '../../backup/files.ts'
+import { readBackupSummary, type StoreSummary } from '../../backup/inspect.ts'
+import { LocalStagingArea, stageBackup } from '../../backup/stage.ts'
+import { TempRedis } from '../../backup/temp-redis.ts'
+import { getHeartbeatClock } from '../../control/decide/cluster-facts.ts'
 import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { createDeadlineCheck, findWritableServer, pollCluster, pollClusterWhile } from '../core/poll.ts'
@@ -53,17 +53,17 @@ export async function restoreBackup(
   say: EmitProgress,
   stays: ClientConnectedCheck,
 ): Promise<number> {
-  const path = pathOf(parts.paths, request.file)
+  const path = resolveBackupPath(parts.paths, request.file)
   if (path === undefined) throw new ApiError(apiErrors.create('no-backup', { file: request.file }))
   const name = basename(path)
   say(progressSteps.create('reading', { path }))
   const master = await masterNow(parts)
-  const scratch = Scratch.make(parts.paths)
+  const scratch = TempRedis.create(parts.paths)
   const id = `${parts.self}-${randomUUID()}`
   const history = new HistoryRestore(parts.paths, id, say)
   try {
     const backup = await readBackup(scratch, path)
-    const contents = await contentsOfBackup(backup, path)
+    const contents = await readBackupSummary(backup, path)
     for (const step of planOf(parts, contents, master)) say(step)
     await history.plan(path, contents.prefix)
     if (!request.yes) return EXIT_NEEDS_CONFIRMATION
@@ -89,15 +89,15 @@ async function masterNow(parts: RestoreParts): Promise<ServerReport> {
   }
   const { staged } = master.redis
   const asked = looked.reports.some(({ proposal }) => proposal !== undefined && proposal.id === staged?.id)
-  if (staged && (asked || clockOfMarks(master, master, Date.now()) - staged.at < READING_MS))
+  if (staged && (asked || getHeartbeatClock(master, master, Date.now()) - staged.at < READING_MS))
     throw new ApiError(apiErrors.create('restore-under-way'))
   return master
 }
 
-async function readBackup(scratch: Scratch, path: string): Promise<Redis> {
+async function readBackup(scratch: TempRedis, path: string): Promise<Redis> {
   const bytes = await scratch.unpack(path)
   const needed = UNPACKED_TO_MEMORY * bytes
-  const available = memoryAvailable()
+  const available = readAvailableMemory()
   if (available < needed) {
     throw new Error(
       `This server has ${formatSiUnits(available, 'B')} of memory to spare, and loading ${path} to see whether it is whole may take ${formatSiUnits(needed, 'B')}`,
@@ -109,7 +109,7 @@ async function readBackup(scratch: Scratch, path: string): Promise<Redis> {
 /** What a restore would do, a line each. */
 function planOf(
   { state }: RestoreParts,
-  { clusterId, marks, markerTime, applied }: Contents,
+  { clusterId, appliedByHost, markerTime, applied }: StoreSummary,
   { ip, redis }: ServerReport,
 ): ProgressStep[] {
   const { desired } = state
@@ -119,7 +119,7 @@ function planOf(
   return [
     progressSteps.create('whole', {
       ageSeconds: Math.floor((Date.now() - markerTime) / 1000),
-      agents: marks.size,
+      agents: appliedByHost.size,
       batches: applied,
       ...(clusterId === ours ? {} : { of }),
     }),
@@ -131,7 +131,7 @@ function planOf(
 
 interface Bringing {
   readonly backup: Redis
-  readonly contents: Contents
+  readonly contents: StoreSummary
   readonly master: ServerReport
   readonly id: string
   readonly name: string
@@ -147,14 +147,19 @@ async function bring(
   const { backup, contents, master, id, name } = bringing
   const { controller, state } = parts
   expectMemory(await memoryUsedBy(backup), master)
-  const keys = await stage({ from: backup, prefix: contents.prefix, to: await stageOf(parts, master), id })
+  const keys = await stageBackup({
+    from: backup,
+    prefix: contents.prefix,
+    to: await stageOf(parts, master),
+    id,
+  })
   say(progressSteps.create('brought', { keys, server: master.ip }))
   // Reading and bringing took 25 s on a busy machine: the data of an operator who had given up were replaced
   // later.
   if (!stays()) throw new Error(changeBlockers.format(changeBlockers.create('asker-left')))
   const { order, generation } = state.desired?.formed ? state.desired : { order: [master.ip], generation: 0 }
   state.propose({ id, order, base: generation, at: Date.now(), restore: name })
-  controller.hurry()
+  controller.wakeUp()
 }
 
 /** Where the master takes what is staged: here, or of its cts-auth. */
@@ -164,7 +169,7 @@ async function stageOf(
 ): Promise<RestoreStage> {
   if (ip === self) {
     const { prefix } = controller.secrets
-    return new StoreStage(await local.patientRedis(), prefix, state.desired?.formed === true)
+    return new LocalStagingArea(await local.redisWithLongTimeout(), prefix, state.desired?.formed === true)
   }
   if (protocol < PROTOCOL.localAdministration)
     throw new Error(`${ip} runs an older version of netq: upgrade it first`)
@@ -215,7 +220,7 @@ async function followRestore(
   }
   if (exit === EXIT.negative) history.discard()
   if (exit !== undefined) return exit
-  say(progressSteps.create('not-done-yet', { reason: controller.doing }))
+  say(progressSteps.create('not-done-yet', { reason: controller.activity }))
   say(progressSteps.create('look-at-backups'))
   return EXIT.indeterminate
 }

@@ -2,7 +2,7 @@ import type { ServerReport } from '../../../model/cluster/report.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { lacksQuorum } from '../../control/decide/cluster-facts.ts'
-import { LAG_S } from '../../control/decide/reconfigure.ts'
+import { MAX_SWITCHOVER_LAG_SECONDS } from '../../control/decide/reconfigure.ts'
 import { findConvergenceGap, listAbsentServers } from '../core/convergence.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster, pollClusterWhile } from '../core/poll.ts'
@@ -52,8 +52,8 @@ export async function stepDown(parts: CommandDeps, say: EmitProgress): Promise<n
   say(progressSteps.create('hands-over', { server: self, to }))
   const end = performance.now() + HAND_OVER_MS
   controller.stepsDown = { to, until: end }
-  controller.hurry()
-  await peers?.hurry(to).catch(() => {})
+  controller.wakeUp()
+  await peers?.wakeUp(to).catch(() => {})
   try {
     return await followHandOver(parts, to, end, say)
   } finally {
@@ -78,18 +78,20 @@ async function followHandOver(
       say(progressSteps.create('handed-over', { server: self, to }))
       return EXIT.success
     }
-    controller.hurry()
+    controller.wakeUp()
   }
   const late = { to, seconds: HAND_OVER_MS / 1000 }
   if (gave) say(progressSteps.create('not-all-agree', late))
-  else say(progressSteps.create('not-taken-over', { ...late, reason: controller.doing }))
+  else say(progressSteps.create('not-taken-over', { ...late, reason: controller.activity }))
   return gave ? EXIT.success : EXIT.indeterminate
 }
 
 /** Whether a server could take over at once. */
 function isInStep(ip: string, mine: ServerReport, reports: readonly ServerReport[]): boolean {
   const report = reports.find((r) => r.ip === ip)
-  const online = mine.redis?.replicas.some((replica) => replica.ip === ip && replica.lag <= LAG_S)
+  const online = mine.redis?.replicas.some(
+    (replica) => replica.ip === ip && replica.lag <= MAX_SWITCHOVER_LAG_SECONDS,
+  )
   const redis = report?.redis
   return (
     online === true && redis?.linkUp === true && redis.syncing === undefined && report?.sentinel !== undefined

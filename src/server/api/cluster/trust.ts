@@ -6,7 +6,7 @@ import type { TrustRequest } from '../../../model/protocol/local-api.ts'
 import { errorMessage } from '../../../platform/log.ts'
 import { parseFingerprintPrefix } from '../../../text/net/fingerprint.ts'
 import type { PeerClient } from '../../peers/client.ts'
-import { NoReport } from '../../peers/pinning.ts'
+import { PeerUnreachableError } from '../../peers/pinning.ts'
 import type { CommandDeps } from '../core/deps.ts'
 
 interface Asked {
@@ -47,7 +47,7 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: EmitPro
     say(
       progressSteps.create('certificate-unseen', {
         server,
-        why: error instanceof NoReport ? error.reason : problem,
+        why: error instanceof PeerUnreachableError ? error.reason : problem,
       }),
     )
     return EXIT.negative
@@ -59,7 +59,7 @@ export async function trustServer(parts: CommandDeps, asked: Asked, say: EmitPro
   if (state.pin(server) === shown) say(progressSteps.create('certificate-known', { server }))
   else {
     state.setPin(server, shown)
-    controller.hurry()
+    controller.wakeUp()
     say(progressSteps.create('certificate-believed', { server }))
   }
   // Also where it was known here: the last time one of them may have been down.

@@ -1,11 +1,11 @@
 import { EXIT } from '../../../model/messages/exit.ts'
 import { progressSteps } from '../../../model/messages/progress.ts'
-import type { Controller } from '../../control/controller.ts'
+import type { ClusterController } from '../../control/controller.ts'
 import { type ClusterPoll, pollClusterWhile } from './poll.ts'
 import type { ProgressReporter } from './progress.ts'
 
 interface AwaitOutcomeOptions {
-  readonly controller: Controller
+  readonly controller: ClusterController
   /** The proposal whose end is looked for; undefined: there is none. */
   readonly proposalId?: string
   readonly progress: ProgressReporter

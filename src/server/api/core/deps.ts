@@ -1,7 +1,7 @@
-import type { Controller } from '../../control/controller.ts'
+import type { ClusterController } from '../../control/controller.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 
 /**
  * Whether whoever typed a command still listens. Who ends it with Ctrl-C, or loses the session, before a
@@ -13,9 +13,9 @@ export type ClientConnectedCheck = () => boolean
 export interface CommandDeps {
   /** The address of this server. */
   readonly self: string
-  readonly controller: Controller
+  readonly controller: ClusterController
   /** To its own Redis and Sentinel. */
-  readonly local: LocalConnections
+  readonly local: AdminConnections
   readonly state: ClusterState
   /** The others; undefined while this server knows no address of its own. */
   readonly peers: PeerClient | undefined

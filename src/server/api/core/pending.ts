@@ -2,7 +2,7 @@ import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type WaitReason, waitReasons } from '../../../model/messages/wait-reasons.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { toPrintable } from '../../../text/format/table.ts'
-import { masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /** A change that was asked for and is neither made nor refused. */
 export interface PendingChange {
@@ -37,7 +37,8 @@ const isList = (order: readonly string[] | undefined, proposal: Proposal) =>
   order?.join() === proposal.order.join()
 
 function doneNow(reports: readonly ServerReport[]): WaitReason {
-  const master = masterOf(reports) ?? reports.find(({ proposal, desired }) => proposal && !desired?.formed)
+  const master =
+    findMasterReport(reports) ?? reports.find(({ proposal, desired }) => proposal && !desired?.formed)
   if (!master) return waitReasons.create('no-master')
   const { ip: server, doing: reason } = master
   return reason.code === 'idle'

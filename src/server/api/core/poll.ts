@@ -1,6 +1,6 @@
 import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
-import type { Controller } from '../../control/controller.ts'
-import { masterOf, reportsOf } from '../../control/decide/cluster-facts.ts'
+import type { ClusterController } from '../../control/controller.ts'
+import { collectReports, findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /**
  * What all the servers say: this one, the others or why they do not answer, and the reports of all that did.
@@ -15,14 +15,18 @@ export interface ClusterPoll {
 const AGAIN_MS = 150
 
 /** What all the servers say now. */
-export async function pollCluster({ controller }: { readonly controller: Controller }): Promise<ClusterPoll> {
-  const [mine, peers] = await Promise.all([controller.report(), controller.askPeers()])
-  return { mine, peers, reports: [...reportsOf({ mine, peers }).values()] }
+export async function pollCluster({
+  controller,
+}: {
+  readonly controller: ClusterController
+}): Promise<ClusterPoll> {
+  const [mine, peers] = await Promise.all([controller.report(), controller.pollPeers()])
+  return { mine, peers, reports: [...collectReports({ mine, peers }).values()] }
 }
 
 /** What all the servers say, again and again: once at least, and as long as `goesOn`. */
 export async function* pollClusterWhile(
-  parts: { readonly controller: Controller },
+  parts: { readonly controller: ClusterController },
   goesOn: () => boolean,
 ): AsyncGenerator<ClusterPoll, void> {
   do {
@@ -39,4 +43,4 @@ export function createDeadlineCheck(ms: number): () => boolean {
 
 /** The server that takes what is stored, as all of them see it: the master, or this one where HA is off. */
 export const findWritableServer = ({ mine, reports }: ClusterPoll): ServerReport | undefined =>
-  mine.desired?.formed ? masterOf(reports) : mine
+  mine.desired?.formed ? findMasterReport(reports) : mine

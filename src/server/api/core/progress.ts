@@ -1,6 +1,6 @@
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
-import { masterOf } from '../../control/decide/cluster-facts.ts'
+import { findMasterReport } from '../../control/decide/cluster-facts.ts'
 
 /** How long a command that waits may be silent, in milliseconds. */
 const SILENT_MS = 10_000
@@ -56,7 +56,7 @@ export class ProgressReporter {
 
   /** What the master, which makes the changes, says that it does or waits for. */
   reportMasterActivity(reports: readonly ServerReport[]): void {
-    const master = masterOf(reports)
+    const master = findMasterReport(reports)
     if (!master) this.reportWaiting((so) => progressSteps.create('waiting-for-master', so))
     else if (master.doing.code !== 'idle')
       this.reportWaiting((so) =>

@@ -98,7 +98,7 @@ export async function listApiTokens(parts: LocalStoreDeps) {
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function applySettingEditLocally(parts: LocalStoreDeps, edit: TokenEdit): Promise<TokenOutcome> {
-  return applySettingEdit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
+  return applySettingEdit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
 }
 
 /** `alice on 10.0.0.5`: who asks, and where. */

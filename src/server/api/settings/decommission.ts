@@ -81,7 +81,9 @@ export async function removeHostsLocally(
 ): Promise<DecommissionPeerResponse> {
   const { desired } = await controller.report()
   const servers = desired?.formed ? desired.order.length : 1
-  return removeHosts(await local.patientRedis(), controller.secrets.prefix, servers, hosts, { thoughHeard })
+  return removeHosts(await local.redisWithLongTimeout(), controller.secrets.prefix, servers, hosts, {
+    thoughHeard,
+  })
 }
 
 function removeAt(

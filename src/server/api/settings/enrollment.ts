@@ -113,7 +113,7 @@ export async function applyEnrollmentEditLocally(
   parts: LocalStoreDeps,
   edit: EnrollmentEdit,
 ): Promise<EnrollmentOutcome> {
-  return applyEnrollmentEdit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
+  return applyEnrollmentEdit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
 }
 
 const keep = (parts: MasterForwardDeps, edit: EnrollmentEdit) =>

@@ -63,7 +63,7 @@ export function registerLimitRoutes(server: FastifyInstance, parts: MasterForwar
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function writeLimitLocally(parts: LocalStoreDeps, edit: LimitEdit): Promise<void> {
-  await writeLimit(await parts.local.patientRedis(), await fetchClusterSize(parts), edit)
+  await writeLimit(await parts.local.redisWithLongTimeout(), await fetchClusterSize(parts), edit)
 }
 
 /** Throws Declined if this limit is none of single tables, or there is no such table. */

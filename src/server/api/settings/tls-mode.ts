@@ -6,7 +6,7 @@ import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
 import { waitForReplicaAck } from '../../../store/client/wait-replica.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { strangersIn } from '../../redis/client-list.ts'
+import { parseAnonymousClients } from '../../redis/client-list.ts'
 import {
   fetchClusterSize,
   type LocalStoreDeps,
@@ -30,7 +30,7 @@ export function registerClearTextRoutes(server: FastifyInstance, parts: MasterFo
       () => writeClearTextModeLocally(parts, refused),
       (peers, master) => peers.clearText(master, refused),
     )
-    parts.controller.hurry()
+    parts.controller.wakeUp()
     const said = commandResults.create(refused ? 'clear-text-refused' : 'clear-text-allowed')
     return reply
       .type('text/plain')
@@ -44,13 +44,13 @@ export function registerClearTextRoutes(server: FastifyInstance, parts: MasterFo
 
 /** On this server, the master: what its operator or another server's asks for. Rejects with a sentence. */
 export async function writeClearTextModeLocally(parts: LocalStoreDeps, refused: boolean): Promise<void> {
-  const redis = await parts.local.patientRedis()
+  const redis = await parts.local.redisWithLongTimeout()
   await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
   if (!(await waitForReplicaAck(redis, await fetchClusterSize(parts))))
     throw new Error(
       'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show clear-text',
     )
-  parts.controller.hurry()
+  parts.controller.wakeUp()
 }
 
 /** Throws Declined if a server is not in order, or is of before TLS: it would be shut out. */
@@ -83,7 +83,7 @@ async function lookOf(parts: MasterForwardDeps): Promise<Look> {
   const clear = list.split('\n').filter((line) => line.includes(`:${REDIS_PORT} `) && onPage(line))
   const speakers = mine.redis?.onlyTls
     ? []
-    : strangersIn(clear.join('\n'))
+    : parseAnonymousClients(clear.join('\n'))
         .map(({ ip }) => ip)
         .filter((ip) => ip !== parts.self && !order.includes(ip))
   const waysOf = ({ redis, sentinel }: ServerReport) => {

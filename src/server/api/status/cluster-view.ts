@@ -1,8 +1,8 @@
 import { encodeStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
-import { masterChanges } from '../../control/observe/failover-history.ts'
-import { serverLines } from '../../control/observe/server-status.ts'
-import { datesOf } from '../../pki/validity.ts'
+import { readMasterChanges } from '../../control/observe/failover-history.ts'
+import { buildServerRows } from '../../control/observe/server-status.ts'
+import { parseValidity } from '../../pki/validity.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 
@@ -13,15 +13,17 @@ export async function fetchClusterView({
   self,
 }: Pick<CommandDeps, 'controller' | 'local' | 'self'>): Promise<ClusterView> {
   const { mine, peers, reports } = await pollCluster({ controller })
-  const lines = serverLines({ mine, peers, roles: new Map(), now: Date.now() })
-  const [lastChange] = await masterChanges(await local.redis(), controller.secrets.prefix, 1).catch(() => [])
+  const lines = buildServerRows({ mine, peers, roles: new Map(), now: Date.now() })
+  const [lastChange] = await readMasterChanges(await local.redis(), controller.secrets.prefix, 1).catch(
+    () => [],
+  )
   return {
     self,
     formed: mine.desired?.formed === true,
     servers: lines.map(({ server, role, status }) => {
       const report = reports.find(({ ip }) => ip === server)
       const { redis, clock, certificate, backups, policed, notifierSilentSeconds: silent } = report ?? {}
-      const dates = certificate === undefined ? undefined : datesOf(certificate)
+      const dates = certificate === undefined ? undefined : parseValidity(certificate)
       return {
         ...{ server, role, status },
         ...(redis?.load ? { room: redis.load } : {}),

@@ -2,8 +2,8 @@ import type { ClusterHealth } from '../../../model/cluster/health.ts'
 import type { ServerReport } from '../../../model/cluster/report.ts'
 import { serverStatuses, toStatusLevel } from '../../../model/messages/server-status.ts'
 import type { ConsoleCluster, ConsoleServer } from '../../../model/protocol/console.ts'
-import { majorityOf } from '../../control/decide/cluster-facts.ts'
-import type { ServerLine } from '../../control/observe/server-status.ts'
+import { quorumSize } from '../../control/decide/cluster-facts.ts'
+import type { ServerRow } from '../../control/observe/server-status.ts'
 import { pollCluster } from '../core/poll.ts'
 import { type AgentSummary, readServerStatusRows, type ServerStatusDeps } from './show-servers.ts'
 
@@ -32,11 +32,11 @@ export async function fetchConsoleOverview(
 function sentinelsOf(reports: readonly ServerReport[], { length: all }: readonly string[]) {
   const named = reports.flatMap(({ sentinel }) => sentinel?.master ?? [])
   const agree = Math.max(0, ...named.map((master) => named.filter((one) => one === master).length))
-  return { agree, all, needed: majorityOf(all) }
+  return { agree, all, needed: quorumSize(all) }
 }
 
 function serverOf(
-  line: ServerLine,
+  line: ServerRow,
   reports: readonly ServerReport[],
   agents: AgentSummary | undefined,
 ): ConsoleServer {

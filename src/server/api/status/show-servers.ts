@@ -4,15 +4,15 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
 import { parseStoredRole } from '../../../store/client/role.ts'
-import { detailJson, serverDetail } from '../../control/observe/server-detail.ts'
+import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
-  type ServerLine,
+  buildServerRows,
+  formatServerTable,
+  type ServerRow,
   type StoredRoles,
-  serverLines,
-  serversJson,
-  serversText,
+  toServersJson,
 } from '../../control/observe/server-status.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { formatPendingChanges, listPendingChanges, toPendingChangesJson } from '../core/pending.ts'
 import { type ClusterPoll, pollCluster } from '../core/poll.ts'
@@ -49,12 +49,20 @@ export async function showServers(
   const lines = await readServerStatusRows(parts, looked, now)
   if (request.address === undefined) {
     const waiting =
-      mine.desired && !mine.desired.formed ? `\n${controllerReasons.format(controller.decision.why)}\n` : ''
+      mine.desired && !mine.desired.formed
+        ? `\n${controllerReasons.format(controller.decision.reason)}\n`
+        : ''
     const fill = await fillHere(parts, lines, reports)
     if (request.json)
-      return { json: { ...serversJson(lines), pending: toPendingChangesJson(pending), memory: fill ?? null } }
+      return {
+        json: { ...toServersJson(lines), pending: toPendingChangesJson(pending), memory: fill ?? null },
+      }
     return {
-      text: serversText(lines, now) + waiting + formatPendingChanges(pending, now) + formatMemoryUsage(fill),
+      text:
+        formatServerTable(lines, now) +
+        waiting +
+        formatPendingChanges(pending, now) +
+        formatMemoryUsage(fill),
     }
   }
   const line = lines.find(({ server }) => server === request.address)
@@ -64,8 +72,8 @@ export async function showServers(
   }
   const seen = line.server === self ? { report: mine } : peers.get(line.server)!
   const master = reports.find(({ ip }) => ip === line.master)
-  const detail = serverDetail(line, seen, now, (await parts.agents())?.description, master)
-  if (request.json) return { json: detailJson(line, seen) }
+  const detail = buildServerDetail(line, seen, now, (await parts.agents())?.description, master)
+  if (request.json) return { json: toServerDetailJson(line, seen) }
   const width = Math.max(...detail.map(([name]) => name.length))
   return { text: detail.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('') }
 }
@@ -75,15 +83,15 @@ export async function readServerStatusRows(
   { controller, local }: ServerStatusDeps,
   { mine, peers }: ClusterPoll,
   now: number,
-): Promise<ServerLine[]> {
+): Promise<ServerRow[]> {
   const roles = await readRoles(local, controller.secrets.prefix)
-  return controller.rowTimes.dated(serverLines({ mine, peers, roles, now }), now)
+  return controller.statusAges.update(buildServerRows({ mine, peers, roles, now }), now)
 }
 
 /** What fills the memory of the master, with the hosts whose rows take most, as the copy here has it. */
 async function fillHere(
   { local, controller }: ServerStatusDeps,
-  lines: readonly ServerLine[],
+  lines: readonly ServerRow[],
   reports: readonly ServerReport[],
 ): Promise<StoreMemoryUsage | undefined> {
   const master = lines.find(({ role }) => role === 'master')?.server
@@ -98,7 +106,7 @@ async function fillHere(
  * When the master or the list changed last, and the roles since then, from the local copy; empty when it
  * cannot be read.
  */
-async function readRoles(local: LocalConnections, prefix: string): Promise<StoredRoles> {
+async function readRoles(local: AdminConnections, prefix: string): Promise<StoredRoles> {
   const keys = buildStoreKeys(prefix)
   try {
     const redis = await local.redis()

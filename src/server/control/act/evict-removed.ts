@@ -8,7 +8,7 @@ import {
   SENTINEL_USER,
 } from '../../../store/client/constants.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import { NOWHERE } from '../../redis/redis-conf.ts'
+import { FENCE_ADDRESS } from '../../redis/redis-conf.ts'
 
 /**
  * Sends servers away that were replaced and still run: one whose cts-auth is dead learns nothing of that. Its
@@ -17,25 +17,25 @@ import { NOWHERE } from '../../redis/redis-conf.ts'
  * A server that has left by itself has other log-ins and is not touched, and one that does not answer does no
  * harm. It is told as a Sentinel would tell it: that log-in is known to a former member, and may no more than
  * this takes. Never rejects.
- * @param judgeOf how one is judged over TLS, where clear text is refused
+ * @param getVerifier how one is judged over TLS, where clear text is refused
  */
-export async function sendAway(
-  strangers: readonly string[],
+export async function evictRemovedServers(
+  removedServers: readonly string[],
   state: ClusterState,
   secrets: ClusterSecrets,
   log: Log,
-  judgeOf: (ip: string) => RedisConnectOptions['verifyCertificate'],
+  getVerifier: (ip: string) => RedisConnectOptions['verifyCertificate'],
 ): Promise<void> {
   // The log-in is shown to servers only that were members once, and know it.
-  for (const host of strangers.filter((ip) => state.pin(ip) !== undefined)) {
-    const order = async (port: number, ...words: [string, ...(string | number)[]]) => {
+  for (const host of removedServers.filter((ip) => state.pin(ip) !== undefined)) {
+    const send = async (port: number, ...command: [string, ...(string | number)[]]) => {
       try {
         const login = { username: SENTINEL_USER, password: secrets.sentinel }
-        const judge = judgeOf(host)
-        const way = { connectMs: 300, commandMs: 500, ...(judge ? { judge } : {}) }
-        const redis = await connectRedis({ host, port, login, ...way })
+        const judge = getVerifier(host)
+        const options = { connectMs: 300, commandMs: 500, ...(judge ? { judge } : {}) }
+        const redis = await connectRedis({ host, port, login, ...options })
         try {
-          await redis.call(...words)
+          await redis.call(...command)
           log.info(`sent ${host}:${port} away: it is no member, and nobody there has noticed`)
         } finally {
           redis.disconnect()
@@ -44,7 +44,7 @@ export async function sendAway(
         // Gone, or no Sentinel of this cluster any more.
       }
     }
-    await order(SENTINEL_PORT, 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
-    await order(REDIS_PORT, 'SLAVEOF', NOWHERE.ip, NOWHERE.port)
+    await send(SENTINEL_PORT, 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
+    await send(REDIS_PORT, 'SLAVEOF', FENCE_ADDRESS.ip, FENCE_ADDRESS.port)
   }
 }

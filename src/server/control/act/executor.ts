@@ -8,44 +8,44 @@ import { LEGACY_ADMIN_USER, REDIS_PORT } from '../../../store/client/constants.t
 import { loadLuaLibrary } from '../../../store/client/functions.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import { formerRights, networkRights } from '../../redis/acl.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import { buildDefaultUserAcl, buildLegacyAdminAcl } from '../../redis/acl.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { linkToArchive } from '../../redis/archive.ts'
-import { failOver } from '../../redis/failover.ts'
-import { call } from '../../redis/fcall.ts'
-import { hastenSentinel } from '../../redis/sentinel-start.ts'
-import { highestEpoch, majorityOf, reportsOf } from '../decide/cluster-facts.ts'
-import { Authorities, refuseClearText, startsWithTlsOnly } from '../decide/tls-mode.ts'
-import type { Action, View } from '../decide/types.ts'
-import { sendAway } from './evict-removed.ts'
-import { Keeping } from './housekeeping.ts'
-import { Membership } from './membership.ts'
-import { certificatesIn } from './publish-pins.ts'
-import { RedisStarts } from './redis-launcher.ts'
-import { required } from './require-peers.ts'
-import { RestoreActor } from './restore.ts'
-import { SentinelStarts } from './sentinel-launcher.ts'
-import { Switchover } from './switchover.ts'
+import { forceSentinelFailover } from '../../redis/failover.ts'
+import { callStoreFunction } from '../../redis/fcall.ts'
+import { setSentinelInfoPeriod } from '../../redis/sentinel-start.ts'
+import { collectReports, findHighestEpoch, quorumSize } from '../decide/cluster-facts.ts'
+import { PeerCaBundle, setRedisTlsOnly, shouldStartTlsOnly } from '../decide/tls-mode.ts'
+import type { ControlAction, ControlView } from '../decide/types.ts'
+import { evictRemovedServers } from './evict-removed.ts'
+import { MasterHousekeeping } from './housekeeping.ts'
+import { MembershipExecutor } from './membership.ts'
+import { formatPublishedPins } from './publish-pins.ts'
+import { RedisLauncher } from './redis-launcher.ts'
+import { requireAddressed } from './require-peers.ts'
+import { RestoreExecutor } from './restore.ts'
+import { SentinelLauncher } from './sentinel-launcher.ts'
+import { SwitchoverExecutor } from './switchover.ts'
 
 /**
  * Carries decisions out on this server. Every action may be repeated, and may fail: the loop then decides
  * again.
  */
-export class Actor {
+export class ActionExecutor {
   private readonly paths: Paths
   private readonly address: string | undefined
   private readonly services: ServiceSupervisor
-  private readonly local: LocalConnections
+  private readonly local: AdminConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
   private readonly log: Log
-  private readonly authorities: Authorities
-  readonly keeping = new Keeping()
-  readonly restore: RestoreActor
-  private readonly redisStarts: RedisStarts
-  private readonly sentinelStarts: SentinelStarts
-  private readonly switchover: Switchover
-  private readonly membership: Membership
+  private readonly caBundle: PeerCaBundle
+  readonly housekeeping = new MasterHousekeeping()
+  readonly restore: RestoreExecutor
+  private readonly redisLauncher: RedisLauncher
+  private readonly sentinelLauncher: SentinelLauncher
+  private readonly switchover: SwitchoverExecutor
+  private readonly membership: MembershipExecutor
   /** The last change that this server refused, as the master. */
   refusal: ProposalRejection | undefined
   /** What of that has not been started since. */
@@ -54,13 +54,13 @@ export class Actor {
    * Why this server is the master, for the history; said with the next mark. A Sentinel that promotes it says
    * nothing here.
    */
-  becameMasterBy: string
+  promotionCause: string
 
-  constructor(parts: {
+  constructor(deps: {
     paths: Paths
     address: string | undefined
     services: ServiceSupervisor
-    local: LocalConnections
+    local: AdminConnections
     state: ClusterState
     peers: PeerClient | undefined
     secrets: ClusterSecrets
@@ -70,25 +70,25 @@ export class Actor {
     outdated: readonly ('redis' | 'sentinel')[]
     log: Log
   }) {
-    this.paths = parts.paths
-    this.address = parts.address
-    this.services = parts.services
-    this.local = parts.local
-    this.state = parts.state
-    this.peers = parts.peers
-    this.log = parts.log
+    this.paths = deps.paths
+    this.address = deps.address
+    this.services = deps.services
+    this.local = deps.local
+    this.state = deps.state
+    this.peers = deps.peers
+    this.log = deps.log
     // A single server that is the master under another address than before has just been given that.
-    this.becameMasterBy = this.state.desired?.formed
+    this.promotionCause = this.state.desired?.formed
       ? MASTER_CHANGE_CAUSES.failover
       : MASTER_CHANGE_CAUSES.address
-    this.outdated = new Set(parts.outdated)
-    this.authorities = new Authorities(parts.paths, parts.state, parts.log.warning)
-    this.restore = new RestoreActor(parts, () => this.secrets.prefix)
-    this.membership = new Membership(parts)
-    const shared = { ...parts, secrets: () => this.secrets, outdated: this.outdated }
-    this.redisStarts = new RedisStarts(shared)
-    this.sentinelStarts = new SentinelStarts(shared)
-    this.switchover = new Switchover(shared)
+    this.outdated = new Set(deps.outdated)
+    this.caBundle = new PeerCaBundle(deps.paths, deps.state, deps.log.warning)
+    this.restore = new RestoreExecutor(deps, () => this.secrets.prefix)
+    this.membership = new MembershipExecutor(deps)
+    const shared = { ...deps, secrets: () => this.secrets, outdated: this.outdated }
+    this.redisLauncher = new RedisLauncher(shared)
+    this.sentinelLauncher = new SentinelLauncher(shared)
+    this.switchover = new SwitchoverExecutor(shared)
   }
 
   /** Those of now: they change when this server joins a cluster, and when it leaves one. */
@@ -97,13 +97,13 @@ export class Actor {
   }
 
   /** Whether the data of its Redis cannot be loaded at all. */
-  get damaged(): boolean {
-    return this.redisStarts.damaged
+  get isAofCorrupt(): boolean {
+    return this.redisLauncher.isAofCorrupt
   }
 
   /** Rejects with one sentence if it could not be done. */
-  async act(action: Action, view: View): Promise<void> {
-    if (this.authorities.keep(view) && view.mine.redis?.onlyTls) {
+  async execute(action: ControlAction, view: ControlView): Promise<void> {
+    if (this.caBundle.update(view) && view.mine.redis?.onlyTls) {
       // Redis reads them again when it is told where they are; a Sentinel when it is started.
       await (await this.local.redis()).config('SET', 'tls-ca-cert-file', this.paths.peerCaBundle)
       if (view.mine.sentinel?.onlyTls) this.outdated.add('sentinel')
@@ -112,9 +112,9 @@ export class Actor {
       case 'nothing':
         return
       case 'start-redis':
-        return this.redisStarts.start(action.as, startsWithTlsOnly(view, this.paths))
+        return this.redisLauncher.start(action.as, shouldStartTlsOnly(view, this.paths))
       case 'refuse-clear-text':
-        return refuseClearText(await this.local.redis(), this.paths, action.really)
+        return setRedisTlsOnly(await this.local.redis(), this.paths, action.enabled)
       case 'follow':
         return this.follow(action.master)
       case 'form':
@@ -122,50 +122,61 @@ export class Actor {
       case 'join':
         return this.membership.join(action.member, view)
       case 'put-damaged-aside':
-        return this.redisStarts.putDamagedAside()
+        return this.redisLauncher.archiveCorruptData()
       case 'open':
-        this.redisStarts.loadsAnew()
-        await (await this.local.redis()).call('ACL', 'SETUSER', 'default', ...networkRights(this.secrets))
+        this.redisLauncher.resetLoadState()
+        await (await this.local.redis()).call(
+          'ACL',
+          'SETUSER',
+          'default',
+          ...buildDefaultUserAcl(this.secrets),
+        )
         return
       case 'let-former-in':
         await (await this.local.redis()).call(
           'ACL',
-          ...(action.really ? ['SETUSER', ...formerRights(this.secrets)] : ['DELUSER', LEGACY_ADMIN_USER]),
+          ...(action.enabled
+            ? ['SETUSER', ...buildLegacyAdminAcl(this.secrets)]
+            : ['DELUSER', LEGACY_ADMIN_USER]),
         )
         return
       case 'promote':
-        return this.promote(action.epoch, view)
+        return this.runElection(action.epoch, view)
       case 'promote-alone':
         await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-        this.becameMasterBy = MASTER_CHANGE_CAUSES.single
+        this.promotionCause = MASTER_CHANGE_CAUSES.single
         return
       case 'settle':
-        return this.settle(action.minReplicas)
+        return this.applyMasterConfig(action.minReplicas)
       case 'start-sentinel':
-        return this.sentinelStarts.running ?? this.sentinelStarts.start(action.master, action.epoch)
+        return this.sentinelLauncher.inFlight ?? this.sentinelLauncher.start(action.master, action.epoch)
       case 'stop-sentinel':
-        await sendAway(action.strangers ?? [], this.state, this.secrets, this.log, (ip) =>
-          this.switchover.judgeOf(ip),
+        await evictRemovedServers(action.removedServers ?? [], this.state, this.secrets, this.log, (ip) =>
+          this.switchover.getTlsVerifier(ip),
         )
         return this.services.stop('sentinel')
       case 'stop-redis':
-        this.redisStarts.loadsAnew()
+        this.redisLauncher.resetLoadState()
         return this.services.stop('redis')
       case 'hasten-sentinel':
-        return hastenSentinel(this.local)
+        return setSentinelInfoPeriod(this.local)
       case 'ask-failover':
-        return this.askFailover(action.of, view)
+        return this.requestFailover(action.of, view)
       case 'fail-over':
-        return this.failover(action.from, highestEpoch(reportsOf(view)))
+        return this.failover(action.from, findHighestEpoch(collectReports(view)))
       case 'prioritize':
         await (await this.local.redis()).config('SET', 'replica-priority', action.priority)
         return
       case 'switch-over':
-        return this.switchover.handOver(action.to, view)
+        return this.switchover.demote(action.to, view)
       case 'finish-switchover':
         // First: a Sentinel whose answer comes too late does it all the same.
-        this.becameMasterBy = MASTER_CHANGE_CAUSES.switchover
-        await failOver(await this.local.sentinel(), highestEpoch(reportsOf(view)), view.mine.sentinel?.master)
+        this.promotionCause = MASTER_CHANGE_CAUSES.switchover
+        await forceSentinelFailover(
+          await this.local.sentinel(),
+          findHighestEpoch(collectReports(view)),
+          view.mine.sentinel?.master,
+        )
         return
       case 'commit':
         return this.membership.commit(action.order, action.generation)
@@ -181,20 +192,20 @@ export class Actor {
       case 'fence':
       case 'drop-restore':
       case 'restore':
-        return this.restore.act(action)
+        return this.restore.execute(action)
       case 'refuse':
         this.refusal = { id: action.id, reason: action.reason }
         return
       case 'mark':
-        return this.mark(action.roles, view)
+        return this.writeHeartbeat(action.roles, view)
     }
   }
 
   /** Asks `helper`, and has the others look at once: they have to follow whom its Sentinel promotes. */
-  private async askFailover(helper: string, view: View): Promise<void> {
-    const peers = required(this.peers)
-    await peers.failover(helper, highestEpoch(reportsOf(view)))
-    for (const ip of view.peers.keys()) if (ip !== helper) void peers.hurry(ip).catch(() => {})
+  private async requestFailover(helper: string, view: ControlView): Promise<void> {
+    const peers = requireAddressed(this.peers)
+    await peers.failover(helper, findHighestEpoch(collectReports(view)))
+    for (const ip of view.peers.keys()) if (ip !== helper) void peers.wakeUp(ip).catch(() => {})
   }
 
   /**
@@ -202,29 +213,29 @@ export class Actor {
    * majority, says so. `epoch`: the newest that who says so has seen.
    */
   async failover(ip: string, epoch: number): Promise<void> {
-    await failOver(await this.local.sentinel(), epoch, ip)
+    await forceSentinelFailover(await this.local.sentinel(), epoch, ip)
   }
 
   /** Restarts the Sentinel of this server, with nothing but the list, the master and the epoch. */
-  async renewSentinel(master: string, epoch: number): Promise<void> {
-    this.state.member()
-    await this.sentinelStarts.start(master, epoch)
+  async restartSentinel(master: string, epoch: number): Promise<void> {
+    this.state.requireMember()
+    await this.sentinelLauncher.start(master, epoch)
   }
 
   /** Makes the Redis of this server the master, because `master` hands over to it and is at this offset. */
-  async takeOver(master: string, offset: number, wanted: () => boolean): Promise<void> {
-    await this.switchover.takeOver(master, offset, wanted)
+  async promoteAtOffset(master: string, offset: number, isAwaited: () => boolean): Promise<void> {
+    await this.switchover.promote(master, offset, isAwaited)
   }
 
   private async follow(master: string): Promise<void> {
     const redis = await this.local.redis()
     // A master that gives way may hold what no replica has: it is kept before the other's copy takes its
     // place.
-    if (((await redis.call('ROLE')) as string[])[0] === 'master') this.keepCopy(master)
+    if (((await redis.call('ROLE')) as string[])[0] === 'master') this.archiveBeforeDemotion(master)
     await redis.call('REPLICAOF', master, REDIS_PORT)
   }
 
-  private keepCopy(master: string): void {
+  private archiveBeforeDemotion(master: string): void {
     try {
       this.log.warning(`this server gives way to ${master}; its copy is kept in ${linkToArchive(this.paths)}`)
     } catch (error) {
@@ -233,19 +244,19 @@ export class Actor {
     }
   }
 
-  private async promote(epoch: number, view: View): Promise<void> {
+  private async runElection(epoch: number, view: ControlView): Promise<void> {
     const peers = [...view.peers.keys()]
     if (!this.state.voteFor(epoch, view.self))
       throw new Error(`this server has voted for another in epoch ${epoch}`)
-    const granted = await Promise.all(peers.map((ip) => required(this.peers).vote(ip, epoch)))
+    const granted = await Promise.all(peers.map((ip) => requireAddressed(this.peers).vote(ip, epoch)))
     const votes = 1 + granted.filter(Boolean).length
-    const needed = majorityOf(peers.length + 1)
+    const needed = quorumSize(peers.length + 1)
     if (votes < needed) throw new Error(`${votes} of ${needed} votes for epoch ${epoch}`)
     await (await this.local.redis()).call('REPLICAOF', 'NO', 'ONE')
-    this.becameMasterBy = MASTER_CHANGE_CAUSES.election
+    this.promotionCause = MASTER_CHANGE_CAUSES.election
   }
 
-  private async settle(minReplicas: 0 | 1): Promise<void> {
+  private async applyMasterConfig(minReplicas: 0 | 1): Promise<void> {
     const redis = await this.local.redis()
     if (await loadLuaLibrary(redis, this.secrets.prefix)) this.log.info('loaded the function library')
     // The period too: a hand-over that was interrupted leaves it long.
@@ -256,24 +267,34 @@ export class Actor {
     const { desired } = this.state
     // Agents follow this list: alone, it is this server; while a cluster is being formed, they stay with what
     // they have.
-    const alone = desired?.formed ? '' : (this.address ?? '')
-    const servers = minReplicas === 1 && desired ? desired.order.join(' ') : alone
+    const standaloneList = desired?.formed ? '' : (this.address ?? '')
+    const servers = minReplicas === 1 && desired ? desired.order.join(' ') : standaloneList
     // A server that ended its cluster keeps its name in the store: agents believe only their own cluster's
     // servers.
-    const kept = this.state.left?.order[0] === this.address ? this.state.left : undefined
-    const { clusterId, generation } = (desired?.formed ? desired : kept) ?? { clusterId: '', generation: 0 }
-    await call(redis, 'netq_cluster', clusterId, String(generation), servers)
+    const endedCluster = this.state.left?.order[0] === this.address ? this.state.left : undefined
+    const { clusterId, generation } = (desired?.formed ? desired : endedCluster) ?? {
+      clusterId: '',
+      generation: 0,
+    }
+    await callStoreFunction(redis, 'netq_cluster', clusterId, String(generation), servers)
   }
 
-  private async mark(roles: Readonly<Record<string, string>>, view: View): Promise<void> {
+  private async writeHeartbeat(roles: Readonly<Record<string, string>>, view: ControlView): Promise<void> {
     const redis = await this.local.redis()
     const epoch = Math.max(view.mine.sentinel?.epoch ?? 0, this.state.vote.epoch)
     const staged = view.mine.redis?.staged !== undefined
-    const from = await this.keeping.look(redis, this.secrets.prefix, staged)
-    const args = [epoch, from.log, from.stats].map(String)
-    await call(redis, 'netq_marker', ...args, this.becameMasterBy, ...Object.entries(roles).flat())
-    this.becameMasterBy = MASTER_CHANGE_CAUSES.failover
-    const certificates = certificatesIn(view)
-    if (certificates !== (view.mine.redis?.certificates ?? '')) await call(redis, 'netq_vouch', certificates)
+    const cutoffs = await this.housekeeping.run(redis, this.secrets.prefix, staged)
+    const args = [epoch, cutoffs.log, cutoffs.stats].map(String)
+    await callStoreFunction(
+      redis,
+      'netq_marker',
+      ...args,
+      this.promotionCause,
+      ...Object.entries(roles).flat(),
+    )
+    this.promotionCause = MASTER_CHANGE_CAUSES.failover
+    const certificates = formatPublishedPins(view)
+    if (certificates !== (view.mine.redis?.certificates ?? ''))
+      await callStoreFunction(redis, 'netq_vouch', certificates)
   }
 }

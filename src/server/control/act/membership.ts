@@ -6,47 +6,47 @@ import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import type { PeerClient } from '../../peers/client.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { moveToArchive } from '../../redis/archive.ts'
-import { call } from '../../redis/fcall.ts'
-import type { View } from '../decide/types.ts'
-import { required } from './require-peers.ts'
+import { callStoreFunction } from '../../redis/fcall.ts'
+import type { ControlView } from '../decide/types.ts'
+import { requireAddressed } from './require-peers.ts'
 
 /**
  * How long a replica may take to confirm a new list, in milliseconds: less than any command may take
  * (admin-connections.ts).
  */
-const CONFIRM_MS = 400
+const REPLICA_ACK_TIMEOUT_MS = 400
 
 /** Takes this server into a cluster and out of it, and changes the list. Its secrets change with that. */
-export class Membership {
+export class MembershipExecutor {
   private readonly paths: Paths
   private readonly address: string | undefined
   private readonly services: ServiceSupervisor
-  private readonly local: LocalConnections
+  private readonly local: AdminConnections
   private readonly state: ClusterState
   private readonly peers: PeerClient | undefined
   private readonly log: Log
   secrets: ClusterSecrets
 
-  constructor(parts: {
+  constructor(deps: {
     paths: Paths
     address: string | undefined
     services: ServiceSupervisor
-    local: LocalConnections
+    local: AdminConnections
     state: ClusterState
     peers: PeerClient | undefined
     secrets: ClusterSecrets
     log: Log
   }) {
-    this.paths = parts.paths
-    this.address = parts.address
-    this.services = parts.services
-    this.local = parts.local
-    this.state = parts.state
-    this.peers = parts.peers
-    this.secrets = parts.secrets
-    this.log = parts.log
+    this.paths = deps.paths
+    this.address = deps.address
+    this.services = deps.services
+    this.local = deps.local
+    this.state = deps.state
+    this.peers = deps.peers
+    this.secrets = deps.secrets
+    this.log = deps.log
   }
 
   async form(): Promise<void> {
@@ -59,18 +59,18 @@ export class Membership {
    * Becomes a member: what this server held alone is put aside, never thrown away; its Redis starts empty
    * after this.
    */
-  async join(member: string, view: View): Promise<void> {
+  async join(member: string, view: ControlView): Promise<void> {
     const seen = view.peers.get(member)
-    const theirs = seen && 'report' in seen ? seen.report.desired : undefined
-    if (!theirs) throw new Error(`${member} does not answer any more`)
-    const key = await required(this.peers).clusterKey(member)
+    const clusterConfig = seen && 'report' in seen ? seen.report.desired : undefined
+    if (!clusterConfig) throw new Error(`${member} does not answer any more`)
+    const key = await requireAddressed(this.peers).clusterKey(member)
     await this.services.stop('redis')
-    const place = moveToArchive(this.paths)
+    const archivePath = moveToArchive(this.paths)
     if ((view.mine.redis?.applied ?? 0) > 0)
-      this.log.warning(`what this server held alone is kept in ${place}`)
+      this.log.warning(`what this server held alone is kept in ${archivePath}`)
     writeSecrets(this.paths, key)
     this.secrets = deriveSecrets(key)
-    this.state.setDesired({ ...theirs, formed: true })
+    this.state.setDesired({ ...clusterConfig, formed: true })
   }
 
   /**
@@ -83,8 +83,15 @@ export class Membership {
     // Agents take the list from here: that of before until this server really goes on alone, so that they
     // wait for replicas.
     const servers = alone.length === 1 ? desired!.order : order
-    await call(redis, 'netq_cluster', desired!.clusterId, String(generation), servers.join(' '), ...alone)
-    if (Number(await redis.call('WAIT', 1, CONFIRM_MS)) < 1)
+    await callStoreFunction(
+      redis,
+      'netq_cluster',
+      desired!.clusterId,
+      String(generation),
+      servers.join(' '),
+      ...alone,
+    )
+    if (Number(await redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)) < 1)
       throw new Error('no replica confirmed the new list yet')
     if (alone.length === 1) this.leave(generation)
     else this.state.setDesired({ ...desired!, order, generation })
@@ -92,7 +99,7 @@ export class Membership {
 
   leave(generation: number): void {
     const { clusterId } = this.state.desired!
-    this.state.leave({ clusterId, generation, order: [required(this.address)] })
+    this.state.leave({ clusterId, generation, order: [requireAddressed(this.address)] })
   }
 
   /**

@@ -4,49 +4,49 @@ import type { ArchiveStatus } from '../../../model/cluster/report.ts'
 import { publishFile } from '../../../platform/files.ts'
 import { errorMessage, type Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
-import { backupName } from '../../backup/files.ts'
-import { makeRoom } from '../../backup/retention.ts'
+import { formatBackupName } from '../../backup/files.ts'
+import { freeBackupSpace } from '../../backup/retention.ts'
 import { writeVerifiedCopy } from '../../backup/verified-copy.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
-import { newPlace } from '../../redis/archive.ts'
-import type { Action } from '../decide/types.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
+import { allocateArchivePath } from '../../redis/archive.ts'
+import type { ControlAction } from '../decide/types.ts'
 
 /** Carries out the steps of a restore that server/control/decide/restore.ts decides on. */
-export class RestoreActor {
+export class RestoreExecutor {
   private readonly paths: Paths
-  private readonly local: LocalConnections
+  private readonly local: AdminConnections
   private readonly log: Log
   private readonly keyPrefix: () => string
   /** What became of the last copy that was put aside; undefined: there was none. */
   aside: ArchiveStatus | undefined
 
-  constructor(parts: { paths: Paths; local: LocalConnections; log: Log }, keyPrefix: () => string) {
+  constructor(deps: { paths: Paths; local: AdminConnections; log: Log }, keyPrefix: () => string) {
     this.keyPrefix = keyPrefix
-    this.paths = parts.paths
-    this.local = parts.local
-    this.log = parts.log
+    this.paths = deps.paths
+    this.local = deps.local
+    this.log = deps.log
   }
 
-  async act(
-    action: Extract<Action, { do: 'put-aside' | 'fence' | 'drop-restore' | 'restore' }>,
+  async execute(
+    action: Extract<ControlAction, { do: 'put-aside' | 'fence' | 'drop-restore' | 'restore' }>,
   ): Promise<void> {
     switch (action.do) {
       case 'put-aside':
-        this.putAside(action.id)
+        this.startSafetyCopy(action.id)
         return
       case 'fence':
-        return this.step('fence', action.id)
+        return this.runStep('fence', action.id)
       case 'drop-restore':
-        return this.step('drop', action.id)
+        return this.runStep('drop', action.id)
       case 'restore':
-        return this.step('swap', action.id, action.name)
+        return this.runStep('swap', action.id, action.name)
     }
   }
 
   /** The control loop goes on meanwhile: a gigabyte takes ten seconds. */
-  private putAside(id: string): void {
+  private startSafetyCopy(id: string): void {
     this.aside = { id, done: false }
-    this.copy().then(
+    this.writeSafetyCopy().then(
       (path) => {
         this.log.info(`what this server held before the restore is in ${path}`)
         this.aside = { id, done: true }
@@ -62,18 +62,18 @@ export class RestoreActor {
    * Writes the safety copy: a verified backup of the current data. The swap waits for it, so a copy that
    * fails verification refuses the restore. @returns its path
    */
-  private async copy(): Promise<string> {
+  private async writeSafetyCopy(): Promise<string> {
     const { paths } = this
-    const store = await this.local.patientRedis()
+    const store = await this.local.redisWithLongTimeout()
     const role = ((await store.call('ROLE')) as string[])[0] === 'master' ? 'master' : 'replica'
-    const directory = newPlace(paths)
+    const directory = allocateArchivePath(paths)
     mkdirSync(directory, { mode: 0o750 })
-    const path = join(directory, backupName(role, Date.now()))
+    const path = join(directory, formatBackupName(role, Date.now()))
     const target = `${path}.unchecked.new`
     try {
       await writeVerifiedCopy({
         ...{ paths, store, prefix: this.keyPrefix(), target },
-        reserveSpace: async (needs) => void (await makeRoom(needs, [])),
+        reserveSpace: async (needs) => void (await freeBackupSpace(needs, [])),
       })
       publishFile(target, path)
       return path
@@ -88,8 +88,8 @@ export class RestoreActor {
    * With the swap the agents' connections end in the same transaction: what they have on the way would else
    * be held against marks that are no more.
    */
-  private async step(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
-    const transaction = (await this.local.patientRedis())
+  private async runStep(step: 'fence' | 'drop' | 'swap', ...args: string[]): Promise<void> {
+    const transaction = (await this.local.redisWithLongTimeout())
       .multi()
       .call('FCALL', 'netq_restore', 0, step, ...args)
     if (step === 'swap') transaction.call('CLIENT', 'KILL', 'USER', 'default')

@@ -4,44 +4,44 @@ import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
 import { startSentinel } from '../../redis/sentinel-start.ts'
-import { required } from './require-peers.ts'
+import { requireAddressed } from './require-peers.ts'
 
 /** Starts the Sentinel of this server: for the loop, and for whoever finds that it has to be renewed. */
-export class SentinelStarts {
+export class SentinelLauncher {
   private readonly paths: Paths
   private readonly address: string | undefined
   private readonly services: ServiceSupervisor
-  private readonly local: LocalConnections
+  private readonly local: AdminConnections
   private readonly state: ClusterState
   private readonly secrets: () => ClusterSecrets
   private readonly admin: string
   private readonly outdated: Set<'redis' | 'sentinel'>
   private readonly log: Log
   /** The start that is going on. */
-  running: Promise<void> | undefined
+  inFlight: Promise<void> | undefined
 
-  constructor(parts: {
+  constructor(deps: {
     paths: Paths
     address: string | undefined
     services: ServiceSupervisor
-    local: LocalConnections
+    local: AdminConnections
     state: ClusterState
     secrets: () => ClusterSecrets
     admin: string
     outdated: Set<'redis' | 'sentinel'>
     log: Log
   }) {
-    this.paths = parts.paths
-    this.address = parts.address
-    this.services = parts.services
-    this.local = parts.local
-    this.state = parts.state
-    this.secrets = parts.secrets
-    this.admin = parts.admin
-    this.outdated = parts.outdated
-    this.log = parts.log
+    this.paths = deps.paths
+    this.address = deps.address
+    this.services = deps.services
+    this.local = deps.local
+    this.state = deps.state
+    this.secrets = deps.secrets
+    this.admin = deps.admin
+    this.outdated = deps.outdated
+    this.log = deps.log
   }
 
   /**
@@ -49,19 +49,19 @@ export class SentinelStarts {
    * other's.
    */
   start(master: string, epoch: number): Promise<void> {
-    const start: Promise<void> = (this.running ?? Promise.resolve())
+    const start: Promise<void> = (this.inFlight ?? Promise.resolve())
       .catch(() => {})
       .then(() => {
         const { order, clusterId } = this.state.desired!
-        const address = required(this.address)
-        const watch = { address, order, clusterId, master, epoch, onlyTls: isRedisTlsOnly(this.paths) }
+        const address = requireAddressed(this.address)
+        const options = { address, order, clusterId, master, epoch, onlyTls: isRedisTlsOnly(this.paths) }
         return startSentinel(
           this.paths,
           this.secrets(),
           this.admin,
           this.services,
           this.local,
-          watch,
+          options,
           this.log.warning,
         )
       })
@@ -69,9 +69,9 @@ export class SentinelStarts {
         this.outdated.delete('sentinel')
       })
       .finally(() => {
-        if (this.running === start) this.running = undefined
+        if (this.inFlight === start) this.inFlight = undefined
       })
-    this.running = start
+    this.inFlight = start
     return start
   }
 }

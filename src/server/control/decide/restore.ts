@@ -1,10 +1,10 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import { type ControllerReason, controllerReasons } from '../../../model/messages/controller-reasons.ts'
-import { masterOf, type Reports } from './cluster-facts.ts'
-import type { Decision, View } from './types.ts'
+import { findMasterReport, type ReportsByAddress } from './cluster-facts.ts'
+import type { ControlDecision, ControlView } from './types.ts'
 
 /** A change goes on later, for this reason. */
-export interface Wait {
+export interface DeferredDecision {
   readonly wait: ControllerReason
 }
 
@@ -12,7 +12,7 @@ export interface Wait {
  * A backup that is staged and that nobody goes on with is dropped after this time, in milliseconds: cts-auth
  * may be restarting.
  */
-const ORPHAN_MS = 5000
+const ORPHAN_TIMEOUT_MS = 5000
 
 /**
  * A restore, as the master carries it out: the data are staged in the store by then, by the server where it
@@ -21,12 +21,12 @@ const ORPHAN_MS = 5000
  * the new state in the order of replication.
  */
 export function decideRestore(
-  view: View,
-  members: Reports,
+  view: ControlView,
+  members: ReportsByAddress,
   { id }: Proposal,
   name: string,
-  refuse: (reason: ControllerReason) => Decision,
-): Decision | Wait {
+  refuse: (reason: ControllerReason) => ControlDecision,
+): ControlDecision | DeferredDecision {
   const { staged } = view.mine.redis!
   if (staged?.id !== id || !staged.ready) {
     // The others' reports are read beside this server's own: they may say already that it is to be restored,
@@ -36,7 +36,7 @@ export function decideRestore(
     return refuse(controllerReasons.create('staged-lost'))
   }
   if (!staged.fenced)
-    return { action: { do: 'fence', id }, why: controllerReasons.create('fencing', { name }) }
+    return { action: { do: 'fence', id }, reason: controllerReasons.create('fencing', { name }) }
   const present = [...members.values()].filter(({ ip, redis }) => ip === view.self || redis?.linkUp)
   const failed = present.find(({ aside }) => aside?.id === id && aside.problem !== undefined)
   if (failed) {
@@ -46,54 +46,60 @@ export function decideRestore(
   }
   const busy = present.filter(({ aside }) => aside?.id !== id || !aside.done).map(({ ip }) => ip)
   if (busy.length > 0) return { wait: controllerReasons.create('waiting-for-aside', { servers: busy }) }
-  return { action: { do: 'restore', id, name }, why: controllerReasons.create('swapping', { name }) }
+  return { action: { do: 'restore', id, name }, reason: controllerReasons.create('swapping', { name }) }
 }
 
 /**
  * The same on a single server, which is asked for it here; `why` is what it says where nothing is to be
  * restored.
  */
-export function restoreAlone(view: View, why: ControllerReason): Decision {
+export function decideStandaloneRestore(view: ControlView, idleReason: ControllerReason): ControlDecision {
   const { mine, self } = view
-  const marks: Decision = { action: { do: 'mark', roles: { [self]: 'master' } }, why }
+  const heartbeat: ControlDecision = {
+    action: { do: 'mark', roles: { [self]: 'master' } },
+    reason: idleReason,
+  }
   const members = new Map([[self, mine]])
-  const first = decidePutAside(view) ?? dropStaged(view, members)
+  const first = decideSafetyCopy(view) ?? decideDropStaged(view, members)
   if (first) return first
   const { proposal } = mine
-  if (proposal?.restore === undefined) return marks
-  if (proposal.id === mine.redis!.restored?.id || proposal.id === mine.refusal?.id) return marks
-  const refuse = refusing(proposal)
+  if (proposal?.restore === undefined) return heartbeat
+  if (proposal.id === mine.redis!.restored?.id || proposal.id === mine.refusal?.id) return heartbeat
+  const refuse = createRejecter(proposal)
   if (proposal.cancelled !== undefined)
     return refuse(controllerReasons.create('taken-back', { server: proposal.cancelled }))
   const next = decideRestore(view, members, proposal, proposal.restore, refuse)
-  return 'action' in next ? next : { ...marks, why: next.wait }
+  return 'action' in next ? next : { ...heartbeat, reason: next.wait }
 }
 
 /** Ends a change that is not made. */
-export const refusing =
+export const createRejecter =
   ({ id }: Proposal) =>
-  (reason: ControllerReason): Decision => ({ action: { do: 'refuse', id, reason }, why: reason })
+  (reason: ControllerReason): ControlDecision => ({ action: { do: 'refuse', id, reason }, reason: reason })
 
 /**
  * What this server holds is put aside as soon as agents wait for that: nothing is acknowledged that is not in
  * it.
  */
-export function decidePutAside({ mine }: View): Decision | undefined {
+export function decideSafetyCopy({ mine }: ControlView): ControlDecision | undefined {
   const staged = mine.redis?.staged
   if (!staged?.fenced || mine.aside?.id === staged.id) return undefined
   return {
     action: { do: 'put-aside', id: staged.id },
-    why: controllerReasons.create('putting-aside'),
+    reason: controllerReasons.create('putting-aside'),
   }
 }
 
 /** Who staged it has died, or it was refused: all is as before, and agents go on. */
-export function dropStaged({ mine, stagedOrphanMs = 0 }: View, members: Reports): Decision | undefined {
+export function decideDropStaged(
+  { mine, stagedOrphanMs = 0 }: ControlView,
+  members: ReportsByAddress,
+): ControlDecision | undefined {
   const id = mine.redis?.staged?.id
   if (id === undefined) return undefined
   const refused = [...members.values()].some(({ refusal }) => refusal?.id === id)
-  if (!refused && stagedOrphanMs < ORPHAN_MS) return undefined
-  return { action: { do: 'drop-restore', id }, why: controllerReasons.create('dropping-staged') }
+  if (!refused && stagedOrphanMs < ORPHAN_TIMEOUT_MS) return undefined
+  return { action: { do: 'drop-restore', id }, reason: controllerReasons.create('dropping-staged') }
 }
 
 /**
@@ -102,8 +108,8 @@ export function dropStaged({ mine, stagedOrphanMs = 0 }: View, members: Reports)
  * what its successor holds (seen after Redis had died within the swap).
  */
 export function isRestored(id: string, reports: readonly ServerReport[], formed: boolean): boolean {
-  const having = reports.filter(({ redis }) => redis?.restored?.id === id)
-  if (!formed) return having.length > 0
-  const master = masterOf(reports)
-  return master !== undefined && having.includes(master) && having.some(({ redis }) => redis!.linkUp)
+  const restoredOn = reports.filter(({ redis }) => redis?.restored?.id === id)
+  if (!formed) return restoredOn.length > 0
+  const master = findMasterReport(reports)
+  return master !== undefined && restoredOn.includes(master) && restoredOn.some(({ redis }) => redis!.linkUp)
 }

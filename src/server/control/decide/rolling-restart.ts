@@ -1,7 +1,7 @@
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { PROTOCOL } from '../../../model/protocol/version.ts'
-import type { Reports } from './cluster-facts.ts'
-import type { Decision, View } from './types.ts'
+import type { ReportsByAddress } from './cluster-facts.ts'
+import type { ControlDecision, ControlView } from './types.ts'
 
 /**
  * What runs here with the settings of another version is restarted with those of this one, as is a
@@ -9,27 +9,27 @@ import type { Decision, View } from './types.ts'
  * after the other: an upgrade of the packages costs no failover and no write. A master's Redis goes on until
  * another is the master.
  */
-export function renew(
-  { mine, self }: View,
-  members: Reports,
+export function decideRollingRestart(
+  { mine, self }: ControlView,
+  members: ReportsByAddress,
   order: readonly string[],
-): Decision | undefined {
+): ControlDecision | undefined {
   if (mine.sentinel?.slow) {
     return {
       action: { do: 'hasten-sentinel' },
-      why: controllerReasons.create('sentinel-slow'),
+      reason: controllerReasons.create('sentinel-slow'),
     }
   }
-  const due = (ip: string) => {
+  const findDueService = (ip: string) => {
     const report = members.get(ip)
     if (report?.outdated?.includes('sentinel')) return 'sentinel'
     return report?.outdated?.includes('redis') && report.redis?.role === 'replica' ? 'redis' : undefined
   }
-  const what = due(self)
-  if (what === undefined || order.find((ip) => due(ip) !== undefined) !== self) return undefined
-  if (!order.every((ip) => isInOrder(members, order, ip))) return undefined
-  const why = controllerReasons.create('settings-outdated', { service: what })
-  return { action: { do: what === 'redis' ? 'stop-redis' : 'stop-sentinel' }, why }
+  const service = findDueService(self)
+  if (service === undefined || order.find((ip) => findDueService(ip) !== undefined) !== self) return undefined
+  if (!order.every((ip) => isHealthy(members, order, ip))) return undefined
+  const reason = controllerReasons.create('settings-outdated', { service: service })
+  return { action: { do: service === 'redis' ? 'stop-redis' : 'stop-sentinel' }, reason }
 }
 
 /**
@@ -37,25 +37,25 @@ export function renew(
  * that are new already let it, and no longer than that: once all members are there, and none is so old, it
  * may not.
  */
-export function letFormerIn(
-  { mine }: View,
-  members: Reports,
+export function decideLegacyAdminAccess(
+  { mine }: ControlView,
+  members: ReportsByAddress,
   order: readonly string[],
-): Decision | undefined {
+): ControlDecision | undefined {
   // What f0105f5 started knows that log-in as its administrator's.
   if (mine.outdated?.includes('redis')) return undefined
-  const former = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
-  const lets = mine.redis?.letsFormerIn === true
-  if (former && !lets) {
-    const why = controllerReasons.create('former-let-in', { server: former.ip })
-    return { action: { do: 'let-former-in', really: true }, why }
+  const legacy = [...members.values()].find(({ protocol }) => protocol < PROTOCOL.localAdministration)
+  const isAllowed = mine.redis?.letsFormerIn === true
+  if (legacy && !isAllowed) {
+    const reason = controllerReasons.create('former-let-in', { server: legacy.ip })
+    return { action: { do: 'let-former-in', enabled: true }, reason }
   }
-  if (former || !lets || members.size < order.length) return undefined
-  const why = controllerReasons.create('former-shut-out')
-  return { action: { do: 'let-former-in', really: false }, why }
+  if (legacy || !isAllowed || members.size < order.length) return undefined
+  const reason = controllerReasons.create('former-shut-out')
+  return { action: { do: 'let-former-in', enabled: false }, reason }
 }
 
-function isInOrder(members: Reports, order: readonly string[], ip: string): boolean {
+function isHealthy(members: ReportsByAddress, order: readonly string[], ip: string): boolean {
   const { redis, sentinel } = members.get(ip) ?? {}
   if (!redis || redis.loading || redis.staged || !sentinel?.quorum) return false
   if (sentinel.failover || sentinel.masterDown || sentinel.tilt) return false

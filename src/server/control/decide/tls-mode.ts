@@ -10,8 +10,8 @@ import { isRedisTlsOnly } from '../../../store/client/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../store/client/constants.ts'
 import { getSignerFingerprint } from '../../../store/ingest/dial.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import { mastersAmong, membersOf, type Reports, reportsOf } from './cluster-facts.ts'
-import type { Decision, View } from './types.ts'
+import { collectMemberReports, collectReports, listMasters, type ReportsByAddress } from './cluster-facts.ts'
+import type { ControlDecision, ControlView } from './types.ts'
 
 /**
  * Between clear text and TLS only. Addresses and ports stay the same, so that nothing which names a server
@@ -21,29 +21,30 @@ import type { Decision, View } from './types.ts'
  * time, as two that speak differently do not hear each other.
  * @param master the Redis of the master, as it says itself
  */
-export function otherWay(
-  { mine }: View,
+export function decideTlsMode(
+  { mine }: ControlView,
   master: RedisReport | undefined,
-  members: Reports,
-): Decision | undefined {
+  members: ReportsByAddress,
+): ControlDecision | undefined {
   const { redis, sentinel } = mine
   if (!redis?.tls || master?.role !== 'master') return undefined
   const refused = master.clearText === 'refused'
-  const speaksSo = (one: { readonly onlyTls?: boolean } | undefined) => (one?.onlyTls === true) === refused
-  if (!speaksSo(redis)) {
-    if (redis.role !== 'master' && !speaksSo(master)) return undefined
-    const why = controllerReasons.create(refused ? 'refusing-clear-text' : 'allowing-clear-text')
-    return { action: { do: 'refuse-clear-text', really: refused }, why }
+  const matchesMode = (service: { readonly onlyTls?: boolean } | undefined) =>
+    (service?.onlyTls === true) === refused
+  if (!matchesMode(redis)) {
+    if (redis.role !== 'master' && !matchesMode(master)) return undefined
+    const reason = controllerReasons.create(refused ? 'refusing-clear-text' : 'allowing-clear-text')
+    return { action: { do: 'refuse-clear-text', enabled: refused }, reason }
   }
-  const all = [...members.values()].every((report) => !report.redis || speaksSo(report.redis))
-  if (!sentinel || speaksSo(sentinel) || !all) return undefined
-  return { action: { do: 'stop-sentinel' }, why: controllerReasons.create('sentinel-other-way') }
+  const allMatch = [...members.values()].every((report) => !report.redis || matchesMode(report.redis))
+  if (!sentinel || matchesMode(sentinel) || !allMatch) return undefined
+  return { action: { do: 'stop-sentinel' }, reason: controllerReasons.create('sentinel-other-way') }
 }
 
 /** Has a running Redis speak over TLS only, or in clear text too. Rejects with what it refuses. */
-export async function refuseClearText(redis: Redis, paths: Paths, really: boolean): Promise<void> {
+export async function setRedisTlsOnly(redis: Redis, paths: Paths, tlsOnly: boolean): Promise<void> {
   const set = (...settings: (string | number)[]) => redis.call('CONFIG', 'SET', ...settings)
-  if (really) {
+  if (tlsOnly) {
     await set('tls-ca-cert-file', paths.peerCaBundle, 'tls-replication', 'yes')
     await set('port', 0, 'tls-port', REDIS_PORT)
     // What is connected in clear text would stay so.
@@ -55,16 +56,16 @@ export async function refuseClearText(redis: Redis, paths: Paths, really: boolea
 }
 
 /** Whether a Redis that is started now is to speak over TLS only; as before, where no master says. */
-export function startsWithTlsOnly(view: View, paths: Paths): boolean {
+export function shouldStartTlsOnly(view: ControlView, paths: Paths): boolean {
   if (!view.mine.desired?.formed) return isRedisTlsOnly(paths)
-  const members = membersOf(view)
-  const [master] = mastersAmong(members)
+  const members = collectMemberReports(view)
+  const [master] = listMasters(members)
   const redis = master === undefined ? undefined : members.get(master)?.redis
   return redis ? redis.clearText === 'refused' : isRedisTlsOnly(paths)
 }
 
 /** Judges whom this server's cts-auth speaks with over TLS: by the certificate that is pinned on 9001. */
-export function judgeOf(state: ClusterState, ip: string): (socket: TLSSocket) => void {
+export function createPinVerifier(state: ClusterState, ip: string): (socket: TLSSocket) => void {
   return (socket) => {
     if (getSignerFingerprint(socket) !== state.pin(ip))
       throw new Error('its certificate is not the known one')
@@ -72,58 +73,58 @@ export function judgeOf(state: ClusterState, ip: string): (socket: TLSSocket) =>
 }
 
 /** Of how many certificates the fingerprints are kept: a rogue server may show another each time. */
-const REMEMBERED = 16
+const MAX_CACHED_FINGERPRINTS = 16
 
 /**
  * The certificates of the members, which their Redis and Sentinels believe where they speak TLS with each
  * other: of those that the list or a change names, as pinned. What was known of one that is silent stays.
  */
-export class Authorities {
+export class PeerCaBundle {
   private readonly paths: Paths
   private readonly state: ClusterState
   private written: string | undefined
   private readonly fingerprints = new Map<string, string | undefined>()
-  private readonly tell: (sentence: string) => void
+  private readonly warn: (message: string) => void
 
-  /** @param tell is told what was damaged and is rewritten */
-  constructor(paths: Paths, state: ClusterState, tell: (sentence: string) => void) {
+  /** @param warn is told what was damaged and is rewritten */
+  constructor(paths: Paths, state: ClusterState, warn: (message: string) => void) {
     this.paths = paths
     this.state = state
-    this.tell = tell
+    this.warn = warn
   }
 
   /** Writes them down. @returns whether they are others than before */
-  keep(view: View): boolean {
+  update(view: ControlView): boolean {
     const { peerCaBundle } = this.paths
-    const before = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
-    const own = view.mine.certificate
-    if (own === undefined) return false
-    const told = [...reportsOf(view).values()].flatMap(({ ip, certificate }) =>
-      ip !== view.self && certificate !== undefined && this.fingerprintOf(certificate) === this.state.pin(ip)
+    const previous = this.written ?? readIfRegularFile(peerCaBundle) ?? ''
+    const localPem = view.mine.certificate
+    if (localPem === undefined) return false
+    const reported = [...collectReports(view).values()].flatMap(({ ip, certificate }) =>
+      ip !== view.self && certificate !== undefined && this.getFingerprint(certificate) === this.state.pin(ip)
         ? [certificate]
         : [],
     )
     const pins = [...(view.mine.desired?.order ?? [])].map((ip) => this.state.pin(ip))
-    const kept = pemsIn(before).filter((pem) => pins.includes(this.fingerprintOf(pem)))
-    const all = new Set([own, ...told, ...kept].map((pem) => `${pem.trim()}\n`))
-    const text = [...all].sort().join('')
-    if (text !== before) {
-      quarantineIfDirectory(peerCaBundle, this.tell)
+    const retained = splitPems(previous).filter((pem) => pins.includes(this.getFingerprint(pem)))
+    const allMatch = new Set([localPem, ...reported, ...retained].map((pem) => `${pem.trim()}\n`))
+    const text = [...allMatch].sort().join('')
+    if (text !== previous) {
+      quarantineIfDirectory(peerCaBundle, this.warn)
       replaceFile(peerCaBundle, text, 0o644, readServiceAccount(this.paths))
     }
     this.written = text
-    return text !== before
+    return text !== previous
   }
 
   /** The same few come in each round: to read them each time was 2 % of all that cts-auth does. */
-  private fingerprintOf(pem: string): string | undefined {
-    if (this.fingerprints.size > REMEMBERED) this.fingerprints.clear()
-    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, fingerprintOf(pem))
+  private getFingerprint(pem: string): string | undefined {
+    if (this.fingerprints.size > MAX_CACHED_FINGERPRINTS) this.fingerprints.clear()
+    if (!this.fingerprints.has(pem)) this.fingerprints.set(pem, parseFingerprint(pem))
     return this.fingerprints.get(pem)
   }
 }
 
-function fingerprintOf(pem: string): string | undefined {
+function parseFingerprint(pem: string): string | undefined {
   try {
     return new X509Certificate(pem).fingerprint256
   } catch {
@@ -131,5 +132,5 @@ function fingerprintOf(pem: string): string | undefined {
   }
 }
 
-const pemsIn = (text: string) =>
+const splitPems = (text: string) =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []

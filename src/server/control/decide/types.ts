@@ -2,7 +2,7 @@ import type { ClusterMembership, PeerObservation, ServerReport } from '../../../
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
 
 /** Everything a decision is made from. Times in milliseconds. */
-export interface View {
+export interface ControlView {
   readonly self: string
   readonly mine: ServerReport
   /** The other servers of the desired order. */
@@ -13,17 +13,17 @@ export interface View {
    * How long it is since this server's Redis was seen running as the master (undefined: it was not, in this
    * life of cts-auth).
    */
-  readonly sinceOwnMasterDiedMs?: number
+  readonly sinceLocalMasterDiedMs?: number
   /** How long this server's Redis and another member's have both been masters. */
-  readonly rivalMs: number
+  readonly splitBrainMs: number
   /** How long ago the Sentinel here was stopped to be restarted. */
   readonly sinceSentinelRestartMs: number
   /** The strangers that it knew then. */
   readonly restartedFor: readonly string[]
   /** How long this server's Redis has followed another than the master that the Sentinels name. */
-  readonly strayMs: number
+  readonly wrongMasterMs: number
   /** How long the Sentinel here has watched another master than the one that the Sentinels name. */
-  readonly sentinelAstrayMs: number
+  readonly sentinelDisagreesMs: number
   /** How long a backup has been staged here that nobody goes on with; undefined: there is none. */
   readonly stagedOrphanMs?: number
   /**
@@ -32,13 +32,13 @@ export interface View {
    */
   readonly unstagedMs?: number
   /** Whether the running Redis has the library and the settings that its role calls for. */
-  readonly settled: boolean
+  readonly isConfigApplied: boolean
   /** The Redis here has ended again and again while it loaded its data, and they are damaged. */
-  readonly damaged?: boolean
+  readonly isAofCorrupt?: boolean
 }
 
 /** What the loop does next, and why. One action at a time; then it looks again. */
-export type Action =
+export type ControlAction =
   | { readonly do: 'nothing' }
   | { readonly do: 'start-redis'; readonly as: 'fenced' | { readonly replicaOf: string } }
   | { readonly do: 'follow'; readonly master: string }
@@ -48,15 +48,15 @@ export type Action =
   | { readonly do: 'join'; readonly member: string }
   | { readonly do: 'open' }
   /** Whether a master of build f0105f5 may log in here to hand over. */
-  | { readonly do: 'let-former-in'; readonly really: boolean }
+  | { readonly do: 'let-former-in'; readonly enabled: boolean }
   /** Whether the Redis here speaks over TLS only. */
-  | { readonly do: 'refuse-clear-text'; readonly really: boolean }
+  | { readonly do: 'refuse-clear-text'; readonly enabled: boolean }
   | { readonly do: 'promote'; readonly epoch: number }
   | { readonly do: 'promote-alone' }
   | { readonly do: 'settle'; readonly minReplicas: 0 | 1 }
   | { readonly do: 'start-sentinel'; readonly master: string; readonly epoch: number }
   /** `strangers`: servers that it knows and that are no members; what still runs of them is sent away. */
-  | { readonly do: 'stop-sentinel'; readonly strangers?: readonly string[] }
+  | { readonly do: 'stop-sentinel'; readonly removedServers?: readonly string[] }
   | { readonly do: 'stop-redis' }
   /** Has the Sentinel here read roles and priorities as often as a switchover needs it. */
   | { readonly do: 'hasten-sentinel' }
@@ -79,7 +79,7 @@ export type Action =
   | { readonly do: 'refuse'; readonly id: string; readonly reason: ControllerReason }
   | { readonly do: 'mark'; readonly roles: Readonly<Record<string, string>> }
 
-export interface Decision {
-  readonly action: Action
-  readonly why: ControllerReason
+export interface ControlDecision {
+  readonly action: ControlAction
+  readonly reason: ControllerReason
 }

@@ -22,7 +22,7 @@ export interface MasterChange extends Partial<WriteGap> {
 }
 
 /** How long after a change agents may still send again, in milliseconds. */
-const RESEND_MS = 30_000
+const RESEND_WINDOW_MS = 30_000
 
 /**
  * The last `count` changes of master that the store has, the newest first. The write gap is the longest time
@@ -30,18 +30,18 @@ const RESEND_MS = 30_000
  * apart, the log's entries in between make it exact. It is absent for the first master, and where the log
  * does not reach back.
  */
-export async function masterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
+export async function readMasterChanges(redis: Redis, prefix: string, count = 100): Promise<MasterChange[]> {
   const keys = buildStoreKeys(prefix)
   const events = (await redis.xrevrange(keys.events, '+', '-', 'COUNT', count)) as [string, string[]][]
   const changes: MasterChange[] = []
   for (const [id, flat] of events) {
-    const of = new Map<string, string>()
-    for (let i = 0; i + 1 < flat.length; i += 2) of.set(flat[i]!, flat[i + 1]!)
+    const fields = new Map<string, string>()
+    for (let i = 0; i + 1 < flat.length; i += 2) fields.set(flat[i]!, flat[i + 1]!)
     const time = parseEntryTime(id)
-    const last = Number(of.get('last') || 0)
+    const last = Number(fields.get('last') || 0)
     const entries =
       last > 0
-        ? ((await redis.xrange(keys.log, last, time + RESEND_MS, 'COUNT', 20_000)) as RawStreamEntry[])
+        ? ((await redis.xrange(keys.log, last, time + RESEND_WINDOW_MS, 'COUNT', 20_000)) as RawStreamEntry[])
             .map(parseLogEntry)
             // What the servers saw themselves is written by the new master as soon as it is one.
             .filter(({ seq }) => seq !== 0)
@@ -49,18 +49,18 @@ export async function masterChanges(redis: Redis, prefix: string, count = 100): 
     const points = [last, ...entries.map((entry) => parseEntryTime(entry.id)).filter((t) => t <= time), time]
     changes.push({
       time,
-      from: of.get('from') ?? '',
-      to: of.get('to') ?? '',
-      why: of.get('why') ?? '',
-      epoch: Number(of.get('epoch') ?? 0),
-      ...(last > 0 && of.get('from') ? gapOf(points, of.get('why') ?? '') : {}),
+      from: fields.get('from') ?? '',
+      to: fields.get('to') ?? '',
+      why: fields.get('why') ?? '',
+      epoch: Number(fields.get('epoch') ?? 0),
+      ...(last > 0 && fields.get('from') ? computeWriteGap(points, fields.get('why') ?? '') : {}),
       resent: entries.filter((entry) => entry.resent).length,
     })
   }
   return changes
 }
 
-export function historyText(changes: readonly MasterChange[]): string {
+export function formatFailoverHistory(changes: readonly MasterChange[]): string {
   if (changes.length === 0) return 'The master has never changed.\n'
   return formatTable(
     ['When (UTC)', 'From', 'To', 'Why', 'Epoch', 'Write Gap', 'Batches Sent Again'],
@@ -70,7 +70,7 @@ export function historyText(changes: readonly MasterChange[]): string {
       change.to,
       change.why,
       String(change.epoch),
-      isKnown(change) ? formatWriteGap(change) : '-',
+      hasWriteGap(change) ? formatWriteGap(change) : '-',
       String(change.resent),
     ]),
   )
@@ -80,16 +80,16 @@ export function historyText(changes: readonly MasterChange[]): string {
  * The JSON of the same: points in time are seconds since the epoch, and lengths seconds; what is not known is
  * null.
  */
-export function historyJson(changes: readonly MasterChange[]): object {
+export function toFailoverHistoryJson(changes: readonly MasterChange[]): object {
   return {
     changes: changes.map((change) => {
-      const { time, from, to, why, epoch, resent } = change
-      const known = isKnown(change) ? change : undefined
+      const { time, from, to, why: causeText, epoch, resent } = change
+      const known = hasWriteGap(change) ? change : undefined
       return {
         time: time / 1000,
         from,
         to,
-        why,
+        why: causeText,
         epoch,
         gapSeconds: known && !known.stopped ? known.gap / 1000 : null,
         stopSeconds: known?.stopped ? known.gap / 1000 : null,
@@ -102,7 +102,7 @@ export function historyJson(changes: readonly MasterChange[]): object {
   }
 }
 
-function isKnown(change: Partial<WriteGap>): change is WriteGap {
+function hasWriteGap(change: Partial<WriteGap>): change is WriteGap {
   return change.gap !== undefined
 }
 
@@ -110,18 +110,18 @@ function isKnown(change: Partial<WriteGap>): change is WriteGap {
  * The longest step between neighbours; the first and the last point are marks, those between are agents'
  * writes.
  */
-function gapOf(points: readonly number[], why: string): WriteGap {
+function computeWriteGap(points: readonly number[], causeText: string): WriteGap {
   const gaps = points.slice(1).map((point, i) => point - points[i]!)
   const gap = Math.max(...gaps)
-  const at = gaps.indexOf(gap)
-  return { gap, exact: at > 0 && at < gaps.length - 1, stopped: stoppedBefore(why, gap) }
+  const index = gaps.indexOf(gap)
+  return { gap, exact: index > 0 && index < gaps.length - 1, stopped: hadStoppedBefore(causeText, gap) }
 }
 
 /**
  * Whether writes had stopped before the master changed. A switchover is over or given up within seconds, and
  * up to it the former master marks its copy: a longer gap began before it.
  */
-function stoppedBefore(why: string, gap: number): boolean {
-  const cause = parseMasterChangeCause(why)
+function hadStoppedBefore(causeText: string, gap: number): boolean {
+  const cause = parseMasterChangeCause(causeText)
   return cause === 'election' || (cause === 'switchover' && gap > MASTER_HEARTBEAT_STALE_MS)
 }

@@ -7,13 +7,13 @@ import { errorMessage } from '../../../platform/log.ts'
 import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/constants.ts'
 import { RedisInfo } from '../../../store/client/info.ts'
 import { buildStoreKeys, requireSupportedStore } from '../../../store/client/keys.ts'
-import type { LocalConnections } from '../../redis/admin-connections.ts'
-import { pairs } from '../../redis/fcall.ts'
-import { NOWHERE } from '../../redis/redis-conf.ts'
-import { INFO_PERIOD_MS } from '../../redis/sentinel-start.ts'
+import type { AdminConnections } from '../../redis/admin-connections.ts'
+import { parseFieldPairs } from '../../redis/fcall.ts'
+import { FENCE_ADDRESS } from '../../redis/redis-conf.ts'
+import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-start.ts'
 
 /** The part of a server's report that its processes answer: what is running, and what it says. */
-export interface Observed {
+export interface LocalProbeResult {
   readonly redis?: RedisReport
   /** Set when the process runs but does not answer: then it must not be started a second time. */
   readonly redisProblem?: string
@@ -21,14 +21,14 @@ export interface Observed {
   readonly sentinelProblem?: string
 }
 
-export async function observe(
+export async function probeLocalServices(
   services: ServiceSupervisor,
-  local: LocalConnections,
+  local: AdminConnections,
   prefix: string,
-): Promise<Observed> {
+): Promise<LocalProbeResult> {
   const [redis, sentinel] = await Promise.all([
-    heardFrom(services, 'redis', async () => redisReport(await local.redis(), prefix)),
-    heardFrom(services, 'sentinel', async () => sentinelReport(await local.sentinel(), local)),
+    probeService(services, 'redis', async () => readRedisReport(await local.redis(), prefix)),
+    probeService(services, 'sentinel', async () => readSentinelReport(await local.sentinel(), local)),
   ])
   return {
     ...('value' in redis ? { redis: redis.value } : redis.problem ? { redisProblem: redis.problem } : {}),
@@ -40,20 +40,20 @@ export async function observe(
   }
 }
 
-async function heardFrom<T>(
+async function probeService<T>(
   services: ServiceSupervisor,
   name: 'redis' | 'sentinel',
-  ask: () => Promise<T>,
+  read: () => Promise<T>,
 ): Promise<{ value: T } | { problem?: string }> {
   if (!(await services.running(name))) return {}
   try {
-    return { value: await ask() }
+    return { value: await read() }
   } catch (error) {
     return { problem: `${name} runs, but ${errorMessage(error)}` }
   }
 }
 
-async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
+async function readRedisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const keys = buildStoreKeys(prefix)
   const pipeline = redis.pipeline()
   pipeline.info('replication', 'persistence', 'memory', 'clients')
@@ -79,7 +79,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   pipeline.get(keys.applied)
   pipeline.call('ACL', 'GETUSER', 'default')
   pipeline.call('ACL', 'GETUSER', LEGACY_ADMIN_USER)
-  const [info, config, cluster, applied, network, former] = ((await pipeline.exec()) ?? []).map(
+  const [info, config, cluster, applied, defaultUser, legacyAdmin] = ((await pipeline.exec()) ?? []).map(
     ([error, value]) => {
       // While it loads its data Redis answers INFO and refuses the rest.
       if (error && !error.message.startsWith('LOADING')) throw error
@@ -89,8 +89,8 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const fields = new RedisInfo(info)
   const master = fields.text('role') === 'master'
   const follows = fields.text('master_host')
-  const fenced = follows === NOWHERE.ip && fields.number('master_port') === NOWHERE.port
-  const settings = pairs((config as string[] | undefined) ?? [])
+  const fenced = follows === FENCE_ADDRESS.ip && fields.number('master_port') === FENCE_ADDRESS.port
+  const settings = parseFieldPairs((config as string[] | undefined) ?? [])
   const [
     format,
     epoch,
@@ -110,7 +110,7 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
   const disk = await statfs(settings.get('dir') ?? '/')
   return {
     role: master ? 'master' : 'replica',
-    ...(isFull(fields) ? { memoryFull: true } : {}),
+    ...(isMemoryFull(fields) ? { memoryFull: true } : {}),
     diskOk: fields.text('aof_last_write_status') !== 'err' && fields.text('rdb_last_bgsave_status') !== 'err',
     ...(master || fenced || follows === undefined ? {} : { follows }),
     load: {
@@ -127,8 +127,8 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
       : {}),
     everLinked: !master && fields.number('master_link_down_since_seconds') !== -1,
     loading: fields.text('loading') === '1',
-    ...(isOff(network as unknown[] | undefined) ? { closed: true } : {}),
-    ...(former ? { letsFormerIn: true } : {}),
+    ...(isUserDisabled(defaultUser as unknown[] | undefined) ? { closed: true } : {}),
+    ...(legacyAdmin ? { letsFormerIn: true } : {}),
     ...(fields.text('master_sync_in_progress') === '1'
       ? { syncing: total > 0 ? Math.floor((100 * fields.number('master_sync_read_bytes')) / total) : 0 }
       : {}),
@@ -147,36 +147,36 @@ async function redisReport(redis: Redis, prefix: string): Promise<RedisReport> {
     ...(settings.get('port') === '0' ? { onlyTls: true } : {}),
     ...(certificates ? { certificates } : {}),
     ...(clearText === 'refused' ? { clearText } : {}),
-    ...restoreReport(restoring),
+    ...parseRestoreFields(restoring),
   }
 }
 
 /** As Redis reckons before every command (getMaxmemoryState): what it holds for replicas does not count. */
-function isFull(info: RedisInfo): boolean {
-  const most = info.number('maxmemory')
-  return most > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > most
+function isMemoryFull(info: RedisInfo): boolean {
+  const maxBytes = info.number('maxmemory')
+  return maxBytes > 0 && info.number('used_memory') - info.number('mem_not_counted_for_evict') > maxBytes
 }
 
 /** Of the answer of ACL GETUSER: `flags`, a list of them, `passwords` ... */
-function isOff(user: readonly unknown[] | undefined): boolean {
+function isUserDisabled(user: readonly unknown[] | undefined): boolean {
   return (user?.[user.indexOf('flags') + 1] as string[] | undefined)?.includes('off') === true
 }
 
 /** What the store says of restores: the fields as netq_restore writes them. */
-function restoreReport([id, at, ready, fence, restored]: readonly (string | null)[]): Pick<
+function parseRestoreFields([id, at, ready, fence, restored]: readonly (string | null)[]): Pick<
   RedisReport,
   'staged' | 'restored'
 > {
-  const [, of = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
+  const [, restoredId = '', time, name = ''] = /^(\S+) (\d+) (.*)$/.exec(restored ?? '') ?? []
   return {
     ...(id ? { staged: { id, ready: ready === id, fenced: fence === id, at: Number(at) } } : {}),
-    ...(restored ? { restored: { id: of, time: Number(time), name } } : {}),
+    ...(restored ? { restored: { id: restoredId, time: Number(time), name } } : {}),
   }
 }
 
-async function sentinelReport(
+async function readSentinelReport(
   sentinel: Redis,
-  { address: self, paths }: LocalConnections,
+  { address: self, paths }: AdminConnections,
 ): Promise<Omit<SentinelReport, 'noQuorumMs'> | undefined> {
   const pipeline = sentinel.pipeline()
   pipeline.call('SENTINEL', 'MASTER', SENTINEL_MASTER_NAME)
@@ -189,25 +189,27 @@ async function sentinelReport(
   // It was told to forget the cluster: a Sentinel that watches nothing is none, and is restarted.
   if (/No such master/.test(master?.[0]?.message ?? '')) return undefined
   if (master?.[0]) throw master[0]
-  const of = pairs(master![1] as string[])
-  const flags = (of.get('flags') ?? '').split(',')
-  const members = (reply: typeof replicas) => ((reply?.[1] as string[][] | undefined) ?? []).map(pairs)
+  const masterFields = parseFieldPairs(master![1] as string[])
+  const flags = (masterFields.get('flags') ?? '').split(',')
+  const members = (reply: typeof replicas) =>
+    ((reply?.[1] as string[][] | undefined) ?? []).map(parseFieldPairs)
   const usable = members(replicas).filter(
     (replica) => !/s_down|disconnected/.test(replica.get('flags') ?? ''),
   )
-  const own = members(replicas)
+  const localPriority = members(replicas)
     .find((replica) => replica.get('ip') === self)
     ?.get('slave-priority')
   const known = [...members(replicas), ...members(sentinels)].map((member) => member.get('ip') ?? '')
   return {
-    master: of.get('ip') ?? '',
-    epoch: Number(of.get('config-epoch') ?? 0),
+    master: masterFields.get('ip') ?? '',
+    epoch: Number(masterFields.get('config-epoch') ?? 0),
     replicas: usable.length,
-    others: Number(of.get('num-other-sentinels') ?? 0),
+    others: Number(masterFields.get('num-other-sentinels') ?? 0),
     knows: [...new Set(known)],
     quorum: !quorum?.[0],
-    ...(own === undefined ? {} : { ownPriority: Number(own) }),
-    ...(Number(pairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')) > INFO_PERIOD_MS
+    ...(localPriority === undefined ? {} : { ownPriority: Number(localPriority) }),
+    ...(Number(parseFieldPairs((periods?.[1] as string[] | undefined) ?? []).get('INFO-PERIOD')) >
+    SENTINEL_INFO_PERIOD_MS
       ? { slow: true }
       : {}),
     tilt: new RedisInfo(info?.[1]).text('sentinel_tilt') === '1',

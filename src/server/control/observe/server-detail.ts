@@ -7,24 +7,24 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json-times.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { formatBytes } from '../../../text/format/units.ts'
-import { datesOf } from '../../pki/validity.ts'
-import { clockOfMarks } from '../decide/cluster-facts.ts'
-import { replicasText, type ServerLine, serversJson } from './server-status.ts'
+import { parseValidity } from '../../pki/validity.ts'
+import { getHeartbeatClock } from '../decide/cluster-facts.ts'
+import { formatReplicas, type ServerRow, toServersJson } from './server-status.ts'
 
 /* The output of `netq config ts show server <ip>`. */
 
 /** The detail of one server in JSON: its line, and what it says of itself, or why it does not. */
-export function detailJson(line: ServerLine, seen: PeerObservation): object {
-  const [shown] = (serversJson([line]) as { servers: object[] }).servers
-  const common = { ...shown, ...(seen.newer ? { newer: seen.newer } : {}) }
+export function toServerDetailJson(line: ServerRow, seen: PeerObservation): object {
+  const [summary] = (toServersJson([line]) as { servers: object[] }).servers
+  const common = { ...summary, ...(seen.newer ? { newer: seen.newer } : {}) }
   if (!('report' in seen)) return { ...common, unreachable: unreachableReasons.format(seen.unreachable) }
   const { certificate: _, redis, sentinel, ...report } = seen.report
   const replicas = redis?.replicas.map((replica) => ({ ...replica, lagSeconds: replica.lag }))
-  const said = { ...encodeServerReport(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
+  const wireReport = { ...encodeServerReport(report), ...(redis ? { redis: { ...redis, replicas } } : {}) }
   return {
     ...common,
     report: {
-      ...(convertTimesToSeconds(said, ['at', 'time', 'markerTime', 'clock']) as object),
+      ...(convertTimesToSeconds(wireReport, ['at', 'time', 'markerTime', 'clock']) as object),
       // `noQuorumMs`, like `lag` above, is the key of build f0105f5.
       ...(sentinel ? { sentinel: { ...sentinel, noQuorumSeconds: sentinel.noQuorumMs / 1000 } } : {}),
     },
@@ -36,8 +36,8 @@ export function detailJson(line: ServerLine, seen: PeerObservation): object {
  * @param agents what the store says of the agents and their spools, if it answers
  * @param master what the master says, if it answers
  */
-export function serverDetail(
-  line: ServerLine,
+export function buildServerDetail(
+  line: ServerRow,
   seen: PeerObservation,
   now: number,
   agents: string | undefined,
@@ -47,7 +47,7 @@ export function serverDetail(
     ['Server', line.server],
     ['Role', line.role],
     ['Master', line.master],
-    ['Replicas', replicasText(line)],
+    ['Replicas', formatReplicas(line)],
     ['Status', serverStatuses.format(line.status)],
     ['Last Changed', line.since === undefined ? '-' : formatAge(now - line.since)],
     ...(agents === undefined ? [] : [['Agents', agents] as [string, string]]),
@@ -67,10 +67,10 @@ export function serverDetail(
     certificate,
     doorFingerprint,
   } = seen.report
-  const markNow = clockOfMarks(seen.report, master, now)
+  const heartbeatClock = getHeartbeatClock(seen.report, master, now)
   rows.push(['Version', version], ['Protocol', String(protocol)], ['Fingerprint', fingerprint])
   if (doorFingerprint) rows.push(['Fingerprint in a browser', doorFingerprint])
-  if (certificate) rows.push(['Certificate', validity(certificate, now)])
+  if (certificate) rows.push(['Certificate', formatValidity(certificate, now)])
   rows.push(['Configured servers', desired?.order.join(' ') ?? 'none (HA is off)'])
   if (redis) {
     rows.push(
@@ -92,7 +92,7 @@ export function serverDetail(
       ['Epoch, mark', `${redis.epoch}, ${redis.marker}`],
       [
         'Age of the last mark',
-        redis.markerTime === 0 ? '-' : formatAge(Math.max(0, markNow - redis.markerTime)),
+        redis.markerTime === 0 ? '-' : formatAge(Math.max(0, heartbeatClock - redis.markerTime)),
       ],
       ['Batches applied', String(redis.applied)],
     )
@@ -120,19 +120,19 @@ export function serverDetail(
     )
   } else rows.push(['Sentinel', sentinelProblem ?? 'not running'])
   if (refuses) rows.push(['Refused', `${REDIS_PROCESS_NAMES[refuses]} refuses connections: all are taken`])
-  if (policed) rows.push(['Held back', heldText(policed)])
+  if (policed) rows.push(['Held back', formatThrottled(policed)])
   return rows
 }
 
 /** Until when a certificate is valid, or why it is not. */
-function validity(pem: string, now: number): string {
+function formatValidity(pem: string, now: number): string {
   const day = (ms: number) => new Date(ms).toISOString().slice(0, 10)
-  const dates = datesOf(pem)
+  const dates = parseValidity(pem)
   if (!dates) return 'cannot be read'
   const { from, until } = dates
   if (from > now) return `not valid before ${day(from)}: is a clock wrong?`
   return until < now ? `has expired on ${day(until)}` : `valid until ${day(until)}`
 }
 
-const heldText = ({ held, off }: PolicingStatus) =>
+const formatThrottled = ({ held, off }: PolicingStatus) =>
   [...held, ...(off ? [`at the store nobody: ${off}`] : [])].join(', ') || '-'

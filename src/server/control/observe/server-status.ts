@@ -9,10 +9,10 @@ import {
 import type { StoredRole } from '../../../store/client/role.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
-import { clockOfMarks, lacksQuorum, namedBySentinels } from '../decide/cluster-facts.ts'
+import { findSentinelMaster, getHeartbeatClock, lacksQuorum } from '../decide/cluster-facts.ts'
 
 /** One line of `netq config ts show server`. */
-export interface ServerLine {
+export interface ServerRow {
   readonly server: string
   readonly role: string
   readonly master: string
@@ -35,88 +35,88 @@ export type StoredRoles = ReadonlyMap<string, StoredRole>
  * What the lines are made from: this server's report, its peers', and the roles with their times from the
  * local store.
  */
-export interface ServersSeen {
+export interface ServerRowsInput {
   readonly mine: ServerReport
   readonly peers: ReadonlyMap<string, PeerObservation>
   readonly roles: StoredRoles
   readonly now: number
 }
 
-export function serverLines({ mine, peers, roles, now }: ServersSeen): ServerLine[] {
+export function buildServerRows({ mine, peers, roles, now }: ServerRowsInput): ServerRow[] {
   const order = mine.desired?.order ?? [mine.ip]
   const reports = new Map<string, ServerReport>([[mine.ip, mine]])
   for (const [ip, seen] of peers) if ('report' in seen) reports.set(ip, seen.report)
   const formed = mine.desired?.formed === true
-  const master = formed ? masterOf(reports) : undefined
+  const master = formed ? findDisplayedMaster(reports) : undefined
   // By address, as on the page: a line stays where it is when the master changes.
-  return [...order].sort(byAddress).map((ip) => {
+  return [...order].sort(compareAddresses).map((ip) => {
     const report = reports.get(ip)
     const redis = report?.redis
-    const role = formed ? roleOf(ip, report, master) : (redis?.role ?? 'unknown')
-    const known = roles.get(ip)
+    const role = formed ? determineRole(ip, report, master) : (redis?.role ?? 'unknown')
+    const stored = roles.get(ip)
     return {
       server: ip,
       role,
       master: (role === 'master' ? ip : (redis?.follows ?? master)) ?? '-',
-      ...replicasOf(role === 'master' ? redis : undefined, order),
+      ...splitReplicas(role === 'master' ? redis : undefined, order),
       status: report
-        ? statusOf(report, { servers: order.length, master, reports, now })
-        : serverStatuses.create('unreachable', { why: whyUnreachable(peers.get(ip)) }),
-      ...(known?.role === role ? { since: known.since } : {}),
+        ? determineStatus(report, { servers: order.length, master, reports, now })
+        : serverStatuses.create('unreachable', { why: getUnreachableReason(peers.get(ip)) }),
+      ...(stored?.role === role ? { since: stored.since } : {}),
     }
   })
 }
 
-const whyUnreachable = (seen: PeerObservation | undefined): UnreachableReason =>
+const getUnreachableReason = (seen: PeerObservation | undefined): UnreachableReason =>
   seen && 'unreachable' in seen ? seen.unreachable : unreachableReasons.create('not-asked')
 
-function replicasOf(
+function splitReplicas(
   redis: RedisReport | undefined,
   order: readonly string[],
-): Pick<ServerLine, 'replicas' | 'silentReplicas'> {
-  const all = redis?.replicas ?? []
-  const heard = filterResponsiveReplicas(all)
-  const members = order.flatMap((ip) => all.find((replica) => replica.ip === ip) ?? [])
+): Pick<ServerRow, 'replicas' | 'silentReplicas'> {
+  const connected = redis?.replicas ?? []
+  const responsive = filterResponsiveReplicas(connected)
+  const members = order.flatMap((ip) => connected.find((replica) => replica.ip === ip) ?? [])
   return {
-    replicas: members.filter((one) => heard.includes(one)).map(({ ip }) => ip),
+    replicas: members.filter((replica) => responsive.includes(replica)).map(({ ip }) => ip),
     silentReplicas: members
-      .filter((one) => !heard.includes(one))
+      .filter((replica) => !responsive.includes(replica))
       .map(({ ip, lag }) => ({ server: ip, silentSeconds: lag })),
   }
 }
 
 /** The cell `Replicas`; a replica that is not heard says so, with the age of its last word. */
-export function replicasText({ replicas, silentReplicas }: ServerLine): string {
+export function formatReplicas({ replicas, silentReplicas }: ServerRow): string {
   const silent = silentReplicas.map(
     ({ server, silentSeconds }) => `${server} (not heard for ${formatAge(silentSeconds * 1000)})`,
   )
   return [...replicas, ...silent].join(', ') || '-'
 }
 
-function byAddress(a: string, b: string): number {
-  const number = (ip: string) => ip.split('.').reduce((sum, part) => sum * 256 + Number(part), 0)
-  return number(a) - number(b)
+function compareAddresses(a: string, b: string): number {
+  const toNumber = (ip: string) => ip.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0)
+  return toNumber(a) - toNumber(b)
 }
 
 /** The page's table. */
-export function serversText(lines: readonly ServerLine[], now: number): string {
+export function formatServerTable(rows: readonly ServerRow[], now: number): string {
   return formatTable(
     ['Server', 'Role', 'Master', 'Replicas', 'Status', 'Last Changed'],
-    lines.map((line) => [
-      line.server,
-      line.role,
-      line.master,
-      replicasText(line),
-      serverStatuses.format(line.status),
-      line.since === undefined ? '-' : formatAge(now - line.since),
+    rows.map((row) => [
+      row.server,
+      row.role,
+      row.master,
+      formatReplicas(row),
+      serverStatuses.format(row.status),
+      row.since === undefined ? '-' : formatAge(now - row.since),
     ]),
   )
 }
 
 /** The JSON of the same: times are seconds since the epoch, and `state` is the value of the status. */
-export function serversJson(lines: readonly ServerLine[]): object {
+export function toServersJson(rows: readonly ServerRow[]): object {
   return {
-    servers: lines.map(({ since, status, ...rest }) => ({
+    servers: rows.map(({ since, status, ...rest }) => ({
       ...rest,
       ...encodeStatus(status),
       lastChanged: since === undefined ? null : since / 1000,
@@ -128,24 +128,24 @@ export function serversJson(lines: readonly ServerLine[]): object {
  * The master: what a majority of Sentinels names, else the only one that says it is. In a failover the
  * Sentinels name the lost one for up to a second more; who has a replica is the master by then.
  */
-function masterOf(reports: ReadonlyMap<string, ServerReport>): string | undefined {
+function findDisplayedMaster(reports: ReadonlyMap<string, ServerReport>): string | undefined {
   const members = new Map([...reports].filter(([, r]) => r.desired?.formed))
   const masters = [...members.values()].filter((r) => r.redis?.role === 'master')
-  const named = namedBySentinels(members)?.ip
+  const named = findSentinelMaster(members)?.ip
   if (masters.some((r) => r.ip === named)) return named
   const only = masters.length === 1 ? masters[0] : undefined
-  const lostOne = named !== undefined && !members.has(named)
-  if (only && (!lostOne || only.redis!.replicas.length > 0)) return only.ip
+  const isNamedLost = named !== undefined && !members.has(named)
+  if (only && (!isNamedLost || only.redis!.replicas.length > 0)) return only.ip
   return named
 }
 
-function roleOf(ip: string, report: ServerReport | undefined, master: string | undefined): string {
+function determineRole(ip: string, report: ServerReport | undefined, master: string | undefined): string {
   if (report?.redis?.role === 'master') return 'master'
   if (report?.redis) return 'replica'
   return master === undefined ? 'unknown' : ip === master ? 'master' : 'replica'
 }
 
-function statusOf(
+function determineStatus(
   report: ServerReport,
   cluster: {
     servers: number
@@ -165,21 +165,21 @@ function statusOf(
   if (cluster.servers === 1 && redis.memoryFull) return create('no-writes-memory')
   if (cluster.servers === 1) return create(report.refuses ? 'refuses-connections' : 'ok')
   if (!desired?.formed) return create('waiting')
-  const markAgeMs = clockOfMarks(report, master, cluster.now) - redis.markerTime
+  const heartbeatAgeMs = getHeartbeatClock(report, master, cluster.now) - redis.markerTime
   if (redis.role === 'replica') {
     if (redis.syncing !== undefined) return create('syncing', { percent: redis.syncing })
     if (redis.follows === undefined) return create('fenced')
     if (!redis.linkUp) return create('link-down')
     if (cluster.master !== undefined && redis.follows !== cluster.master)
       return create('follows-another', { server: redis.follows })
-    if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('stale')
-    const heard = master?.redis?.replicas.find((replica) => replica.ip === ip)
-    if (heard && heard.lag > MAX_REPLICA_LAG_S)
-      return create('not-heard', { by: cluster.master!, seconds: heard.lag })
+    if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('stale')
+    const responsive = master?.redis?.replicas.find((replica) => replica.ip === ip)
+    if (responsive && responsive.lag > MAX_REPLICA_LAG_S)
+      return create('not-heard', { by: cluster.master!, seconds: responsive.lag })
   } else if (filterResponsiveReplicas(redis.replicas).length < redis.minReplicas)
     return create('no-writes-replica')
   else if (redis.memoryFull) return create('no-writes-memory')
-  else if (markAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('no-writes')
+  else if (heartbeatAgeMs > MASTER_HEARTBEAT_STALE_MS) return create('no-writes')
   if (!sentinel) return create(sentinelProblem ? 'sentinel-silent' : 'sentinel-down')
   if (sentinel.tilt) return create('tilt')
   if (sentinel.others > cluster.servers - 1) return create('stale-sentinel')

@@ -1,36 +1,36 @@
 import type { PeerObservation, ServerReport } from '../../../model/cluster/report.ts'
-import { namedBySentinels, reportsOf } from '../decide/cluster-facts.ts'
-import type { Action, View } from '../decide/types.ts'
+import { collectReports, findSentinelMaster } from '../decide/cluster-facts.ts'
+import type { ControlAction, ControlView } from '../decide/types.ts'
 
 /** For how long whoever stages a backup may be silent between two parts of it, in milliseconds. */
-const STAGING_MS = 5000
+const STAGING_IDLE_TIMEOUT_MS = 5000
 /**
  * For how long the loop may be in a hurry; a cluster that nobody can help does not keep its servers busy.
  * Milliseconds.
  */
-const URGENT_MS = 30_000
+const MAX_FAST_POLL_MS = 30_000
 
 /**
  * What the loop keeps between two rounds: since when something has been so. A restart loses none of it for
  * good: it is only later that something has been so for long enough.
  */
-export class Durations {
+export class ConditionTimers {
   private readonly now: () => number
   private leaderSeen: number
   private leaderless = false
   private urgentSince: number | undefined
-  private ownMasterSeen: number | undefined
-  private straySince: number | undefined
-  private sentinelAstraySince: number | undefined
-  private rivalSince: number | undefined
+  private localMasterSeen: number | undefined
+  private wrongMasterSince: number | undefined
+  private sentinelDisagreesSince: number | undefined
+  private splitBrainSince: number | undefined
   private stagedOrphanSince: number | undefined
   /**
    * What was said of a staging at last, and since when nothing else was: not by the clocks of two masters.
    */
-  private staged: { readonly said: string; readonly since: number } | undefined
+  private staged: { readonly progress: string; readonly since: number } | undefined
   private unstaged: { readonly id: string; readonly since: number } | undefined
   private noQuorumSince: number | undefined
-  private settledAs = ''
+  private appliedConfigKey = ''
   private sentinelRestarted = Number.NEGATIVE_INFINITY
   private restartedFor: readonly string[] = []
 
@@ -41,48 +41,50 @@ export class Durations {
   }
 
   /** What was just seen, with how long it has been so. */
-  view(self: string, mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): View {
+  buildView(self: string, mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): ControlView {
     const now = this.now()
-    const reports = reportsOf({ mine, peers })
+    const reports = collectReports({ mine, peers })
     const masters = [...reports.values()].filter((r) => r.redis?.role === 'master' && r.desired?.formed)
     this.leaderless = masters.length === 0
     if (!this.leaderless) this.leaderSeen = now
-    this.rivalSince =
-      masters.length > 1 && mine.redis?.role === 'master' ? (this.rivalSince ?? now) : undefined
-    if (mine.redis?.role !== 'master') this.settledAs = ''
-    if (mine.redis) this.ownMasterSeen = mine.redis.role === 'master' ? now : undefined
+    this.splitBrainSince =
+      masters.length > 1 && mine.redis?.role === 'master' ? (this.splitBrainSince ?? now) : undefined
+    if (mine.redis?.role !== 'master') this.appliedConfigKey = ''
+    if (mine.redis) this.localMasterSeen = mine.redis.role === 'master' ? now : undefined
     this.stagedOrphanSince = this.isOrphan(mine, reports) ? (this.stagedOrphanSince ?? now) : undefined
-    const unstaged = unstagedProposal(mine, reports)
+    const unstaged = findUnstagedRestore(mine, reports)
     if (unstaged === undefined) this.unstaged = undefined
     else if (this.unstaged?.id !== unstaged) this.unstaged = { id: unstaged, since: now }
-    const named = namedBySentinels(reports)?.ip
-    const stray = named !== undefined && mine.redis?.follows !== undefined && mine.redis.follows !== named
-    this.straySince = stray ? (this.straySince ?? now) : undefined
-    const astray = named !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== named
-    this.sentinelAstraySince = astray ? (this.sentinelAstraySince ?? now) : undefined
+    const named = findSentinelMaster(reports)?.ip
+    const followsWrongMaster =
+      named !== undefined && mine.redis?.follows !== undefined && mine.redis.follows !== named
+    this.wrongMasterSince = followsWrongMaster ? (this.wrongMasterSince ?? now) : undefined
+    const sentinelDisagrees =
+      named !== undefined && mine.sentinel !== undefined && mine.sentinel.master !== named
+    this.sentinelDisagreesSince = sentinelDisagrees ? (this.sentinelDisagreesSince ?? now) : undefined
     return {
       self,
       mine,
       peers,
       leaderlessMs: now - this.leaderSeen,
-      ...(this.ownMasterSeen === undefined ? {} : { sinceOwnMasterDiedMs: now - this.ownMasterSeen }),
+      ...(this.localMasterSeen === undefined ? {} : { sinceLocalMasterDiedMs: now - this.localMasterSeen }),
       sinceSentinelRestartMs: now - this.sentinelRestarted,
       restartedFor: this.restartedFor,
-      rivalMs: now - (this.rivalSince ?? now),
+      splitBrainMs: now - (this.splitBrainSince ?? now),
       ...(this.stagedOrphanSince === undefined ? {} : { stagedOrphanMs: now - this.stagedOrphanSince }),
       ...(this.unstaged === undefined ? {} : { unstagedMs: now - this.unstaged.since }),
-      strayMs: now - (this.straySince ?? now),
-      sentinelAstrayMs: now - (this.sentinelAstraySince ?? now),
-      settled: this.settledAs === settlement(mine),
+      wrongMasterMs: now - (this.wrongMasterSince ?? now),
+      sentinelDisagreesMs: now - (this.sentinelDisagreesSince ?? now),
+      isConfigApplied: this.appliedConfigKey === toConfigKey(mine),
     }
   }
 
   /** An action on what `mine` said was done. */
-  done(action: Action, mine: ServerReport): void {
-    if (action.do === 'settle') this.settledAs = settlement(mine)
+  recordAction(action: ControlAction, mine: ServerReport): void {
+    if (action.do === 'settle') this.appliedConfigKey = toConfigKey(mine)
     if (action.do === 'stop-sentinel') {
       this.sentinelRestarted = this.now()
-      this.restartedFor = action.strangers ?? []
+      this.restartedFor = action.removedServers ?? []
     }
   }
 
@@ -96,29 +98,29 @@ export class Durations {
       return false
     }
     const { id, at } = redis.staged
-    const said = `${id} ${at}`
-    if (this.staged?.said !== said) this.staged = { said, since: now }
-    const asked = [...reports.values()].some(({ proposal }) => proposal?.id === id)
-    return !asked && now - this.staged.since > STAGING_MS
+    const progress = `${id} ${at}`
+    if (this.staged?.progress !== progress) this.staged = { progress, since: now }
+    const isProposed = [...reports.values()].some(({ proposal }) => proposal?.id === id)
+    return !isProposed && now - this.staged.since > STAGING_IDLE_TIMEOUT_MS
   }
 
   /** For how long the Sentinel here has had no majority, in milliseconds. */
-  withoutQuorum(sentinel: { readonly quorum: boolean } | undefined): number {
+  trackQuorumLoss(sentinel: { readonly quorum: boolean } | undefined): number {
     const now = this.now()
     this.noQuorumSince = sentinel && !sentinel.quorum ? (this.noQuorumSince ?? now) : undefined
     return now - (this.noQuorumSince ?? now)
   }
 
   /** Whether every look counts: a cluster has no master, or `alarmed` says that it may have lost it. */
-  urgent(formed: boolean, alarmed: boolean): boolean {
+  needsFastPoll(formed: boolean, isMasterSuspect: boolean): boolean {
     const now = this.now()
-    this.urgentSince = formed && (this.leaderless || alarmed) ? (this.urgentSince ?? now) : undefined
-    return this.urgentSince !== undefined && now - this.urgentSince < URGENT_MS
+    this.urgentSince = formed && (this.leaderless || isMasterSuspect) ? (this.urgentSince ?? now) : undefined
+    return this.urgentSince !== undefined && now - this.urgentSince < MAX_FAST_POLL_MS
   }
 }
 
 /** The id of a restore that is asked for and whose backup is not ready here. */
-function unstagedProposal(
+function findUnstagedRestore(
   { redis }: ServerReport,
   reports: ReadonlyMap<string, ServerReport>,
 ): string | undefined {
@@ -129,6 +131,6 @@ function unstagedProposal(
 }
 
 /** What settings depend on: when any of it changes they are applied again. */
-function settlement({ redis, desired }: ServerReport): string {
+function toConfigKey({ redis, desired }: ServerReport): string {
   return `${redis?.role} ${redis?.clusterId} ${desired?.formed} ${desired?.generation} ${redis?.minReplicas}`
 }

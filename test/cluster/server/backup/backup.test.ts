@@ -17,8 +17,8 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
-import { backupName, backupsOf } from '../../../../src/server/backup/files.ts'
-import { makeRoom, outdated } from '../../../../src/server/backup/retention.ts'
+import { formatBackupName, listBackups } from '../../../../src/server/backup/files.ts'
+import { freeBackupSpace, selectExpiredBackups } from '../../../../src/server/backup/retention.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { adminOf } from '../../../support/admin.ts'
 import { Remembering, runOn, spawnOn } from '../../../support/backups.ts'
@@ -33,7 +33,7 @@ describe('what is kept', () => {
     const time = Date.now() - ageMs
     return {
       path: `/b/${ageMs}`,
-      name: backupName('master', time),
+      name: formatBackupName('master', time),
       role: 'master' as const,
       time,
       bytes: 100,
@@ -43,7 +43,7 @@ describe('what is kept', () => {
   test('is so many, and none that is too old but the newest', () => {
     const files = [3, 4, 5, 9].map((days) => file(days * DAY_MS))
     const gone = (keep: number, days: number) =>
-      outdated(files, { keep, maxAgeMs: days * DAY_MS }, Date.now() + 1).map(({ path }) => path)
+      selectExpiredBackups(files, { keep, maxAgeMs: days * DAY_MS }, Date.now() + 1).map(({ path }) => path)
     expect(gone(9, 30)).toEqual([])
     expect(gone(3, 30)).toEqual([files[3]!.path])
     expect(gone(9, 4)).toEqual(files.slice(1).map(({ path }) => path))
@@ -54,7 +54,7 @@ describe('what is kept', () => {
     const folder = mkdtempSync(join(tmpdir(), 'k-'))
     const files = [1, 2, 3].map((days) => ({ ...file(days * DAY_MS), path: join(folder, String(days)) }))
     for (const { path } of files) writeFileSync(path, 'x')
-    const need = (bytes: number) => makeRoom([{ folder, bytes }], files, async () => 1000)
+    const need = (bytes: number) => freeBackupSpace([{ directory: folder, bytes }], files, async () => 1000)
     expect(await need(1000)).toEqual([])
     expect(await need(1050)).toEqual([files[2]])
     writeFileSync(files[2]!.path, 'x')
@@ -87,7 +87,7 @@ describe('on a single server', () => {
   })
 
   const restore = (...words: string[]) => cluster.netq('ts01', 'config', 'ts', 'restore', ...words)
-  const names = () => backupsOf(server.paths).map(({ name }) => name)
+  const names = () => listBackups(server.paths).map(({ name }) => name)
   const config = (text: string) => {
     mkdirSync(join(server.paths.netqConfig, '..'), { recursive: true })
     writeFileSync(server.paths.netqConfig, text)
@@ -160,14 +160,14 @@ describe('on a single server', () => {
   })
 
   test('one of the same second as others takes the place of none of them', async () => {
-    const [first] = backupsOf(server.paths)
-    const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => backupName('master', Date.now() + s * 1000))
+    const [first] = listBackups(server.paths)
+    const taken = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map((s) => formatBackupName('master', Date.now() + s * 1000))
     for (const name of taken) copyFileSync(first!.path, join(server.paths.backup, name))
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
     const [newest] = names()
     expect(names()).toEqual(expect.arrayContaining(taken))
     expect(taken).not.toContain(newest)
-    for (const { path, name } of backupsOf(server.paths))
+    for (const { path, name } of listBackups(server.paths))
       if (name === newest || taken.includes(name)) rmSync(path)
   })
 
@@ -223,7 +223,7 @@ describe('on a single server', () => {
   })
 
   test('what is no whole backup of this version is refused before anything is touched', async () => {
-    const [good] = backupsOf(server.paths)
+    const [good] = listBackups(server.paths)
     const bytes = readFileSync(good!.path)
     const folder = join(cluster.folder, 'others')
     mkdirSync(folder)
@@ -278,7 +278,7 @@ describe('on a single server', () => {
     const mine = await load('kept')
     const whole = await mine.marksIn(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
-    const [{ path, name }] = backupsOf(server.paths) as [ReturnType<typeof backupsOf>[0]]
+    const [{ path, name }] = listBackups(server.paths) as [ReturnType<typeof listBackups>[0]]
     const asOf = await mine.marksIn(server)
     const before = mine.acknowledged()
     await until('more changes', () => mine.acknowledged() > before + 100)
@@ -325,7 +325,7 @@ describe('on a single server', () => {
     const mine = await load('page')
     const whole = await mine.marksIn(server)
     expect(await runOn(server, 'cts-backup')).toMatchObject({ status: 0 })
-    const [made] = backupsOf(server.paths)
+    const [made] = listBackups(server.paths)
     const before = mine.acknowledged()
     await until('more changes', () => mine.acknowledged() > before + 100)
     await server.stop()

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
-import { backupsOf } from '../../../../src/server/backup/files.ts'
+import { listBackups } from '../../../../src/server/backup/files.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
 
@@ -65,7 +65,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   const shown = JSON.parse((await lost.netq('ts02', 'config', 'ts', 'show', 'backups', 'json')).out)
   expect(shown.history.until * 1000).toBeGreaterThan(Math.max(...expected.keys()))
   const { paths } = lost.named('ts02')
-  const [{ name }] = backupsOf(paths)
+  const [{ name }] = listBackups(paths)
   cpSync(paths.backup, join(offsite, 'var/log/backup'), { recursive: true })
   cpSync(paths.olderBackups, join(offsite, 'var/backup'), { recursive: true })
   await lost.end()

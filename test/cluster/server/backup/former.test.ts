@@ -8,7 +8,7 @@ import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { parsePayload, parseStoredRowText } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
+import { TempRedis } from '../../../../src/server/backup/temp-redis.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
@@ -63,7 +63,7 @@ const backup = join(captured, readdirSync(captured).find((name) => name.endsWith
 const numbersOf = (host: 'load1' | 'load2') => Array.from({ length: made.marks[host] }, (_, i) => i + 1)
 
 test('the log in a backup of f0105f5 is read', async () => {
-  const scratch = Scratch.make(resolvePaths(join(cluster.folder, 'scratch')))
+  const scratch = TempRedis.create(resolvePaths(join(cluster.folder, 'scratch')))
   try {
     await scratch.unpack(backup)
     const redis = await scratch.load(backup)

@@ -5,7 +5,7 @@ import { asAdmin } from '../../../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
-import { backupsOf, storesPutAside } from '../../../../src/server/backup/files.ts'
+import { listBackups, listSafetyCopies } from '../../../../src/server/backup/files.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { adminOf } from '../../../support/admin.ts'
 import { Remembering, runOn } from '../../../support/backups.ts'
@@ -44,7 +44,7 @@ async function backupOn(server: LabServer): Promise<string> {
   const { err, status } = await runOn(server, 'cts-backup')
   expect(err).toMatch(/INFO: made appendonly\.aof_(master|replica)_.*, 3 agents, .*; loaded and compared\n$/)
   expect(status).toBe(0)
-  const [made] = backupsOf(server.paths)
+  const [made] = listBackups(server.paths)
   await more(80)
   return made!.name
 }
@@ -75,12 +75,12 @@ describe('a restore under load', () => {
     for (const server of [ts01, ts02, ts03]) {
       await until('all of it has arrived', async () => (await agents.faultsIn(server, whole)).length === 0)
       expect(await restoredOn(server.name)).toBe(name)
-      expect(storesPutAside(server.paths).map(({ role }) => role)).toEqual([
+      expect(listSafetyCopies(server.paths).map(({ role }) => role)).toEqual([
         server === ts01 ? 'master' : 'replica',
       ])
     }
     // What was put aside is a backup: the way back.
-    const [before] = storesPutAside(ts02.paths)
+    const [before] = listSafetyCopies(ts02.paths)
     expect(await restore('ts02', before!.path, 'yes')).toMatchObject({ status: 0 })
     // What agents had acknowledged before they send again, or say that it is lost, when they see that it is
     // gone.
@@ -116,7 +116,7 @@ describe('a restore whose safety copy fails verification', () => {
     )
     expect(status).toBe(1)
     expect(await restoredOn('ts01')).toBeUndefined()
-    expect(storesPutAside(ts03.paths)).toEqual([])
+    expect(listSafetyCopies(ts03.paths)).toEqual([])
     await more(30)
     agents.quiet()
     await agents.caughtUp()

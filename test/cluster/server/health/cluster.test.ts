@@ -9,7 +9,7 @@ import { run } from '../../../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { deriveSecrets } from '../../../../src/config/secrets.ts'
 import { HEALTH_PORT } from '../../../../src/model/protocol/local-api.ts'
-import type { Health } from '../../../../src/server/health/probes.ts'
+import type { HealthResponse } from '../../../../src/server/health/probes.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { type Parsed, parseExposition } from '../../../support/server/health/exposition-parser.ts'
 import { until } from '../../../support/until.ts'
@@ -40,9 +40,9 @@ async function ask(server: LabServer, path: string, method = 'GET'): Promise<Res
   return Object.assign(response, { body_: text })
 }
 
-async function health(server: LabServer, path: string): Promise<Health & { status: number }> {
+async function health(server: LabServer, path: string): Promise<HealthResponse & { status: number }> {
   const { status, body_ } = await ask(server, path)
-  return { status, ...(JSON.parse(body_) as Health) }
+  return { status, ...(JSON.parse(body_) as HealthResponse) }
 }
 
 async function metrics(server: LabServer): Promise<(name: string, labels?: string) => number | undefined> {

@@ -21,7 +21,7 @@ import { createLog } from '../../../../src/platform/log.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
-import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
+import { createPeerServer, type PeerHandlers } from '../../../../src/server/peers/server.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -31,7 +31,7 @@ const [master, replica, third] = freshAddresses()
 let folder: string
 let redis: Awaited<ReturnType<typeof startStore>>
 let own: NotifierStore
-let server: ReturnType<typeof peerServer>
+let server: ReturnType<typeof createPeerServer>
 let client: PeerClient
 /** The master's store as the other server has it: over 9001, as cts-auth wires it. */
 let store: MasterStore
@@ -52,7 +52,7 @@ beforeAll(async () => {
     candidates: () => [],
     notifier: (question) => handleNotifierRequest(question, createLocalMasterStore(own)),
   } satisfies Partial<PeerHandlers>
-  server = peerServer(one.identity, one.state, handlers as unknown as PeerHandlers)
+  server = createPeerServer(one.identity, one.state, handlers as unknown as PeerHandlers)
   await server.listen({ host: master, port: PEER_PORT })
   const other = member('replica')
   client = new PeerClient(other.identity, other.state, replica, () => [])

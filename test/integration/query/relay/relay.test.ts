@@ -18,15 +18,15 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryRelay } from '../../../../src/query/relay/relay.ts'
 import { readUpstreamServers } from '../../../../src/query/relay/upstreams.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
-import { ensureDoorCertificate } from '../../../../src/server/pki/https-certificate.ts'
-import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/server/pki/https-certificate.ts'
+import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
 const question: ShowRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
 
 let folder: string
-let one: Identity
-let other: Identity
+let one: ServerIdentity
+let other: ServerIdentity
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 're-'))
   one = loadIdentity(resolvePaths(join(folder, 'one')))
@@ -74,7 +74,7 @@ async function listen(server: Server, address: string): Promise<() => Promise<vo
 async function netqd(
   address: string,
   answer: (request: ShowRequest) => Promise<HttpReply>,
-  { key, certificate }: Identity = one,
+  { key, certificate }: ServerIdentity = one,
 ): Promise<{ asked: ShowRequest[]; close: () => Promise<void> }> {
   const asked: ShowRequest[] = []
   const show = (request: ShowRequest) => {
@@ -104,9 +104,9 @@ describe('a server whose netqd has a key of its own', () => {
   /**
    * What netqd shows on the server with this identity; with `issuer`, it claims that another has signed it.
    */
-  function doorOf(name: string, identity: Identity, issuer = identity): Identity {
+  function doorOf(name: string, identity: ServerIdentity, issuer = identity): ServerIdentity {
     const paths = resolvePaths(join(folder, name))
-    const fingerprint = ensureDoorCertificate(paths, identity)!
+    const fingerprint = ensureHttpsCertificate(paths, identity)!
     const pem = readFileSync(paths.httpsCertificate, 'utf8').replace(identity.certificate, issuer.certificate)
     return { key: pem, certificate: pem, fingerprint }
   }
@@ -123,7 +123,7 @@ describe('a server whose netqd has a key of its own', () => {
   })
 
   /** All names the right signer, and the signature is another. */
-  function forged(): Identity {
+  function forged(): ServerIdentity {
     const door = doorOf('one', one)
     const der = Buffer.from(new X509Certificate(door.certificate).raw)
     der[der.length - 1]! ^= 1

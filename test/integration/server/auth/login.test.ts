@@ -7,9 +7,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { everyoneHas, PASSWORD, pamAsks } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { Callers } from '../../../../src/server/auth/callers.ts'
-import { logInApi } from '../../../../src/server/auth/login.ts'
-import { Sessions } from '../../../../src/server/auth/sessions.ts'
+import { CallerResolver } from '../../../../src/server/auth/callers.ts'
+import { registerLoginRoutes } from '../../../../src/server/auth/login.ts'
+import { SessionManager } from '../../../../src/server/auth/sessions.ts'
 
 /** The group of the user nobody on Debian. */
 const NOGROUP = 65_534
@@ -22,7 +22,7 @@ beforeEach(() => {
   paths = resolvePaths(root)
   everyoneHas(PASSWORD, paths)
   server = fastify()
-  logInApi(server, paths, new Sessions(() => 'key'))
+  registerLoginRoutes(server, paths, new SessionManager(() => 'key'))
 })
 afterEach(async () => {
   await server.close()
@@ -91,40 +91,43 @@ describe('a log-in', () => {
 })
 
 describe('a session', () => {
-  const sessions = new Sessions(() => 'the key')
+  const sessions = new SessionManager(() => 'the key')
   const hour = 3_600_000
 
   it('is known to every server of the cluster for twelve hours, and to no other', () => {
-    const session = sessions.make('alice', 0)
-    expect(new Sessions(() => 'the key').userOf(session, 11 * hour)).toBe('alice')
-    expect(sessions.userOf(session, 13 * hour)).toBeUndefined()
-    expect(new Sessions(() => 'another').userOf(session, 0)).toBeUndefined()
-    expect(sessions.make('alice', 0)).not.toBe(session)
+    const session = sessions.create('alice', 0)
+    expect(new SessionManager(() => 'the key').findUser(session, 11 * hour)).toBe('alice')
+    expect(sessions.findUser(session, 13 * hour)).toBeUndefined()
+    expect(new SessionManager(() => 'another').findUser(session, 0)).toBeUndefined()
+    expect(sessions.create('alice', 0)).not.toBe(session)
   })
 
   it('changes things only where the password was judged, until the log-out', () => {
-    const session = sessions.make('alice', 0)
-    sessions.letChange(session)
-    expect(sessions.mayChange(session)).toBe(true)
-    expect(new Sessions(() => 'the key').mayChange(session)).toBe(false)
+    const session = sessions.create('alice', 0)
+    sessions.grantAdmin(session)
+    expect(sessions.isAdmin(session)).toBe(true)
+    expect(new SessionManager(() => 'the key').isAdmin(session)).toBe(false)
     sessions.end(session, 0)
-    expect(sessions.mayChange(session)).toBe(false)
+    expect(sessions.isAdmin(session)).toBe(false)
   })
 
   it("is nobody's after the log-out, on each server that hears of it by whatever way", () => {
-    const [second, third] = [1, 2].map(() => new Sessions(() => 'the key')) as [Sessions, Sessions]
-    const session = sessions.make('alice', 0)
+    const [second, third] = [1, 2].map(() => new SessionManager(() => 'the key')) as [
+      SessionManager,
+      SessionManager,
+    ]
+    const session = sessions.create('alice', 0)
     sessions.end(session, hour)
-    second.hear(sessions.ended(hour), hour)
-    third.hear(second.ended(hour), hour)
-    for (const server of [sessions, second, third]) expect(server.userOf(session, hour)).toBeUndefined()
-    expect(third.ended(13 * hour)).toEqual([])
+    second.addLogouts(sessions.listLogouts(hour), hour)
+    third.addLogouts(second.listLogouts(hour), hour)
+    for (const server of [sessions, second, third]) expect(server.findUser(session, hour)).toBeUndefined()
+    expect(third.listLogouts(13 * hour)).toEqual([])
     second.end('alice.x', 0)
-    expect(second.ended(hour)).toEqual(sessions.ended(hour))
+    expect(second.listLogouts(hour)).toEqual(sessions.listLogouts(hour))
   })
 
   it('is nobody else by what is changed in it', () => {
-    const [claim = '', signature] = sessions.make('alice', 0).split('.')
+    const [claim = '', signature] = sessions.create('alice', 0).split('.')
     const root = Buffer.from(Buffer.from(claim, 'base64url').toString().replace('alice', 'root'))
     for (const text of [
       '',
@@ -137,26 +140,26 @@ describe('a session', () => {
       `${claim}.${signature}=`,
       `${claim}.!${signature}`,
     ])
-      expect(sessions.userOf(text, 0)).toBeUndefined()
+      expect(sessions.findUser(text, 0)).toBeUndefined()
   })
 })
 
 it('who has left the group of administrators since the log-in changes nothing any more', async () => {
-  const sessions = new Sessions(() => 'key')
-  const session = sessions.make('nobody', Date.now())
+  const sessions = new SessionManager(() => 'key')
+  const session = sessions.create('nobody', Date.now())
   const call = { headers: { authorization: `Bearer ${session}` } } as IncomingMessage
-  const callers = new Callers({
+  const callers = new CallerResolver({
     paths,
     sessions,
     log: createLog('cts-auth', 'error'),
     peerOf: () => undefined,
   })
-  const asked = () => callers.administrator(call, 'netq config ts step-down')
+  const asked = () => callers.requireConsoleAdmin(call, 'netq config ts step-down')
   writeFileSync(paths.groups, `netq:x:${NOGROUP}:\n`)
   await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
-  sessions.letChange(session)
+  sessions.grantAdmin(session)
   expect(await asked()).toBe('nobody')
-  expect(callers.userOf(call)).toBe('nobody')
+  expect(callers.resolveUser(call)).toBe('nobody')
   writeFileSync(paths.groups, 'netq:x:1:\n')
   await expect(asked()).rejects.toThrow(/^nobody may look, and not change anything/)
 })

@@ -13,7 +13,7 @@ import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, it, onTestFinished } from 'vitest'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { Scratch } from '../../../../src/server/backup/temp-redis.ts'
+import { TempRedis } from '../../../../src/server/backup/temp-redis.ts'
 import { skip } from '../../../setup/skip.ts'
 
 const NETQD = 61_238
@@ -29,7 +29,7 @@ it('a backup that root restores is loaded as the user of the services, in a fold
   mkdirSync(paths.restoreTempDir)
   const file = join(root, 'appendonly.aof.gz')
   writeFileSync(file, gzipSync('*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n'))
-  const scratch = Scratch.make(paths)
+  const scratch = TempRedis.create(paths)
   try {
     await scratch.unpack(file)
     const [made = ''] = readdirSync(paths.restoreTempDir)

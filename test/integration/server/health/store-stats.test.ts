@@ -1,19 +1,19 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
 import type { ServiceSecrets } from '../../../../src/config/secrets.ts'
-import { HealthStore, type StatusOf } from '../../../../src/server/health/store-stats.ts'
+import { type AgentStatusResolver, StoreStatsReader } from '../../../../src/server/health/store-stats.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
 import { until } from '../../../support/until.ts'
 
 let redis: Awaited<ReturnType<typeof startStore>>
-let store: HealthStore
+let store: StoreStatsReader
 let secrets: ServiceSecrets
 
 beforeEach(async () => {
   redis = await startStore()
   secrets = redis.secrets
-  store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion, {
+  store = new StoreStatsReader({ paths: redis.paths, secrets: () => secrets }, byVersion, {
     ...PATIENT,
     deadlineMs: 60_000,
   })
@@ -24,7 +24,9 @@ afterEach(async () => {
 })
 
 /** Calls an agent by what it says of its version. */
-const byVersion: StatusOf = ({ info }) => ({ status: info.version as 'Fresh' | 'Waiting' | 'Rotten' })
+const byVersion: AgentStatusResolver = ({ info }) => ({
+  status: info.version as 'Fresh' | 'Waiting' | 'Rotten',
+})
 
 async function agent(host: string, info: object): Promise<void> {
   const call = (...words: (string | number)[]) => redis.admin.call('FCALL', ...words.map(String))
@@ -50,7 +52,7 @@ describe('the figures', () => {
     await agent('leaf04', { version: 'Waiting', spooledBatches: 'many' })
     await redis.admin.call('FCALL', 'netq_apply', 0, 'leaf01', 'cd', 0, 1, 1, 'P\tlink\tswp1\t{"a":1}')
     const memory = await redis.admin.info('memory')
-    expect(await store.figures()).toEqual({
+    expect(await store.readStats()).toEqual({
       limited: { rows: 0, tables: 0, bytes: 0, changes: 0, pace: 0 },
       hellosRefused: 0,
       memoryUsedBytes: expect.any(Number),
@@ -63,13 +65,13 @@ describe('the figures', () => {
       spooledSum: 12,
       spooledMax: 7,
     })
-    expect((await store.figures()).memoryUsedBytes).toBeGreaterThan(100_000)
+    expect((await store.readStats()).memoryUsedBytes).toBeGreaterThan(100_000)
   })
 
   test('cost nothing until somebody asks, and one reading however many ask', async () => {
     expect(await connections()).toBe(0)
-    await Promise.all(Array.from({ length: 50 }, () => store.figures()))
-    await store.figures()
+    await Promise.all(Array.from({ length: 50 }, () => store.readStats()))
+    await store.readStats()
     expect(await redis.admin.info('commandstats')).toMatch(/^cmdstat_xlen:calls=1,/m)
     expect(await connections()).toBe(1)
     store.close()
@@ -79,20 +81,20 @@ describe('the figures', () => {
 
 describe('since', () => {
   test('is when the server took the role; unknown while the store has another role or none', async () => {
-    expect(await store.since('10.0.0.5', 'master', 1)).toBeUndefined()
+    expect(await store.readRoleSince('10.0.0.5', 'master', 1)).toBeUndefined()
     await redis.admin.call('FCALL', 'netq_marker', 0, '1', '0', '0', 'formation', '10.0.0.5', 'replica')
-    expect(await store.since('10.0.0.5', 'master', 1)).toBeUndefined()
+    expect(await store.readRoleSince('10.0.0.5', 'master', 1)).toBeUndefined()
     await redis.admin.call('FCALL', 'netq_marker', 0, '2', '0', '0', 'failover', '10.0.0.5', 'master')
-    const since = await store.since('10.0.0.5', 'master', 2)
+    const since = await store.readRoleSince('10.0.0.5', 'master', 2)
     expect(Math.abs(since! - Date.now())).toBeLessThan(10_000)
   })
 
   test('is read once in a role and epoch', async () => {
     await redis.admin.call('FCALL', 'netq_marker', 0, '2', '0', '0', 'failover', '10.0.0.5', 'master')
     await redis.admin.config('RESETSTAT')
-    for (let i = 0; i < 5; i++) await store.since('10.0.0.5', 'master', 2)
+    for (let i = 0; i < 5; i++) await store.readRoleSince('10.0.0.5', 'master', 2)
     expect(await redis.admin.info('commandstats')).toMatch(/^cmdstat_hget:calls=1,/m)
-    await store.since('10.0.0.5', 'master', 3)
+    await store.readRoleSince('10.0.0.5', 'master', 3)
     expect(await redis.admin.info('commandstats')).toMatch(/^cmdstat_hget:calls=2,/m)
   })
 })
@@ -104,20 +106,20 @@ test.each([
   'a Redis that hangs, %s, is given up in a second, and is read again when it goes on',
   async (_, before) => {
     // With the limits of the product.
-    store = new HealthStore({ paths: redis.paths, secrets: () => secrets }, byVersion)
-    if (before) await until('it is read', async () => (await store.figures()).logEntries === 0)
+    store = new StoreStatsReader({ paths: redis.paths, secrets: () => secrets }, byVersion)
+    if (before) await until('it is read', async () => (await store.readStats()).logEntries === 0)
     const pid = Number(/^process_id:(\d+)/m.exec(await redis.admin.info('server'))?.[1])
     process.kill(pid, 'SIGSTOP')
     try {
       // What was read a moment ago is good for a second: the question is put after it.
       await until('the figures are refused', () =>
-        store.figures().then(
+        store.readStats().then(
           () => false,
           () => true,
         ),
       )
       // 0.9 s; one question may be late for the machine's sake, but not all.
-      for (const ask of [() => store.figures(), () => store.since('10.0.0.5', 'master', 9)])
+      for (const ask of [() => store.readStats(), () => store.readRoleSince('10.0.0.5', 'master', 9)])
         await until('it is given up in time', async () => {
           const asked = performance.now()
           return (await ask().catch(() => undefined)) === undefined && performance.now() - asked < 1500
@@ -125,21 +127,21 @@ test.each([
     } finally {
       process.kill(pid, 'SIGCONT')
     }
-    await until('it is read again', async () => (await store.figures()).logEntries === 0)
+    await until('it is read again', async () => (await store.readStats()).logEntries === 0)
     await until('no connection is left over', async () => (await connections()) === 1)
   },
 )
 
 test('a server that joins a cluster is read with the keys of that from then on', async () => {
   await agent('leaf01', { version: 'Fresh' })
-  expect((await store.figures()).agents.fresh).toBe(1)
+  expect((await store.readStats()).agents.fresh).toBe(1)
   secrets = { ...redis.secrets, prefix: 'nq:other:' }
   await until('the reader may not read these', () =>
-    store.figures().then(
+    store.readStats().then(
       () => false,
       (error: Error) => /NOPERM|permission/.test(error.message),
     ),
   )
   secrets = redis.secrets
-  expect((await store.figures()).agents.fresh).toBe(1)
+  expect((await store.readStats()).agents.fresh).toBe(1)
 })

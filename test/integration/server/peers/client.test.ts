@@ -13,7 +13,7 @@ import { encodeServerReport } from '../../../../src/model/protocol/peer-report.t
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
-import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { told } from '../../../support/server/model/reports.ts'
 import { until } from '../../../support/until.ts'
@@ -21,9 +21,9 @@ import { until } from '../../../support/until.ts'
 const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 let folder: string
-let mine: Identity
-let theirs: Identity
-let other: Identity
+let mine: ServerIdentity
+let theirs: ServerIdentity
+let other: ServerIdentity
 let state: ClusterState
 let client: PeerClient
 let peer: Server
@@ -130,7 +130,7 @@ test('one that ends while it is asked has hung up, in words', async () => {
 test('what a server refuses is told in its words; who calls this one a stranger is known as such', async () => {
   await start()
   respond = (reply) => reply.writeHead(409).end('it is not the turn of this server')
-  await expect(client.takeOver(b, 5)).rejects.toThrow('it is not the turn of this server')
+  await expect(client.promote(b, 5)).rejects.toThrow('it is not the turn of this server')
   expect(asked).toEqual(['POST /v1/take-over {"offset":5}'])
   expect(await client.vote(b, 3)).toBe(false)
   respond = (reply) => reply.writeHead(404).end('{"message":"Route not found"}')
@@ -140,7 +140,7 @@ test('what a server refuses is told in its words; who calls this one a stranger 
   // It knows the question: what is asked for is not there.
   const none = createProblem(404, 'no-other-server', `${c} is no other server of this cluster`)
   respond = (reply) => reply.writeHead(404).end(JSON.stringify(none))
-  await expect(client.renewSentinel(b, c, 1)).rejects.toThrow(none.detail)
+  await expect(client.restartSentinel(b, c, 1)).rejects.toThrow(none.detail)
   respond = (reply) => reply.writeHead(403).end('who are you')
   const said = unreachableReasons.create('said', { sentence: 'who are you' })
   expect(await client.report(b)).toEqual({ unreachable: said, stranger: true })

@@ -11,7 +11,7 @@ import { PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { encodeServerReport } from '../../../../src/model/protocol/peer-report.ts'
 import { callDaemon } from '../../../../src/platform/net/rpc-client.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { told } from '../../../support/server/model/reports.ts'
@@ -23,7 +23,7 @@ type Respond = (response: ServerResponse, call: IncomingMessage) => void
 
 let folder: string
 let server: LabServer
-let identity: Identity
+let identity: ServerIdentity
 /** In the place of the second server of the list, with the certificate that the first one has pinned. */
 let rogue: Server
 let respond: Respond

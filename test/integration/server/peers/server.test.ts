@@ -9,8 +9,8 @@ import { MEMBERSHIPS_HEADER, PEER_PORT } from '../../../../src/model/protocol/pe
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { PeerClient } from '../../../../src/server/peers/client.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
-import { type PeerHandlers, peerServer } from '../../../../src/server/peers/server.ts'
-import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
+import { createPeerServer, type PeerHandlers } from '../../../../src/server/peers/server.ts'
+import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
 import { parseProblem } from '../../../../src/text/parse/problem.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 import { told } from '../../../support/server/model/reports.ts'
@@ -19,8 +19,8 @@ const [a, b, c] = freshAddresses()
 const order = [a, b, c]
 const span = { begin: 1, settled: 2, gaps: [], shortened: [], tables: [], damages: [] }
 let folder: string
-let mine: Identity
-let theirs: Identity
+let mine: ServerIdentity
+let theirs: ServerIdentity
 let state: ClusterState
 let handlers: { [K in keyof PeerHandlers]: ReturnType<typeof vi.fn<PeerHandlers[K]>> }
 let server: FastifyInstance<never>
@@ -42,9 +42,9 @@ beforeEach(async () => {
     vote: vi.fn(() => true),
     failover: vi.fn(async () => {}),
     cancel: vi.fn(() => {}),
-    takeOver: vi.fn(async () => {}),
-    hurry: vi.fn(() => {}),
-    renewSentinel: vi.fn(async () => {}),
+    promote: vi.fn(async () => {}),
+    wakeUp: vi.fn(() => {}),
+    restartSentinel: vi.fn(async () => {}),
     trust: vi.fn(() => {}),
     stage: vi.fn(async () => {}),
     notifier: vi.fn(async () => ({ version: 3, text: 'x' })),
@@ -57,7 +57,7 @@ beforeEach(async () => {
     past: vi.fn(async () => span),
     candidates: vi.fn(() => []),
   }
-  server = peerServer(mine, state, handlers) as never
+  server = createPeerServer(mine, state, handlers) as never
   await server.listen({ host: a, port: PEER_PORT })
   https = new PinnedHttpsClient({
     identity: theirs,
@@ -93,9 +93,9 @@ test('what a member asks comes to its handler as it was said, with who asks', as
     expect(await client.vote(a, 4)).toBe(true)
     await client.cancel(a, 'id1')
     await client.failover(a, 6)
-    await client.takeOver(a, 77)
-    await client.hurry(a)
-    await client.renewSentinel(a, c, 5)
+    await client.promote(a, 77)
+    await client.wakeUp(a)
+    await client.restartSentinel(a, c, 5)
     await client.trust(a, c, mine.fingerprint)
     expect(await client.token(a, edit)).toBe('TAKEN')
     expect(await client.decommission(a, { hosts: ['leaf01'] })).toEqual({ gone: ['leaf01'], heard: [] })
@@ -114,9 +114,9 @@ test('what a member asks comes to its handler as it was said, with who asks', as
   expect(handlers.vote).toHaveBeenCalledWith(b, 4)
   expect(handlers.cancel).toHaveBeenCalledWith('id1', b)
   expect(handlers.failover).toHaveBeenCalledWith(b, 6)
-  expect(handlers.takeOver).toHaveBeenCalledWith(b, 77, expect.any(Function))
-  expect(handlers.hurry).toHaveBeenCalledOnce()
-  expect(handlers.renewSentinel).toHaveBeenCalledWith(c, 5)
+  expect(handlers.promote).toHaveBeenCalledWith(b, 77, expect.any(Function))
+  expect(handlers.wakeUp).toHaveBeenCalledOnce()
+  expect(handlers.restartSentinel).toHaveBeenCalledWith(c, 5)
   expect(handlers.trust).toHaveBeenCalledWith(c, mine.fingerprint, b)
   expect(handlers.token).toHaveBeenCalledWith(edit)
   expect(handlers.limit).toHaveBeenCalledWith({ name: 'rows', amount: 5 })
@@ -156,7 +156,7 @@ test('what a handler refuses goes back in its words; what is no question comes t
     // Only who asked it knows what that means for its command.
     [new Error('NOREPLICAS Not enough good replicas to write.'), 503],
   ] as const) {
-    handlers.takeOver.mockRejectedValue(error)
+    handlers.promote.mockRejectedValue(error)
     expect(await ask('/v1/take-over', { offset: 1 })).toMatchObject({ status, text: error.message })
   }
   expect((await ask('/v1/vote', { epoch: -1 })).text).toMatch(/^that is no question for this server \(epoch/)
@@ -194,5 +194,5 @@ test('what a handler refuses goes back in its words; what is no question comes t
     expect((await ask('/v1/limit', wrong)).text).toMatch(/^that is no question for this server/)
   expect(handlers.limit).not.toHaveBeenCalled()
   expect(handlers.vote).not.toHaveBeenCalled()
-  expect(handlers.renewSentinel).not.toHaveBeenCalled()
+  expect(handlers.restartSentinel).not.toHaveBeenCalled()
 })

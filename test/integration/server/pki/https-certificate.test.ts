@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { ensureDoorCertificate } from '../../../../src/server/pki/https-certificate.ts'
-import { type Identity, loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureStoreCertificate } from '../../../../src/server/pki/redis-certificate.ts'
+import { ensureHttpsCertificate } from '../../../../src/server/pki/https-certificate.ts'
+import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
+import { ensureRedisCertificate } from '../../../../src/server/pki/redis-certificate.ts'
 
 let paths: Paths
-let identity: Identity
+let identity: ServerIdentity
 let told: string[]
 beforeEach(() => {
   paths = resolvePaths(mkdtempSync(join(tmpdir(), 'dc-')))
@@ -18,7 +18,7 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(paths.root, { recursive: true }))
 
-const start = () => ensureDoorCertificate(paths, loadIdentity(paths), (sentence) => told.push(sentence))
+const start = () => ensureHttpsCertificate(paths, loadIdentity(paths), (sentence) => told.push(sentence))
 const modes = () => [paths.identityKey, paths.httpsCertificate].map((path) => statSync(path).mode & 0o777)
 const holdsIdentity = () => readFileSync(paths.httpsCertificate, 'utf8').includes(identity.key)
 
@@ -47,7 +47,7 @@ test.each([
 
 test('a key that an operator has put back for all to read is not given to the services', () => {
   start()
-  ensureStoreCertificate(paths, identity)
+  ensureRedisCertificate(paths, identity)
   rmSync(paths.httpsCertificate)
   chmodSync(paths.identityKey, 0o644)
   start()

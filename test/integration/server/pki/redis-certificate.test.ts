@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureStoreCertificate } from '../../../../src/server/pki/redis-certificate.ts'
+import { ensureRedisCertificate } from '../../../../src/server/pki/redis-certificate.ts'
 
 let folder: string
 beforeEach(() => {
@@ -20,7 +20,7 @@ test('the certificate of Redis is made once, and again before it ends or if it i
   const identity = loadIdentity(paths)
   const madeOn = (date?: number) => {
     if (date !== undefined) vi.useFakeTimers({ toFake: ['Date'], now: date })
-    return ensureStoreCertificate(paths, identity)
+    return ensureRedisCertificate(paths, identity)
   }
   const end = Date.now() + 36_500 * 86_400_000
   expect(madeOn()).toBe(true)

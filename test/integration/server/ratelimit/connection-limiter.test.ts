@@ -3,8 +3,12 @@ import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { createLog, type Log } from '../../../../src/platform/log.ts'
-import { CrowdWatch } from '../../../../src/server/ratelimit/connection-limiter.ts'
-import { type Client, excessOf, strangersIn } from '../../../../src/server/redis/client-list.ts'
+import { ConnectionLimiter } from '../../../../src/server/ratelimit/connection-limiter.ts'
+import {
+  parseAnonymousClients,
+  type RedisClientInfo,
+  selectExcessClients,
+} from '../../../../src/server/redis/client-list.ts'
 import { connectRedis as openRedis } from '../../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -12,7 +16,7 @@ import { until } from '../../../support/until.ts'
 
 describe('who holds most of what is scarce', () => {
   const holdings = fc.array(fc.nat({ max: 60 }), { minLength: 1, maxLength: 8 })
-  const clientsOf = (amounts: readonly number[]): Client[] =>
+  const clientsOf = (amounts: readonly number[]): RedisClientInfo[] =>
     amounts.flatMap((amount, host) =>
       Array.from({ length: amount }, (_, i) => ({
         id: `${host}.${i}`,
@@ -24,14 +28,14 @@ describe('who holds most of what is scarce', () => {
   test('loses so much that all fit; who holds less than that loses nothing, and nobody more than it takes', () => {
     fc.assert(
       fc.property(holdings, fc.nat({ max: 300 }), (amounts, room) => {
-        const excess = excessOf(
+        const excess = selectExcessClients(
           clientsOf(amounts),
           room,
           () => 1,
           (a, b) => b.idleSeconds - a.idleSeconds,
         )
         const left = amounts.map((amount, host) => {
-          const lost = excess.find(({ ip }) => ip === `10.0.0.${host}`)?.ended.length ?? 0
+          const lost = excess.find(({ ip }) => ip === `10.0.0.${host}`)?.toKill.length ?? 0
           return amount - lost
         })
         const total = left.reduce((sum, n) => sum + n, 0)
@@ -55,7 +59,7 @@ describe('who holds most of what is scarce', () => {
       line(5, 'addr=10.0.0.7:4000 flags=S user=default'),
       line(6, 'addr=[fd00::9]:4000 flags=N user=default'),
     ].join('\n')
-    expect(strangersIn(list).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
+    expect(parseAnonymousClients(list).map(({ id, ip }) => `${id} ${ip}`)).toEqual([
       '1 10.0.0.9',
       '4 10.0.0.6',
       '6 [fd00::9]',
@@ -65,7 +69,7 @@ describe('who holds most of what is scarce', () => {
 
 describe('on a Redis', () => {
   let store: Awaited<ReturnType<typeof startStore>>
-  let watch: CrowdWatch
+  let watch: ConnectionLimiter
   let local: { address: string; redis: () => Promise<unknown>; sentinel: () => Promise<never> }
   let logged: string[]
   let log: Log
@@ -81,7 +85,7 @@ describe('on a Redis', () => {
       sentinel: () => Promise.reject(new Error('there is none')),
     }
     log = createLog('crowd', 'info', (line) => logged.push(line))
-    watch = new CrowdWatch(local as never, log)
+    watch = new ConnectionLimiter(local as never, log)
   })
   afterEach(async () => {
     for (const socket of open) socket.destroy()
@@ -105,8 +109,8 @@ describe('on a Redis', () => {
 
   test('while there is room nobody loses anything', async () => {
     const some = await idle(91, 30)
-    await watch.look()
-    expect(watch.figures.redis).toMatchObject({ connectionsMax: 100, refused: 0, ended: 0 })
+    await watch.poll()
+    expect(watch.stats.redis).toMatchObject({ connectionsMax: 100, refused: 0, ended: 0 })
     expect(alive(some)).toBe(30)
     expect(logged).toEqual([])
   })
@@ -115,12 +119,12 @@ describe('on a Redis', () => {
     const few = await idle(92, 10)
     const many = await idle(91, 80)
     await until('half of the room is free again', async () => {
-      await watch.look()
+      await watch.poll()
       return alive(many) <= 40
     })
     expect(alive(few)).toBe(10)
     expect(alive(many)).toBeGreaterThan(30)
-    await expect.poll(() => 80 - alive(many)).toBe(watch.figures.redis!.ended)
+    await expect.poll(() => 80 - alive(many)).toBe(watch.stats.redis!.ended)
     expect(logged.join('')).toMatch(/\.91 holds 80 of \d+ connections of Redis here, and others need room/)
   })
 
@@ -128,7 +132,7 @@ describe('on a Redis', () => {
     const few = await idle(92, 10)
     const many = await idle(Number(store.address.split('.')[3]), 80)
     await until('half of the room is free again', async () => {
-      await watch.look()
+      await watch.poll()
       return alive(many) <= 40
     })
     expect(alive(few)).toBe(10)
@@ -140,8 +144,8 @@ describe('on a Redis', () => {
     const few = await idle(92, 10)
     const many = await idle(91, 95)
     local.redis = () => Promise.reject(new Error('max number of clients reached'))
-    watch = new CrowdWatch(local as never, log, 100)
-    await watch.look()
+    watch = new ConnectionLimiter(local as never, log, 100)
+    await watch.poll()
     await until('they are ended', () => alive(many) === 0)
     expect(alive(few)).toBe(10)
     expect(logged.join('')).toMatch(/\.91 held all connections of Redis here: the kernel has ended its \d\d/)
@@ -150,21 +154,21 @@ describe('on a Redis', () => {
   test('the kernel is not asked to make room in a Redis that does not run', async () => {
     const many = await idle(91, 95)
     local.redis = () => openRedis({ path: '/nonexistent', login: { username: '', password: '' } })
-    watch = new CrowdWatch(local as never, log, 100)
-    await watch.look()
+    watch = new ConnectionLimiter(local as never, log, 100)
+    await watch.poll()
     expect(alive(many)).toBe(95)
     expect(logged).toEqual([])
   })
 
   test('what was refused because all were taken is said, and counted', async () => {
-    await watch.look()
-    expect(watch.refuses).toBeUndefined()
+    await watch.poll()
+    expect(watch.refusingProgram).toBeUndefined()
     await idle(91, 110)
     await until('it is seen', async () => {
-      await watch.look()
-      return watch.refuses === 'redis'
+      await watch.poll()
+      return watch.refusingProgram === 'redis'
     })
-    expect(watch.figures.redis!.refused).toBeGreaterThan(0)
+    expect(watch.stats.redis!.refused).toBeGreaterThan(0)
     expect(logged.join('')).toContain('Redis here refuses connections: all 100 are taken')
   })
 })

@@ -18,7 +18,7 @@ import { endChild } from '../../../../lab/util/child.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import * as room from '../../../../src/server/backup/disk-space.ts'
 import { writeVerifiedCopy } from '../../../../src/server/backup/verified-copy.ts'
-import { isDamaged } from '../../../../src/server/redis/aof-check.ts'
+import { isAofCorrupt } from '../../../../src/server/redis/aof-check.ts'
 import { INFO_FIELDS, RedisInfo } from '../../../../src/store/client/info.ts'
 import { buildStoreKeys, STORE_FORMAT_VERSION } from '../../../../src/store/client/keys.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -141,8 +141,8 @@ test.each(['base', 'increment'])(
   async (file) => {
     const store = await startFilledStore()
     await endChild(store.child, () => store.child.kill())
-    expect(await isDamaged(store.paths)).toBe(false)
+    expect(await isAofCorrupt(store.paths)).toBe(false)
     edit(store[file], (text) => `${text.slice(0, 70)}${'?'.repeat(60)}${text.slice(130)}`)
-    expect(await isDamaged(store.paths)).toBe(true)
+    expect(await isAofCorrupt(store.paths)).toBe(true)
   },
 )

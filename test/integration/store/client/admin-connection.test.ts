@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { generateAdminPassword, readAdminPassword } from '../../../../src/config/secrets.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { formerRights } from '../../../../src/server/redis/acl.ts'
+import { buildLegacyAdminAcl } from '../../../../src/server/redis/acl.ts'
 import { connectAsAdmin } from '../../../../src/store/client/admin-connection.ts'
 import { LEGACY_ADMIN_USER } from '../../../../src/store/client/constants.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -25,7 +25,7 @@ afterAll(async () => {
 const open = () => connectAsAdmin({ paths, address: store.address!, secrets: store.secrets }, 'redis')
 
 test('a Redis that build f0105f5 started is administered over its own address, with the log-in of then', async () => {
-  await store.admin.call('ACL', 'SETUSER', ...formerRights(store.secrets))
+  await store.admin.call('ACL', 'SETUSER', ...buildLegacyAdminAcl(store.secrets))
   writeFileSync(paths.redisConfig, 'port 6379\n')
   const redis = await open()
   expect(await redis.info('server')).toMatch(/redis_version/)

@@ -1,6 +1,11 @@
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
-import type { Look, RedisSeen, ServerSeen, Situation } from '../../../../src/server/health/types.ts'
+import type {
+  ClusterObservation,
+  HealthSnapshot,
+  RedisObservation,
+  ServerObservation,
+} from '../../../../src/server/health/types.ts'
 
 /** The instant at which these tests ask: 2026-11-23T15:00:00Z. */
 export const NOW = Date.UTC(2026, 10, 23, 15)
@@ -9,7 +14,7 @@ export const [A, B, C] = ['10.0.0.5', '10.0.0.6', '10.0.0.7'] as const
 const common = { loading: false, diskOk: true, offset: 1234, epoch: 7, markerTime: NOW - 800, applied: 99 }
 
 /** A healthy master's Redis with its two replicas. */
-export const master: RedisSeen = {
+export const master: RedisObservation = {
   ...common,
   role: 'master',
   linkUp: false,
@@ -21,7 +26,7 @@ export const master: RedisSeen = {
 }
 
 /** A healthy replica's. */
-export const replica: RedisSeen = {
+export const replica: RedisObservation = {
   ...common,
   role: 'replica',
   follows: B,
@@ -34,9 +39,13 @@ const sentinel = { epoch: 7, replicas: 2, others: 2, quorum: true, tilt: false }
 
 /** What server A sees of a healthy cluster, with these changes. */
 export function situation(
-  redis: RedisSeen | undefined,
-  changed: { look?: Partial<Look>; mine?: Partial<ServerSeen>; top?: Partial<Situation> } = {},
-): Situation {
+  redis: RedisObservation | undefined,
+  changed: {
+    look?: Partial<ClusterObservation>
+    mine?: Partial<ServerObservation>
+    top?: Partial<HealthSnapshot>
+  } = {},
+): HealthSnapshot {
   const named = redis?.role === 'replica' ? B : A
   const role = (server: string) => (server === named ? 'master' : 'replica')
   const mine = { ...(redis ? { redis } : {}), sentinel, ...changed.mine }
@@ -44,7 +53,7 @@ export function situation(
     now: NOW,
     rounds: 12,
     roundAgeMs: 300,
-    look: {
+    observation: {
       ageMs: 400,
       self: A,
       mine,
@@ -57,7 +66,7 @@ export function situation(
         master: named,
         status: decodeStatus({ status: 'ok' }),
       })),
-      named,
+      sentinelMaster: named,
       ...changed.look,
     },
     ...changed.top,

@@ -7,7 +7,7 @@ import type {
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { unreachableReasons } from '../../../../src/model/messages/unreachable.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
-import type { View } from '../../../../src/server/control/decide/types.ts'
+import type { ControlView } from '../../../../src/server/control/decide/types.ts'
 
 export const [A, B, C, D] = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
 export const ORDER: readonly string[] = [A, B, C]
@@ -99,24 +99,24 @@ export function told(ip: string, order: readonly string[], parts: Parts<ServerRe
 /** What the first of the reports sees when the rest answer, and `away` do not. */
 export function view(
   [mine, ...others]: readonly [ServerReport, ...ServerReport[]],
-  parts: Parts<View> & { away?: readonly string[] } = {},
-): View {
+  parts: Parts<ControlView> & { away?: readonly string[] } = {},
+): ControlView {
   const { away = [], ...rest } = parts
   const peers = new Map<string, PeerObservation>(others.map((report) => [report.ip, { report }]))
   for (const ip of away)
     peers.set(ip, { unreachable: unreachableReasons.create('not-running', { server: ip }) })
-  return put<View>(
+  return put<ControlView>(
     {
       self: mine.ip,
       mine,
       peers,
       leaderlessMs: 0,
-      rivalMs: 0,
+      splitBrainMs: 0,
       sinceSentinelRestartMs: 3_600_000,
       restartedFor: [],
-      strayMs: 0,
-      sentinelAstrayMs: 0,
-      settled: true,
+      wrongMasterMs: 0,
+      sentinelDisagreesMs: 0,
+      isConfigApplied: true,
     },
     rest,
   )

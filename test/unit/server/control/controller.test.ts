@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { ServerReport } from '../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
-import { Controller } from '../../../../src/server/control/controller.ts'
+import { ClusterController } from '../../../../src/server/control/controller.ts'
 import { ClusterState } from '../../../../src/server/peers/cluster-state.ts'
 import { A, asMaster, B, C, D, healthy, member, ORDER } from '../../../support/server/model/reports.ts'
 
@@ -19,7 +19,7 @@ let act: () => Promise<void>
 let rounds: number
 /** What this server sees: itself first. */
 let seen: readonly ServerReport[]
-let controller: Controller
+let controller: ClusterController
 
 /** A server that is in no cluster, with a Redis or without. */
 const alone = (redis?: ServerReport['redis']) => [member(A, { desired: undefined, redis })]
@@ -35,7 +35,7 @@ beforeEach(() => {
   rounds = 0
   seen = alone()
   const tell = (line: string) => void logged.push(line)
-  controller = new Controller({
+  controller = new ClusterController({
     self: A,
     local: { address: A },
     state,
@@ -48,7 +48,7 @@ beforeEach(() => {
     },
     log: { info: tell, warning: tell },
     watch: { looked: () => {}, roundEnded: () => rounds++ },
-  } as unknown as ConstructorParameters<typeof Controller>[0])
+  } as unknown as ConstructorParameters<typeof ClusterController>[0])
   vi.spyOn(controller, 'report').mockImplementation(async () => seen[0]!)
 })
 afterEach(async () => {
@@ -78,11 +78,11 @@ test('what keeps it from an action is said, once, until that works', async () =>
   controller.start()
   await pass(2000)
   expect(acted.length).toBeGreaterThan(2)
-  expect(controller.doing).toEqual(controllerReasons.create('failed', { problem: 'the disk is full' }))
+  expect(controller.activity).toEqual(controllerReasons.create('failed', { problem: 'the disk is full' }))
   expect(logged.filter((line) => line === 'start-redis: the disk is full')).toHaveLength(1)
   act = async () => {}
   await pass(500)
-  expect(controller.doing).toEqual(controller.decision.why)
+  expect(controller.activity).toEqual(controller.decision.reason)
   expect(logged.at(-1)).toBe('that works again')
 })
 
@@ -91,17 +91,17 @@ test('who is in a hurry is not waited with, also while a round goes on; after it
   controller.start()
   await pass(100)
   const before = rounds
-  controller.hurry()
+  controller.wakeUp()
   await pass(0)
   expect(rounds).toBe(before + 1)
   seen = alone()
   let end = () => {}
   act = () => new Promise((resolve) => (end = resolve))
-  controller.hurry()
+  controller.wakeUp()
   await pass(0)
   expect(acted.at(-1)).toBe('start-redis')
   seen = alone(lonely)
-  controller.hurry()
+  controller.wakeUp()
   act = async () => {}
   end()
   await pass(0)
@@ -109,7 +109,7 @@ test('who is in a hurry is not waited with, also while a round goes on; after it
 
   seen = alone()
   act = () => new Promise((resolve) => (end = resolve))
-  controller.hurry()
+  controller.wakeUp()
   await pass(0)
   let stopped = false
   const stopping = controller.stop().then(() => {

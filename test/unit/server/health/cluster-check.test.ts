@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 import { createUnknownHealth, formatClusterHealth } from '../../../../src/model/cluster/health.ts'
 import { controllerReasons } from '../../../../src/model/messages/controller-reasons.ts'
 import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
-import { checkOf } from '../../../../src/server/health/cluster-check.ts'
-import type { Look, Situation } from '../../../../src/server/health/types.ts'
+import { checkClusterHealth } from '../../../../src/server/health/cluster-check.ts'
+import type { ClusterObservation, HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
 
 /** A healthy cluster seen by its master A, with these statuses of the servers instead of `ok`. */
-const withStatuses = (statuses: Record<string, string>, changed: Partial<Look> = {}) =>
+const withStatuses = (statuses: Record<string, string>, changed: Partial<ClusterObservation> = {}) =>
   situation(master, {
     look: {
       servers: [A, B, C].map((server) => ({
@@ -22,22 +22,22 @@ const withStatuses = (statuses: Record<string, string>, changed: Partial<Look> =
 /** What the replica A sees when its master B has answered so, or has not answered. */
 const fromReplica = (ofMaster: Partial<typeof master> | undefined, status = 'ok') => {
   const seen = situation(replica)
-  const reports = new Map(seen.look!.reports)
+  const reports = new Map(seen.observation!.reports)
   if (ofMaster) reports.set(B, { redis: { ...master, ...ofMaster } })
-  const servers = seen.look!.servers.map((line) =>
+  const servers = seen.observation!.servers.map((line) =>
     line.server === B ? { ...line, status: decodeStatus({ status }) } : line,
   )
-  return { ...seen, look: { ...seen.look!, reports, servers } }
+  return { ...seen, look: { ...seen.observation!, reports, servers } }
 }
 const alone = {
   formed: false,
   named: undefined,
   servers: [{ server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) }],
 }
-const { look: _, ...unseen } = situation(master)
+const { observation: _, ...unseen } = situation(master)
 
 /** What is seen, the exit status, and the one line. */
-const cases: [string, Situation, number, string][] = [
+const cases: [string, HealthSnapshot, number, string][] = [
   ['all is well', situation(master), 0, `in order: ${A} is the master and takes writes`],
   ['all is well, by a replica', fromReplica({}), 0, `in order: ${B} is the master and takes writes`],
   [
@@ -101,7 +101,7 @@ const cases: [string, Situation, number, string][] = [
 ]
 
 test.each(cases)('%s', (_, given, exit, line) => {
-  const checked = checkOf(given)
+  const checked = checkClusterHealth(given)
   expect(formatClusterHealth(checked, false)).toBe(`${line}\n`)
   expect(checked.exit).toBe(exit)
   const json = JSON.parse(formatClusterHealth(checked, true)) as typeof checked
@@ -118,7 +118,7 @@ test('no master among servers that all answer is known, and no writes', () => {
     master: '-',
     status: decodeStatus({ status: 'fenced' }),
   }))
-  const checked = checkOf({ ...seen, look: { ...seen.look, servers } })
+  const checked = checkClusterHealth({ ...seen, observation: { ...seen.look, servers } })
   expect([checked.exit, checked.writesTaken, checked.reasons[0]?.code]).toEqual([2, false, 'no-master'])
 })
 

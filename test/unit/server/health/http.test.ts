@@ -1,45 +1,45 @@
 import { afterEach, describe, expect, test } from 'vitest'
-import { healthServer } from '../../../../src/server/health/http.ts'
-import type { Figures, Situation } from '../../../../src/server/health/types.ts'
+import { createHealthServer } from '../../../../src/server/health/http.ts'
+import type { HealthSnapshot, StoreStats } from '../../../../src/server/health/types.ts'
 import { parseExposition } from '../../../support/server/health/exposition-parser.ts'
 import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
 
-const figures: Figures = {
+const figures: StoreStats = {
   memoryUsedBytes: 1000,
   memoryMaxBytes: 5000,
   logEntries: 42,
   agents: { fresh: 3, waiting: 1, rotten: 0 },
   reporting: 3,
   unreadable: { bgp: 2, link: 0 },
-  asking: 3,
+  pendingApproval: 3,
   spooledSum: 17,
   limited: { rows: 1 },
   hellosRefused: 7,
   spooledMax: 12,
 }
 const past = { begin: NOW - 86_400_000, until: NOW - 500, unknownMs: 60_000, bytes: 1e6, most: 1e9 }
-const open: ReturnType<typeof healthServer>[] = []
+const open: ReturnType<typeof createHealthServer>[] = []
 afterEach(async () => {
   for (const server of open.splice(0)) await server.close()
 })
 
 /** The endpoints over this situation; `asked` counts the questions to the store. */
 function serverOf(
-  now: Situation,
-  store: Partial<Parameters<typeof healthServer>[0]['store']> = {},
-  kept: Parameters<typeof healthServer>[0]['past'] = async () => past,
+  now: HealthSnapshot,
+  store: Partial<Parameters<typeof createHealthServer>[0]['store']> = {},
+  kept: Parameters<typeof createHealthServer>[0]['readHistoryStats'] = async () => past,
 ) {
   const asked = { figures: 0, since: 0 }
-  const server = healthServer({
+  const server = createHealthServer({
     version: '0.1.0',
-    situation: () => now,
-    past: kept,
+    snapshot: () => now,
+    readHistoryStats: kept,
     store: {
-      figures: async () => {
+      readStats: async () => {
         asked.figures++
         return figures
       },
-      since: async () => {
+      readRoleSince: async () => {
         asked.since++
         return NOW - 60_000
       },
@@ -105,7 +105,7 @@ describe('the endpoints', () => {
 
   test('an error inside is one sentence that tells nothing of it', async () => {
     const { server } = serverOf(situation(master), {
-      since: async () => {
+      readRoleSince: async () => {
         throw new Error('secret')
       },
     })
@@ -170,7 +170,7 @@ describe('/metrics', () => {
   })
 
   test('leave out what is not known, and say so', async () => {
-    const of = await metrics(situation(master), { figures: () => Promise.reject(new Error('no')) })
+    const of = await metrics(situation(master), { readStats: () => Promise.reject(new Error('no')) })
     expect([of('store_readable'), of('log_entries'), of('agents', 'status="fresh"')]).toEqual([
       0,
       undefined,

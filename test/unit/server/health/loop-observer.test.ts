@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Watch } from '../../../../src/server/health/loop-observer.ts'
+import { LoopObserver } from '../../../../src/server/health/loop-observer.ts'
 
 const A = '10.0.0.5'
 const B = '10.0.0.6'
@@ -12,7 +12,7 @@ function saw(by: string | undefined, marker: number, markerTime: number, cluster
 }
 
 function gapAfter(...looks: ReturnType<typeof saw>[]): number | undefined {
-  const watch = new Watch<ReturnType<typeof saw>>()
+  const watch = new LoopObserver<ReturnType<typeof saw>>()
   for (const look of looks) watch.looked(look, performance.now())
   return watch.gapMs
 }
@@ -44,7 +44,7 @@ test('joining a cluster is no change of master', () => {
 })
 
 test('ages grow with the time, and not with the time of day', () => {
-  const watch = new Watch<ReturnType<typeof saw>>()
+  const watch = new LoopObserver<ReturnType<typeof saw>>()
   expect(watch.last).toBeUndefined()
   expect(watch.rounds).toBe(0)
   watch.looked(saw(A, 1, 1), performance.now() - 700)

@@ -1,8 +1,8 @@
 import { describe, expect, it, test } from 'vitest'
 import { healthReasons } from '../../../../src/model/messages/health-reasons.ts'
 import { decodeStatus } from '../../../../src/model/messages/server-status.ts'
-import { CHECKS, healthOf, verdictOn } from '../../../../src/server/health/probes.ts'
-import type { Situation } from '../../../../src/server/health/types.ts'
+import { buildHealthResponse, evaluateProbe, HEALTH_PROBES } from '../../../../src/server/health/probes.ts'
+import type { HealthSnapshot } from '../../../../src/server/health/types.ts'
 import { A, B, C, master, NOW, replica, situation } from '../../../support/server/health/situations.ts'
 
 const rival = (named: string | undefined) => ({
@@ -16,18 +16,18 @@ const rival = (named: string | undefined) => ({
     })),
   },
 })
-const { look: _, ...unseen } = situation(master)
+const { observation: _, ...unseen } = situation(master)
 const { follows: __, ...fenced } = { ...replica, linkUp: false }
 
 /**
  * What is the case; which endpoints answer 200: primary, replica, health, liveness, readiness; the reasons
  * given.
  */
-const cases: [string, Situation, string, Partial<Record<string, RegExp>>][] = [
+const cases: [string, HealthSnapshot, string, Partial<Record<string, RegExp>>][] = [
   ['the master', situation(master), 'p h l r', { primary: /^this server is the master and takes writes$/ }],
   [
     'a single server',
-    situation({ ...master, replicas: [], minReplicas: 0 }, { look: { named: undefined } }),
+    situation({ ...master, replicas: [], minReplicas: 0 }, { look: { sentinelMaster: undefined } }),
     'p h l r',
     {},
   ],
@@ -84,7 +84,7 @@ const cases: [string, Situation, string, Partial<Record<string, RegExp>>][] = [
     'the successor before the Sentinels know',
     situation(master, {
       look: {
-        named: B,
+        sentinelMaster: B,
         servers: [
           { server: A, role: 'master', master: A, status: decodeStatus({ status: 'ok' }) },
           { server: B, role: 'replica', master: A, status: decodeStatus({ status: 'ok' }) },
@@ -164,10 +164,10 @@ const cases: [string, Situation, string, Partial<Record<string, RegExp>>][] = [
 const letters = { primary: 'p', replica: 'R', health: 'h', liveness: 'l', readiness: 'r' }
 
 test.each(cases)('%s', (_, given, ok, reasons) => {
-  const right = CHECKS.filter((check) => verdictOn(check, given).ok).map((check) => letters[check])
+  const right = HEALTH_PROBES.filter((check) => evaluateProbe(check, given).ok).map((check) => letters[check])
   expect(right.join(' ')).toBe(ok)
-  for (const check of CHECKS) {
-    const reason = healthReasons.format(verdictOn(check, given).why)
+  for (const check of HEALTH_PROBES) {
+    const reason = healthReasons.format(evaluateProbe(check, given).why)
     expect(reason).toMatch(reasons[check] ?? /^[a-zR1].*[^.]$/)
     expect(reason).not.toMatch(/undefined|NaN|null/)
   }
@@ -180,11 +180,11 @@ describe('the allowed lag', () => {
     [60_000, 45_000, true],
     [60_000, 61_000, false],
   ])('of %i ms and a copy of %i ms', (allowed, age, ok) => {
-    expect(verdictOn('replica', situation({ ...replica, markerTime: NOW - age }), allowed).ok).toBe(ok)
+    expect(evaluateProbe('replica', situation({ ...replica, markerTime: NOW - age }), allowed).ok).toBe(ok)
   })
 
   it('does not make up for a link that is down', () => {
-    expect(verdictOn('replica', situation({ ...replica, linkUp: false }), 1e9).ok).toBe(false)
+    expect(evaluateProbe('replica', situation({ ...replica, linkUp: false }), 1e9).ok).toBe(false)
   })
 })
 
@@ -192,7 +192,7 @@ describe('the body', () => {
   const so = healthReasons.create('is-master')
 
   it('tells what is known of the master', () => {
-    expect(healthOf(situation(master), NOW - 60_000, so)).toEqual({
+    expect(buildHealthResponse(situation(master), NOW - 60_000, so)).toEqual({
       state: 'ok',
       role: 'master',
       master: A,
@@ -205,7 +205,7 @@ describe('the body', () => {
   })
 
   it('tells what is known of a replica, with the lag in seconds', () => {
-    expect(healthOf(situation({ ...replica, markerTime: NOW - 1234 }), undefined, so)).toEqual({
+    expect(buildHealthResponse(situation({ ...replica, markerTime: NOW - 1234 }), undefined, so)).toEqual({
       state: 'ok',
       role: 'replica',
       master: B,
@@ -218,11 +218,11 @@ describe('the body', () => {
   })
 
   it('takes a clock that is behind the master for no lag', () => {
-    expect(healthOf(situation({ ...replica, markerTime: NOW + 300 }), undefined, so).lag).toBe(0)
+    expect(buildHealthResponse(situation({ ...replica, markerTime: NOW + 300 }), undefined, so).lag).toBe(0)
   })
 
   it('does not tell what is known no more', () => {
-    expect(healthOf(situation(master, { look: { ageMs: 5001 } }), undefined, so)).toEqual({
+    expect(buildHealthResponse(situation(master, { look: { ageMs: 5001 } }), undefined, so)).toEqual({
       state: 'unknown',
       role: 'unknown',
       master: null,

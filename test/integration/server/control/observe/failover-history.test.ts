@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { MASTER_CHANGE_CAUSES } from '../../../../../src/model/messages/failover-causes.ts'
 import {
-  historyJson,
-  historyText,
-  masterChanges,
+  formatFailoverHistory,
+  readMasterChanges,
+  toFailoverHistoryJson,
 } from '../../../../../src/server/control/observe/failover-history.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
@@ -41,8 +41,8 @@ test('a write gap is exact between two writes, an upper bound from the marks, an
   await change(100_000, 'switchover', 35_000)
   await change(400_000, 'election after a full stop', 101_000)
   await change(500_000, 'failover: the master was lost', 493_000)
-  const changes = await masterChanges(redis.admin, redis.secrets.prefix)
-  const gaps = historyText(changes)
+  const changes = await readMasterChanges(redis.admin, redis.secrets.prefix)
+  const gaps = formatFailoverHistory(changes)
     .split('\n')
     .slice(2, -1)
     .map((line) => line.split(/ {2,}/)[5])
@@ -54,7 +54,7 @@ test('a write gap is exact between two writes, an upper bound from the marks, an
     '600 ms',
     '-',
   ])
-  const json = historyJson(changes) as { changes: Record<string, unknown>[] }
+  const json = toFailoverHistoryJson(changes) as { changes: Record<string, unknown>[] }
   expect(
     json.changes.map(({ time, gapSeconds, stopSeconds, exact }) => [time, gapSeconds, stopSeconds, exact]),
   ).toEqual([
@@ -73,11 +73,11 @@ test('the same master again after a stop of all is written down once, and a new 
   const mark = (epoch: number, why: string) =>
     redis.admin.call('FCALL', 'netq_marker', 0, String(epoch), '0', '0', why, ...roles)
   await mark(2, MASTER_CHANGE_CAUSES.failover)
-  const before = (await masterChanges(redis.admin, prefix)).length
+  const before = (await readMasterChanges(redis.admin, prefix)).length
   await mark(3, MASTER_CHANGE_CAUSES.failover)
   await mark(4, MASTER_CHANGE_CAUSES.election)
   await mark(4, MASTER_CHANGE_CAUSES.election)
-  const [again, ...rest] = await masterChanges(redis.admin, prefix)
+  const [again, ...rest] = await readMasterChanges(redis.admin, prefix)
   expect(rest).toHaveLength(before)
   expect(again).toMatchObject({
     from: '10.0.0.6',

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { decodeStatus } from '../../../../../src/model/messages/server-status.ts'
-import type { ServerLine } from '../../../../../src/server/control/observe/server-status.ts'
-import { RowTimes } from '../../../../../src/server/control/observe/status-age.ts'
+import type { ServerRow } from '../../../../../src/server/control/observe/server-status.ts'
+import { StatusAges } from '../../../../../src/server/control/observe/status-age.ts'
 import { buildStoreKeys } from '../../../../../src/store/client/keys.ts'
 import { startStore } from '../../../../support/redis.ts'
 import { A, B, C, D } from '../../../../support/server/model/reports.ts'
@@ -13,7 +13,7 @@ const SECOND = 1000
  * Three servers with A as the master; `since`: when the store says that the master or the list changed, in
  * seconds after T.
  */
-function lines(since: number, changed: Record<string, Partial<ServerLine>> = {}): ServerLine[] {
+function lines(since: number, changed: Record<string, Partial<ServerRow>> = {}): ServerRow[] {
   return [A, B, C].map((server) => ({
     server,
     role: server === A ? 'master' : 'replica',
@@ -27,14 +27,14 @@ function lines(since: number, changed: Record<string, Partial<ServerLine>> = {})
 }
 
 /** The column Last Changed of the three, in seconds after T, when it is looked at `at`. */
-const shown = (times: RowTimes, at: number, of: readonly ServerLine[]) =>
+const shown = (times: StatusAges, at: number, of: readonly ServerRow[]) =>
   times
-    .dated(of, T + at * SECOND)
+    .update(of, T + at * SECOND)
     .map(({ since }) => (since === undefined ? undefined : (since - T) / SECOND))
 
 describe('Last Changed', () => {
   test('is the same of all rows that are well after a change of master, whenever each was', () => {
-    const times = new RowTimes()
+    const times = new StatusAges()
     expect(shown(times, 3600, lines(0))).toEqual([0, 0, 0])
     const moved = {
       [A]: { role: 'replica', master: B, replicas: [], status: decodeStatus({ status: 'link down' }) },
@@ -47,7 +47,7 @@ describe('Last Changed', () => {
   })
 
   test('counts what happens to one server later, in its row and in that of its master', () => {
-    const times = new RowTimes()
+    const times = new StatusAges()
     shown(times, 3600, lines(0))
     const gone = {
       [A]: { replicas: [B] },
@@ -64,12 +64,12 @@ describe('Last Changed', () => {
 
   test('of a server that was in trouble when this one began to look is no older than that', () => {
     const down = { [C]: { status: decodeStatus({ status: 'Redis is down' }) } }
-    expect(shown(new RowTimes(), 3600, lines(0, down))).toEqual([0, 0, 3600])
+    expect(shown(new StatusAges(), 3600, lines(0, down))).toEqual([0, 0, 3600])
   })
 
   test('is not known where the store says nothing and no change was seen', () => {
     const { since: _, ...line } = lines(0)[0]!
-    expect(shown(new RowTimes(), 5, [line])).toEqual([undefined])
+    expect(shown(new StatusAges(), 5, [line])).toEqual([undefined])
   })
 })
 

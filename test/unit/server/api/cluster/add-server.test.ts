@@ -6,14 +6,14 @@ import { type ProgressStep, progressSteps } from '../../../../../src/model/messa
 import { unreachableReasons } from '../../../../../src/model/messages/unreachable.ts'
 import { applyServerList, type ServerListChange } from '../../../../../src/server/api/cluster/add-server.ts'
 import type { CommandDeps } from '../../../../../src/server/api/core/deps.ts'
-import type { Outcome } from '../../../../../src/server/control/decide/proposal.ts'
+import type { ProposalOutcome } from '../../../../../src/server/control/decide/proposal.ts'
 import { A, B, C, D, healthy, member, ORDER, said, told } from '../../../../support/server/model/reports.ts'
 
 /** What A sees: its own report first, and why it has none of the others. */
 let reports: readonly ServerReport[]
 let away: Readonly<Record<string, PeerObservation>>
 let proposal: Proposal | undefined
-let outcome: Outcome | undefined
+let outcome: ProposalOutcome | undefined
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
-import { Actor } from '../../../../../src/server/control/act/executor.ts'
+import { ActionExecutor } from '../../../../../src/server/control/act/executor.ts'
 import { ClusterState } from '../../../../../src/server/peers/cluster-state.ts'
 import { A, B, C, healthy, ORDER, view } from '../../../../support/server/model/reports.ts'
 
@@ -26,14 +26,14 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 /** The hands of the server A, on a Redis that writes down what it is told. */
-function actor(): Actor {
+function actor(): ActionExecutor {
   const redis = {
     call: async (...words: unknown[]) => {
       calls.push(words.join(' '))
       return answers[String(words[0])]
     },
   }
-  return new Actor({
+  return new ActionExecutor({
     paths: resolvePaths(root),
     address: A,
     state,
@@ -41,31 +41,33 @@ function actor(): Actor {
     peers: { vote: async (ip: string) => voters.includes(ip) },
     outdated: ['redis'],
     log: { info: () => {}, warning: () => {}, error: () => {} },
-  } as unknown as ConstructorParameters<typeof Actor>[0])
+  } as unknown as ConstructorParameters<typeof ActionExecutor>[0])
 }
 const seen = view(healthy(A)(A))
 
 test('what is refused is kept, with its reason', async () => {
   const hands = actor()
   const reason = controllerReasons.create('taken-back', { server: B })
-  await hands.act({ do: 'refuse', id: 'p', reason }, seen)
+  await hands.execute({ do: 'refuse', id: 'p', reason }, seen)
   expect(hands.refusal).toEqual({ id: 'p', reason })
   expect([...hands.outdated]).toEqual(['redis'])
 })
 
 describe('a promotion', () => {
   test('takes a majority of votes, and without one nothing is done', async () => {
-    await expect(actor().act({ do: 'promote', epoch: 7 }, seen)).rejects.toThrow('1 of 2 votes for epoch 7')
+    await expect(actor().execute({ do: 'promote', epoch: 7 }, seen)).rejects.toThrow(
+      '1 of 2 votes for epoch 7',
+    )
     expect(calls).toEqual([])
     voters = [C]
-    await actor().act({ do: 'promote', epoch: 7 }, seen)
+    await actor().execute({ do: 'promote', epoch: 7 }, seen)
     expect(calls).toEqual(['REPLICAOF NO ONE'])
   })
 
   test('is not for who has voted for another', async () => {
     expect(state.voteFor(8, B)).toBe(true)
     voters = [B, C]
-    await expect(actor().act({ do: 'promote', epoch: 8 }, seen)).rejects.toThrow('has voted for another')
+    await expect(actor().execute({ do: 'promote', epoch: 8 }, seen)).rejects.toThrow('has voted for another')
     expect(calls).toEqual([])
   })
 })
@@ -95,14 +97,14 @@ describe('a new list', () => {
   const commit = { do: 'commit', order: [B, A, C], generation: 2 } as const
 
   test('counts once a replica has it', async () => {
-    await actor().act(commit, seen)
+    await actor().execute(commit, seen)
     expect(calls[0]).toMatch(/^FCALL netq_cluster 0 c 2 /)
     expect(state.desired).toMatchObject({ order: [B, A, C], generation: 2 })
   })
 
   test('does not count while none has confirmed it', async () => {
     answers = { WAIT: 0 }
-    await expect(actor().act(commit, seen)).rejects.toThrow('no replica confirmed the new list yet')
+    await expect(actor().execute(commit, seen)).rejects.toThrow('no replica confirmed the new list yet')
     expect(state.desired).toMatchObject({ order: ORDER, generation: 1 })
   })
 })

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
-import type { Action } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   asMaster,
@@ -45,7 +45,7 @@ describe('a new list', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
   const asked = (order: readonly string[], changed: Parameters<typeof healthy>[1] = {}, base = 1) =>
     healthy(A, { ...changed, [C]: { proposal: proposal(order, base), ...changed[C] } })
-  const rejected = (why: RegExp): [Action, RegExp] => [
+  const rejected = (why: RegExp): [ControlAction, RegExp] => [
     { do: 'refuse', id: 'p', reason: expect.anything() },
     why,
   ]
@@ -226,7 +226,7 @@ describe('a new list', () => {
 
 describe('a Sentinel that knows a server that is gone (trap 9)', () => {
   const stale = { sentinel: sentinel(A, { knows: [...ORDER, D] }) }
-  const again: Action = { do: 'stop-sentinel', strangers: [D] }
+  const again: ControlAction = { do: 'stop-sentinel', removedServers: [D] }
   test.each<Row>([
     ['is restarted', view(healthy(A, { [B]: stale })(B)), again, /still knows 10.0.0.8/],
     [

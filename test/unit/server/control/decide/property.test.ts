@@ -2,32 +2,33 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import {
-  mastersAmong,
-  membersOf,
-  namedBySentinels,
-  reportsOf,
+  collectMemberReports,
+  collectReports,
+  findSentinelMaster,
+  listMasters,
 } from '../../../../../src/server/control/decide/cluster-facts.ts'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
-import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { anyView } from '../simulator/views.ts'
 
 const RUNS = { numRuns: 8000, seed: 7 }
 
-const isLinked = (members: ReturnType<typeof membersOf>, to: string) =>
+const isLinked = (members: ReturnType<typeof collectMemberReports>, to: string) =>
   [...members.values()].some(({ redis }) => redis?.linkUp && !redis.lost && redis.follows === to)
 
 /** The same states for all rules: to make them takes ten times as long as to decide. */
-const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decide(view).action }))
+const decisions = fc.sample(anyView, RUNS).map((view) => ({ view, action: decideNextAction(view).action }))
 
 /**
  * Holds the rule against what is decided in every state in which `which` is decided; there have to be such
  * states.
  */
-function everywhere<Kind extends Action['do']>(
+function everywhere<Kind extends ControlAction['do']>(
   which: Kind,
-  rule: (view: View, action: Extract<Action, { do: Kind }>) => void,
+  rule: (view: ControlView, action: Extract<ControlAction, { do: Kind }>) => void,
 ): void {
-  const holds = (view: View, action: Action) => rule(view, action as Extract<Action, { do: Kind }>)
+  const holds = (view: ControlView, action: ControlAction) =>
+    rule(view, action as Extract<ControlAction, { do: Kind }>)
   const cases = decisions.filter(({ action }) => action.do === which)
   expect(cases.length).toBeGreaterThan(2)
   try {
@@ -36,7 +37,7 @@ function everywhere<Kind extends Action['do']>(
     // Once more, for the smallest such state.
     fc.assert(
       fc.property(anyView, (view) => {
-        const { action } = decide(view)
+        const { action } = decideNextAction(view)
         if (action.do === which) holds(view, action)
       }),
       RUNS,
@@ -49,12 +50,12 @@ test('from whatever is seen something is decided, the same again, and a sentence
   const decided = new Set<string>()
   fc.assert(
     fc.property(anyView, (view) => {
-      const decision = decide(view)
+      const decision = decideNextAction(view)
       decided.add(decision.action.do)
-      const sentence = controllerReasons.format(decision.why)
+      const sentence = controllerReasons.format(decision.reason)
       expect(sentence.trim()).not.toBe('')
       expect(sentence).not.toMatch(/undefined|\[object|NaN/)
-      expect(decide(view)).toEqual(decision)
+      expect(decideNextAction(view)).toEqual(decision)
     }),
     RUNS,
   )
@@ -89,10 +90,10 @@ test('from whatever is seen something is decided, the same again, and a sentence
 
 test('only the newest copy is promoted, with a majority there, no master seen and no Sentinel left', () => {
   everywhere('promote', (view, { epoch }) => {
-    const members = membersOf(view)
+    const members = collectMemberReports(view)
     const { order } = view.mine.desired!
     const present = [...members.values()].filter((r) => r.redis && !r.redis.loading)
-    expect(mastersAmong(members)).toEqual([])
+    expect(listMasters(members)).toEqual([])
     expect(present.filter((r) => r.sentinel)).toEqual([])
     // A link to a member that cannot be asked is one to a master that works.
     const working = order.filter((ip) => !members.has(ip) && isLinked(members, ip))
@@ -114,8 +115,8 @@ test('only the newest copy is promoted, with a majority there, no master seen an
 test('no two servers that see the same decide to be promoted', () => {
   fc.assert(
     fc.property(anyView, (view) => {
-      const reports = reportsOf(view)
-      const asSeenBy = (ip: string): View => {
+      const reports = collectReports(view)
+      const asSeenBy = (ip: string): ControlView => {
         const others = [...reports.values()].filter((r) => r.ip !== ip)
         return {
           ...view,
@@ -125,7 +126,9 @@ test('no two servers that see the same decide to be promoted', () => {
         }
       }
       const lists = new Set([...reports.values()].map((r) => JSON.stringify(r.desired)))
-      const promoted = [...reports.keys()].filter((ip) => decide(asSeenBy(ip)).action.do === 'promote')
+      const promoted = [...reports.keys()].filter(
+        (ip) => decideNextAction(asSeenBy(ip)).action.do === 'promote',
+      )
       if (lists.size === 1) expect(promoted.length).toBeLessThanOrEqual(1)
     }),
     RUNS,
@@ -143,10 +146,10 @@ test('a Sentinel of a member is stopped only with the master up and no failover,
   everywhere('stop-sentinel', (view) => {
     const election = view.leaderlessMs >= 4000
     if (!view.mine.desired?.formed || election) return
-    const members = membersOf(view)
-    expect(mastersAmong(members)).not.toEqual([])
+    const members = collectMemberReports(view)
+    expect(listMasters(members)).not.toEqual([])
     // One that watches another than the others do says that its own is down.
-    const named = namedBySentinels(members)?.ip
+    const named = findSentinelMaster(members)?.ip
     for (const { ip, sentinel } of members.values()) {
       const astray = ip === view.self && named !== undefined && sentinel?.master !== named
       expect(sentinel?.failover || (sentinel?.masterDown && !astray) || false).toBe(false)
@@ -165,12 +168,12 @@ test('no Redis is started over one that runs, and none follows its own server', 
 test('a Redis is sent to another server only, which is the master by what is seen, the Sentinels or a link', () => {
   everywhere('follow', (view, { master }) => {
     expect(master).not.toBe(view.self)
-    const all = membersOf(view)
+    const all = collectMemberReports(view)
     const members = [...all.values()]
     const named = members.filter((r) => r.sentinel?.master === master).length >= 2
-    expect(named || mastersAmong(all).includes(master) || isLinked(all, master)).toBe(true)
+    expect(named || listMasters(all).includes(master) || isLinked(all, master)).toBe(true)
     if (view.mine.redis!.role === 'master') {
-      expect(mastersAmong(membersOf(view))).toContain(master)
+      expect(listMasters(collectMemberReports(view))).toContain(master)
       expect(members.some((r) => r.sentinel?.failover)).toBe(false)
     }
   })
@@ -181,7 +184,10 @@ test('the role is handed over by the master only, to a replica that is online, c
     expect(to).not.toBe(view.self)
     expect(view.mine.redis!.role).toBe('master')
     expect(view.mine.redis!.replicas.find(({ ip }) => ip === to)!.lag).toBeLessThanOrEqual(2)
-    expect(membersOf(view).get(to)).toMatchObject({ redis: { priority: 1 }, sentinel: { ownPriority: 1 } })
+    expect(collectMemberReports(view).get(to)).toMatchObject({
+      redis: { priority: 1 },
+      sentinel: { ownPriority: 1 },
+    })
     expect(view.mine.sentinel!.quorum).toBe(true)
   })
 })
@@ -206,7 +212,7 @@ test('a member marks, and takes writes without a replica, only as the master', (
 test('no list but a newer one of the same cluster makes a member leave or change its own', () => {
   everywhere('retire', (view) => {
     const { generation, order } = view.mine.desired!
-    const members = [...membersOf(view).values()].map((r) => r.desired!)
+    const members = [...collectMemberReports(view).values()].map((r) => r.desired!)
     const store = view.mine.redis!
     const newer = members.some((d) => d.generation > generation && !d.order.includes(view.self))
     const stored = store?.generation >= generation && store.servers.join() !== order.join()

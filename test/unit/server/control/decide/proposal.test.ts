@@ -2,9 +2,9 @@ import { expect, test } from 'vitest'
 import type { Proposal, ServerReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import {
-  candidatesAmong,
-  newcomersAmong,
-  outcomeOf,
+  findProposalOutcome,
+  listJoiningServers,
+  listProposedServers,
 } from '../../../../../src/server/control/decide/proposal.ts'
 import {
   A,
@@ -25,17 +25,17 @@ const reports = healthy(A, { [B]: { proposal: asked } })(A)
 const { desired } = reports[0]
 
 test('a server that a change takes in is spoken with, and is known once its own operator has told it', () => {
-  expect(candidatesAmong(reports)).toEqual(replaced)
-  expect(newcomersAmong(reports, ORDER)).toEqual([])
-  expect(newcomersAmong([...reports, told(D, replaced)], ORDER)).toEqual([D])
-  expect(newcomersAmong([...reports, told(D, [D, B, C])], ORDER)).toEqual([])
+  expect(listProposedServers(reports)).toEqual(replaced)
+  expect(listJoiningServers(reports, ORDER)).toEqual([])
+  expect(listJoiningServers([...reports, told(D, replaced)], ORDER)).toEqual([D])
+  expect(listJoiningServers([...reports, told(D, [D, B, C])], ORDER)).toEqual([])
   // One that waits for its own cluster asks for nothing.
-  expect(candidatesAmong([told(D, replaced, { proposal: asked })])).toEqual([])
+  expect(listProposedServers([told(D, replaced, { proposal: asked })])).toEqual([])
 })
 
 test('a change goes on until it is made, refused, overtaken, or an hour old', () => {
   const outcome = (list = desired, seen: readonly ServerReport[] = reports, now = HOUR) =>
-    outcomeOf(asked, list, seen, now)
+    findProposalOutcome(asked, list, seen, now)
   expect(outcome()).toBeUndefined()
   expect(outcome({ ...desired!, order: replaced, generation: 2 })).toBe('made')
   const refusal = { id: 'p', reason: controllerReasons.create('several-new') }
@@ -51,7 +51,7 @@ test('a restore is made once a single server has it', () => {
   const alone = (parts = {}) => [
     member(A, { desired: undefined, redis: asMaster({ replicas: [], ...parts }) }),
   ]
-  expect(outcomeOf(restore, undefined, alone(), 0)).toBeUndefined()
+  expect(findProposalOutcome(restore, undefined, alone(), 0)).toBeUndefined()
   const restored = { id: 'p', name: 'a backup', time: 1 }
-  expect(outcomeOf(restore, undefined, alone({ restored }), 0)).toBe('made')
+  expect(findProposalOutcome(restore, undefined, alone({ restored }), 0)).toBe('made')
 })

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest'
 import type { RedisReport } from '../../../../../src/model/cluster/report.ts'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
 import { PROTOCOL } from '../../../../../src/model/protocol/version.ts'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
-import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   asMaster,
@@ -18,11 +18,11 @@ import {
   view,
 } from '../../../../support/server/model/reports.ts'
 
-type Row = readonly [situation: string, seen: View, action: Action['do'], why: RegExp]
+type Row = readonly [situation: string, seen: ControlView, action: ControlAction['do'], why: RegExp]
 
-const check = (_: string, seen: View, action: Action['do'], why: RegExp) => {
-  const decision = decide(seen)
-  expect([decision.action.do, controllerReasons.format(decision.why)]).toEqual([
+const check = (_: string, seen: ControlView, action: ControlAction['do'], why: RegExp) => {
+  const decision = decideNextAction(seen)
+  expect([decision.action.do, controllerReasons.format(decision.reason)]).toEqual([
     action,
     expect.stringMatching(why),
   ])
@@ -78,16 +78,16 @@ describe('what runs with the settings of another version', () => {
 
   test('a Sentinel that somebody else started is told how often to look', () => {
     const seen = all(B, { [B]: { sentinel: sentinel(A, { slow: true }) } })
-    expect(decide(seen).action).toEqual({ do: 'hasten-sentinel' })
+    expect(decideNextAction(seen).action).toEqual({ do: 'hasten-sentinel' })
   })
 })
 
 describe('a member of build f0105f5, which hands over by logging in', () => {
   const former = { protocol: PROTOCOL.initial } as const
   const lets = (ip: string) => ({ redis: following(ip, { letsFormerIn: true }) })
-  test.each<readonly [string, View, Action]>([
-    ['is let in', view(healthy(A, { [A]: former })(B)), { do: 'let-former-in', really: true }],
-    ['until there is none', view(healthy(A, { [B]: lets(A) })(B)), { do: 'let-former-in', really: false }],
+  test.each<readonly [string, ControlView, ControlAction]>([
+    ['is let in', view(healthy(A, { [A]: former })(B)), { do: 'let-former-in', enabled: true }],
+    ['until there is none', view(healthy(A, { [B]: lets(A) })(B)), { do: 'let-former-in', enabled: false }],
     [
       'that a server which is away may be',
       view(healthy(A, { [B]: lets(A) })(B).filter(({ ip }) => ip !== C) as never, { away: [C] }),
@@ -100,14 +100,14 @@ describe('a member of build f0105f5, which hands over by logging in', () => {
       { do: 'mark', roles: { [A]: 'master', [B]: 'replica', [C]: 'replica' } },
     ],
   ])('%s', (_, seen, action) => {
-    expect(decide(seen).action).toEqual(action)
+    expect(decideNextAction(seen).action).toEqual(action)
   })
 })
 
 describe('a restore that is asked for', () => {
   const id = 'r'
   const asked = (unstagedMs: number | undefined, staged?: RedisReport['staged']) =>
-    decide(
+    decideNextAction(
       view(
         healthy(A, {
           [A]: { redis: asMaster({ staged }) },
@@ -128,23 +128,26 @@ describe('a master that was asked to step down', () => {
   const ready = { redis: following(A, { priority: 1 }), sentinel: sentinel(A, { ownPriority: 1 }) }
   test('has its successor prepare, and hands over once it has', () => {
     const asked = { [A]: { stepsDown: { to: C } } }
-    expect(controllerReasons.format(decide(view(healthy(A, asked)(A))).why)).toBe(
+    expect(controllerReasons.format(decideNextAction(view(healthy(A, asked)(A))).reason)).toBe(
       `${C} prepares to be the master`,
     )
-    expect(decide(view(healthy(A, asked)(C))).action).toEqual({ do: 'prioritize', priority: 1 })
-    expect(decide(view(healthy(A, asked)(B))).action).toEqual({ do: 'nothing' })
-    expect(decide(view(healthy(A, { ...asked, [C]: ready })(A))).action).toEqual({ do: 'switch-over', to: C })
+    expect(decideNextAction(view(healthy(A, asked)(C))).action).toEqual({ do: 'prioritize', priority: 1 })
+    expect(decideNextAction(view(healthy(A, asked)(B))).action).toEqual({ do: 'nothing' })
+    expect(decideNextAction(view(healthy(A, { ...asked, [C]: ready })(A))).action).toEqual({
+      do: 'switch-over',
+      to: C,
+    })
   })
 
   test('stays it where the successor is lost, and goes on with its work', () => {
     const asked = { stepsDown: { to: C }, redis: asMaster({ replicas: online(B) }) }
-    const decision = decide(view(healthy(A, { [A]: asked, [C]: { redis: lost(A) } })(A)))
+    const decision = decideNextAction(view(healthy(A, { [A]: asked, [C]: { redis: lost(A) } })(A)))
     expect(decision.action.do).toBe('mark')
-    expect(controllerReasons.format(decision.why)).toBe(`waiting until ${C} is a replica that is online`)
+    expect(controllerReasons.format(decision.reason)).toBe(`waiting until ${C} is a replica that is online`)
   })
 
   test('is forgotten by its successor once it is over', () => {
     const after = { [A]: { stepsDown: {} }, [C]: ready }
-    expect(decide(view(healthy(A, after)(C))).action).toEqual({ do: 'prioritize', priority: 100 })
+    expect(decideNextAction(view(healthy(A, after)(C))).action).toEqual({ do: 'prioritize', priority: 100 })
   })
 })

@@ -34,13 +34,13 @@ describe('a replica', () => {
     ],
     [
       'that follows another is left to the Sentinels at first',
-      view(healthy(A, { [B]: { redis: following(C) } })(B), { strayMs: 1000 }),
+      view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 1000 }),
       nothing,
       /a replica of 10.0.0.7/,
     ],
     [
       'and is moved after',
-      view(healthy(A, { [B]: { redis: following(C) } })(B), { strayMs: 6000 }),
+      view(healthy(A, { [B]: { redis: following(C) } })(B), { wrongMasterMs: 6000 }),
       { do: 'follow', master: A },
       /is the master/,
     ],
@@ -106,7 +106,7 @@ describe('a replica', () => {
 describe('a master', () => {
   const two = (self: ServerReport, other: ServerReport, ms: number) =>
     view([self, other, member(C, { redis: following(B), sentinel: sentinel(B, { epoch: 2 }) })], {
-      rivalMs: ms,
+      splitBrainMs: ms,
     })
   const old = member(A, { redis: asMaster(), sentinel: sentinel(B, { epoch: 2 }) })
   const fresh = member(B, { redis: asMaster({ epoch: 2 }), sentinel: sentinel(B, { epoch: 2 }) })
@@ -132,14 +132,14 @@ describe('a master', () => {
     ],
     [
       'goes on asking when it has none any more: writes stop (trap 15)',
-      view(healthy(A, { [A]: { redis: asMaster({ replicas: [] }) } })(A), { settled: false }),
+      view(healthy(A, { [A]: { redis: asMaster({ replicas: [] }) } })(A), { isConfigApplied: false }),
       { do: 'settle', minReplicas: 1 },
       /settings/,
     ],
     [
       'takes writes while it begins the cluster',
       view([member(A, { redis: asMaster({ minReplicas: 0, replicas: [] }) }), waits(B), waits(C)], {
-        settled: false,
+        isConfigApplied: false,
       }),
       { do: 'settle', minReplicas: 0 },
       /settings/,
@@ -168,7 +168,7 @@ describe('a master', () => {
       'gives way to one of its own epoch with a newer copy',
       view(
         [member(B, { redis: asMaster({ replicas: [] }) }), member(A, { redis: asMaster({ marker: 11 }) })],
-        { rivalMs: 2000 },
+        { splitBrainMs: 2000 },
       ),
       { do: 'follow', master: A },
       /newer decision/,
@@ -177,7 +177,7 @@ describe('a master', () => {
       'and that one does not give way',
       view(
         [member(A, { redis: asMaster({ marker: 11 }) }), member(B, { redis: asMaster({ replicas: [] }) })],
-        { rivalMs: 2000 },
+        { splitBrainMs: 2000 },
       ),
       { do: 'start-sentinel', master: A, epoch: 1 },
       /has its replicas/,

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
-import type { View } from '../../../../../src/server/control/decide/types.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { said } from '../../../../support/server/model/reports.ts'
 import { type Interrupted, interrupted, playInterrupted, takenBack } from '../simulator/interrupted.ts'
 import { play, type Story, story } from '../simulator/story.ts'
@@ -115,7 +115,7 @@ test.each(mended)('%s', (_, one) => {
 })
 
 /** The first story, of many, in which this rule goes wrong; what went wrong. */
-function wrongWith(rule: (view: View) => ReturnType<typeof decide>): string[] {
+function wrongWith(rule: (view: ControlView) => ReturnType<typeof decideNextAction>): string[] {
   const found = fc.check(
     fc.property(story, (one) => play(one, rule).length === 0),
     { numRuns: 100, seed: 1, endOnFailure: true },
@@ -127,13 +127,14 @@ function wrongWith(rule: (view: View) => ReturnType<typeof decide>): string[] {
 
 test('the simulation finds it where the first of the list is always the master (traps 6, 8 and 20)', () => {
   const wrong = wrongWith((view) => {
-    const decision = decide(view)
+    const decision = decideNextAction(view)
     const { redis, desired } = view.mine
     if (!desired?.formed || redis?.role !== 'replica') return decision
     const [first] = desired.order
-    if (first === view.self) return { action: { do: 'promote-alone' }, why: said('this server is the first') }
+    if (first === view.self)
+      return { action: { do: 'promote-alone' }, reason: said('this server is the first') }
     if (redis.follows !== first)
-      return { action: { do: 'follow', master: first! }, why: said('it is the first') }
+      return { action: { do: 'follow', master: first! }, reason: said('it is the first') }
     return decision
   })
   expect(wrong.join('\n')).toMatch(/FAULT/)
@@ -141,9 +142,9 @@ test('the simulation finds it where the first of the list is always the master (
 
 test('the simulation finds it where nobody is elected after a full stop (trap 6)', () => {
   const wrong = wrongWith((view) => {
-    const decision = decide(view)
+    const decision = decideNextAction(view)
     return decision.action.do === 'promote'
-      ? { action: { do: 'nothing' }, why: said('no election') }
+      ? { action: { do: 'nothing' }, reason: said('no election') }
       : decision
   })
   expect(wrong.join('\n')).toMatch(/not whole after/)
@@ -180,10 +181,10 @@ test.each(kept)('a change is kept where %s', (_, one) => {
 })
 
 test('the simulation finds it where a master refuses what cannot be done at this moment', () => {
-  const rule = (view: View) => {
-    const decision = decide(view)
+  const rule = (view: ControlView) => {
+    const decision = decideNextAction(view)
     const [asked] = [view.mine, ...reportsIn(view)].flatMap((r) => (r.proposal ? [r.proposal] : []))
-    if (!asked || decision.why.code !== 'waiting-for-replica') return decision
+    if (!asked || decision.reason.code !== 'waiting-for-replica') return decision
     return { action: { do: 'refuse' as const, id: asked.id, reason: said('not now') }, why: said('not now') }
   }
   const found = fc.check(
@@ -193,5 +194,5 @@ test('the simulation finds it where a master refuses what cannot be done at this
   expect(found.failed).toBe(true)
 })
 
-const reportsIn = ({ peers }: View) =>
+const reportsIn = ({ peers }: ControlView) =>
   [...peers.values()].flatMap((seen) => ('report' in seen ? [seen.report] : []))

@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest'
 import type { ServerReport } from '../../../../../src/model/cluster/report.ts'
-import type { Action } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   asMaster,
@@ -19,7 +19,7 @@ import {
 } from '../../../../support/server/model/reports.ts'
 import { check, nothing, orphan, type Row, waits } from '../simulator/decided.ts'
 
-const fenced: Action = { do: 'start-redis', as: 'fenced' }
+const fenced: ControlAction = { do: 'start-redis', as: 'fenced' }
 const single = member(A, { desired: undefined })
 const singleMaster = asMaster({ replicas: [], minReplicas: 0, clusterId: '', servers: [A] })
 /** C's Redis does not run, and neither does its Sentinel. */
@@ -28,7 +28,7 @@ const broken = (all: ReturnType<typeof healthy>) => (self: string) => {
   const { redis: _, sentinel: __, ...rest } = mine
   return [rest, ...others] as [ServerReport, ...ServerReport[]]
 }
-const keepsOn: Action = { do: 'mark', roles: { [A]: 'master' } }
+const keepsOn: ControlAction = { do: 'mark', roles: { [A]: 'master' } }
 
 describe('a single server', () => {
   test.each<Row>([
@@ -54,7 +54,7 @@ describe('a single server', () => {
     ],
     [
       'takes writes without a replica',
-      view([{ ...single, redis: singleMaster }], { settled: false }),
+      view([{ ...single, redis: singleMaster }], { isConfigApplied: false }),
       { do: 'settle', minReplicas: 0 },
       /single server/,
     ],
@@ -157,7 +157,7 @@ describe('what a member starts as', () => {
     ],
     [
       'no replica yet where its data are damaged and the master has all of them',
-      view(broken(healthy(A))(C), { damaged: true }),
+      view(broken(healthy(A))(C), { isAofCorrupt: true }),
       { do: 'put-damaged-aside' },
       /what Redis here has on its disk is damaged: .* 10.0.0.5, the master, is copied again/,
     ],
@@ -171,7 +171,7 @@ describe('what a member starts as', () => {
       'a replica with what it has beside a lone master, which may be one of before',
       view([member(C), member(A, { redis: asMaster(), sentinel: sentinel(A) })], {
         away: [B],
-        damaged: true,
+        isAofCorrupt: true,
       }),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
@@ -180,20 +180,20 @@ describe('what a member starts as', () => {
       'a replica with what it has while the master that the Sentinels name cannot be asked',
       view([member(C, { sentinel: sentinel(A) }), member(B, { sentinel: sentinel(A) })], {
         away: [A],
-        damaged: true,
+        isAofCorrupt: true,
       }),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
     ],
     [
       'a replica with what it has while the master loads its own',
-      view(broken(healthy(A, { [A]: { redis: asMaster({ loading: true }) } }))(C), { damaged: true }),
+      view(broken(healthy(A, { [A]: { redis: asMaster({ loading: true }) } }))(C), { isAofCorrupt: true }),
       { do: 'start-redis', as: { replicaOf: A } },
       /10.0.0.5 is the master/,
     ],
     [
       'nobody’s replica where its data are damaged and no master is known',
-      view([member(A)], { away: [B, C], damaged: true }),
+      view([member(A)], { away: [B, C], isAofCorrupt: true }),
       fenced,
       /no other server is the master/,
     ],
@@ -205,21 +205,21 @@ describe('what a member starts as', () => {
     ],
     [
       'nothing yet where it was the master a moment ago: the Sentinels replace it',
-      view([member(A, { sentinel: sentinel(A) }), orphan(B)], { away: [C], sinceOwnMasterDiedMs: 100 }),
+      view([member(A, { sentinel: sentinel(A) }), orphan(B)], { away: [C], sinceLocalMasterDiedMs: 100 }),
       { do: 'ask-failover', of: B },
       /has died; a replica takes over/,
     ],
     [
       'nothing yet while they are at it',
       view([member(A), member(B, { redis: lost(A), sentinel: sentinel(A, { failover: true }) }), orphan(C)], {
-        sinceOwnMasterDiedMs: 100,
+        sinceLocalMasterDiedMs: 100,
       }),
       nothing,
       /leaving it to the Sentinels/,
     ],
     [
       'fenced when they did not',
-      view([member(A), orphan(B), orphan(C)], { sinceOwnMasterDiedMs: 8000 }),
+      view([member(A), orphan(B), orphan(C)], { sinceLocalMasterDiedMs: 8000 }),
       fenced,
       /no other server is the master/,
     ],

@@ -2,20 +2,20 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { situationOf } from '../../../../../src/app/health-snapshot.ts'
+import { buildHealthSnapshot } from '../../../../../src/app/health-snapshot.ts'
 import type { PeerObservation } from '../../../../../src/model/cluster/report.ts'
 import { serverStatuses as vocabulary } from '../../../../../src/model/messages/server-status.ts'
 import { resolvePaths } from '../../../../../src/platform/paths.ts'
 import { formatPendingChanges, listPendingChanges } from '../../../../../src/server/api/core/pending.ts'
-import type { View } from '../../../../../src/server/control/decide/types.ts'
-import { serverDetail } from '../../../../../src/server/control/observe/server-detail.ts'
+import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
+import { buildServerDetail } from '../../../../../src/server/control/observe/server-detail.ts'
 import {
-  serverLines,
-  serversJson,
-  serversText,
+  buildServerRows,
+  formatServerTable,
+  toServersJson,
 } from '../../../../../src/server/control/observe/server-status.ts'
-import { checkOf } from '../../../../../src/server/health/cluster-check.ts'
-import { verdictOn } from '../../../../../src/server/health/probes.ts'
+import { checkClusterHealth } from '../../../../../src/server/health/cluster-check.ts'
+import { evaluateProbe } from '../../../../../src/server/health/probes.ts'
 import { loadIdentity } from '../../../../../src/server/pki/identity.ts'
 import {
   A,
@@ -47,7 +47,7 @@ function lines(changed: Parameters<typeof healthy>[1] = {}, without: readonly st
       without.includes(report.ip) ? { unreachable: silent('no answer within 1.2 s') } : { report },
     ]),
   )
-  return serverLines({ mine, peers, roles: new Map(), now: NOW })
+  return buildServerRows({ mine, peers, roles: new Map(), now: NOW })
 }
 
 const statuses = (of: ReturnType<typeof lines>) => of.map(({ status }) => vocabulary.format(status))
@@ -72,7 +72,7 @@ test('the detail of a server has the last day of its certificate, and bears one 
   const said = (pem: string, now = Date.now()) => {
     const [line] = lines()
     const report = { ...member(A), certificate: pem }
-    return new Map(serverDetail(line!, { report }, now, undefined, undefined)).get('Certificate')
+    return new Map(buildServerDetail(line!, { report }, now, undefined, undefined)).get('Certificate')
   }
   expect(said(certificate)).toMatch(/^valid until 21\d\d-\d\d-\d\d$/)
   expect(said(certificate, 0)).toMatch(/^not valid before /)
@@ -139,7 +139,7 @@ describe('servers whose clocks are apart', () => {
   test('the age of the last mark in the detail is by the master, too', () => {
     const { [A]: mine, [B]: master } = apart(NOW - HOUR, 800)
     const [line] = lines(apart(NOW - HOUR))
-    const detail = serverDetail(line!, { report: member(A, mine) }, NOW, undefined, member(B, master))
+    const detail = buildServerDetail(line!, { report: member(A, mine) }, NOW, undefined, member(B, master))
     expect(Object.fromEntries(detail)).toMatchObject({ 'Age of the last mark': '0s' })
   })
 
@@ -154,17 +154,22 @@ describe('servers whose clocks are apart', () => {
       const [mine, ...others] = healthy(A, apart(NOW - HOUR))(A)
       const redis = { ...mine.redis!, markerTime: NOW - HOUR - age }
       const peers = new Map(others.map((report) => [report.ip, { report }]))
-      const view = { self: A, mine: { ...mine, redis }, peers } as unknown as View
+      const view = { self: A, mine: { ...mine, redis }, peers } as unknown as ControlView
       const last = { view, ageMs: 100 }
       const loop = { last, rounds: 1, roundAgeMs: 100, gapMs: undefined }
-      return situationOf(loop, { doing: said('its work') }, {})
+      return buildHealthSnapshot(loop, { activity: said('its work') }, {})
     }
-    expect(verdictOn('replica', seen(800))).toMatchObject({
+    expect(evaluateProbe('replica', seen(800))).toMatchObject({
       ok: true,
       why: { code: 'copy-in-time', facts: { seconds: 0.9 } },
     })
-    expect(verdictOn('replica', seen(6000)).ok).toBe(false)
-    expect(checkOf(seen(800))).toMatchObject({ state: 'in order', exit: 0, writesTaken: true, master: B })
+    expect(evaluateProbe('replica', seen(6000)).ok).toBe(false)
+    expect(checkClusterHealth(seen(800))).toMatchObject({
+      state: 'in order',
+      exit: 0,
+      writesTaken: true,
+      master: B,
+    })
   })
 })
 
@@ -186,7 +191,7 @@ describe('a replica that hangs', () => {
       replicas: [B],
       silentReplicas: [{ server: C, silentSeconds: 8 }],
     })
-    expect(serversText(shown, NOW)).toContain(`${B}, ${C} (not heard for 8s)`)
+    expect(formatServerTable(shown, NOW)).toContain(`${B}, ${C} (not heard for 8s)`)
   })
 
   test('for as long as a busy machine may hold it up, counts', () => {
@@ -200,7 +205,7 @@ describe('a replica that hangs', () => {
   test('and that itself takes its link for whole, is not ok', () => {
     const shown = lines(master(0, 8))
     expect(statuses(shown)).toEqual(['ok', 'ok', `not heard by ${A} for 8s`])
-    const { servers } = serversJson(shown) as { servers: object[] }
+    const { servers } = toServersJson(shown) as { servers: object[] }
     expect(servers[2]).toMatchObject({ state: { code: 'not-heard', facts: { by: A, seconds: 8 } } })
   })
 

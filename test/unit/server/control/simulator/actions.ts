@@ -1,4 +1,4 @@
-import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { type Copy, EMPTY, type ModelRedis } from './redis.ts'
 import { ModelSentinel } from './sentinel.ts'
 import type { ModelServer } from './server.ts'
@@ -7,15 +7,15 @@ import type { ModelServer } from './server.ts'
  * One step of an action, done at one moment; anything may happen between two. Throws the sentence why it
  * failed.
  */
-export type Step = (server: ModelServer, view: View) => 'again' | undefined
+export type Step = (server: ModelServer, view: ControlView) => 'again' | undefined
 
 /** How long writes may be paused, and how much of that the successor has to catch up; as in server/redis/switchover.ts. */
 const PAUSE_MS = 1500
 const CATCH_UP_MS = 700
 
 /** What server/control/act/executor.ts does, as steps between which a server may die. */
-export function act(action: Action): Step[] {
-  const once = (step: (server: ModelServer, view: View) => void): Step[] => [
+export function act(action: ControlAction): Step[] {
+  const once = (step: (server: ModelServer, view: ControlView) => void): Step[] => [
     (server, view) => {
       step(server, view)
       return undefined

@@ -7,14 +7,14 @@ import {
   type ControllerReason,
   controllerReasons,
 } from '../../../../../src/model/messages/controller-reasons.ts'
-import { reportsOf } from '../../../../../src/server/control/decide/cluster-facts.ts'
+import { collectReports } from '../../../../../src/server/control/decide/cluster-facts.ts'
 import {
-  candidatesAmong,
-  newcomersAmong,
-  outcomeOf,
+  findProposalOutcome,
+  listJoiningServers,
+  listProposedServers,
 } from '../../../../../src/server/control/decide/proposal.ts'
-import type { Decision, View } from '../../../../../src/server/control/decide/types.ts'
-import { Durations } from '../../../../../src/server/control/observe/timers.ts'
+import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
+import { ConditionTimers } from '../../../../../src/server/control/observe/timers.ts'
 import { act, type Step } from './actions.ts'
 import type { ModelServer } from './server.ts'
 
@@ -30,19 +30,19 @@ export class ModelController {
   refusal: ProposalRejection | undefined
   problem: ControllerReason | undefined
   greets: readonly string[] = []
-  decision: Decision = { action: { do: 'nothing' }, why: controllerReasons.create('starting') }
+  decision: ControlDecision = { action: { do: 'nothing' }, reason: controllerReasons.create('starting') }
   private readonly server: ModelServer
   private nextAt: number
-  private todo: { steps: Step[]; view: View; after: () => void } | undefined
+  private todo: { steps: Step[]; view: ControlView; after: () => void } | undefined
   private late = 0
-  private readonly durations: Durations
+  private readonly durations: ConditionTimers
   private marked = 0
   private candidatesSeen: readonly string[] = []
 
   constructor(server: ModelServer) {
     const { now, random } = server.world
     this.server = server
-    this.durations = new Durations(() => server.world.now)
+    this.durations = new ConditionTimers(() => server.world.now)
     this.nextAt = now + Math.floor(random() * AT_REST_MS)
   }
 
@@ -96,26 +96,27 @@ export class ModelController {
     const peers = new Map([...all].filter((ip) => ip !== server.ip).map((ip) => [ip, server.ask(ip)]))
     const mine = server.report()
     this.settleProposal(mine, peers)
-    const view = this.durations.view(server.ip, mine, peers)
+    const view = this.durations.buildView(server.ip, mine, peers)
     this.decision = world.decide(view)
     world.decided(server.ip, this.decision)
     const { action } = this.decision
-    this.rest(this.durations.urgent(disk.desired?.formed === true, false) ? LEADERLESS_MS : AT_REST_MS)
+    this.rest(this.durations.needsFastPoll(disk.desired?.formed === true, false) ? LEADERLESS_MS : AT_REST_MS)
     if (action.do === 'nothing') this.problem = undefined
     if (action.do === 'nothing' || (action.do === 'mark' && world.now - this.marked < MARK_MS - 100)) return
     const after = () => {
       if (action.do === 'mark') this.marked = world.now
-      this.durations.done(action, mine)
+      this.durations.recordAction(action, mine)
     }
     this.todo = { steps: act(action), view, after }
   }
 
   private settleProposal(mine: ServerReport, peers: ReadonlyMap<string, PeerObservation>): void {
-    const reports = [...reportsOf({ mine, peers }).values()]
+    const reports = [...collectReports({ mine, peers }).values()]
     const { disk, world } = this.server
     const { proposal, desired } = disk
-    this.candidatesSeen = candidatesAmong(reports)
-    this.greets = newcomersAmong(reports, desired?.order)
-    if (proposal && outcomeOf(proposal, desired, reports, world.now) !== undefined) disk.proposal = undefined
+    this.candidatesSeen = listProposedServers(reports)
+    this.greets = listJoiningServers(reports, desired?.order)
+    if (proposal && findProposalOutcome(proposal, desired, reports, world.now) !== undefined)
+      disk.proposal = undefined
   }
 }

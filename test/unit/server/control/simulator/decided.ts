@@ -1,20 +1,20 @@
 import { expect } from 'vitest'
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
-import type { Action, View } from '../../../../../src/server/control/decide/types.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
+import type { ControlAction, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { A, lost, member, ORDER, redis, sentinel, told } from '../../../../support/server/model/reports.ts'
 
 /** What is seen, and what has to be decided of it. */
-export type Row = readonly [situation: string, seen: View, action: Action, why: RegExp]
+export type Row = readonly [situation: string, seen: ControlView, action: ControlAction, why: RegExp]
 
-export const check = (_: string, seen: View, action: Action, why: RegExp) => {
-  const decision = decide(seen)
+export const check = (_: string, seen: ControlView, action: ControlAction, why: RegExp) => {
+  const decision = decideNextAction(seen)
   expect(decision.action).toEqual(action)
-  expect(controllerReasons.format(decision.why)).toMatch(why)
+  expect(controllerReasons.format(decision.reason)).toMatch(why)
 }
 
-export const nothing: Action = { do: 'nothing' }
-export const marks = (master: string): Action => ({
+export const nothing: ControlAction = { do: 'nothing' }
+export const marks = (master: string): ControlAction => ({
   do: 'mark',
   roles: Object.fromEntries(ORDER.map((ip) => [ip, ip === master ? 'master' : 'replica'])),
 })

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import { ADDRESSES, newestOrder, THREE } from './story.ts'
 import { World } from './world.ts'
 
@@ -55,7 +55,7 @@ export const takenBack: fc.Arbitrary<Interrupted> = fc.record({ ...parts, takenB
  */
 export function playInterrupted(
   { seed, change, on, kills, takenBackAt }: Interrupted,
-  rule = decide,
+  rule = decideNextAction,
 ): string[] {
   const world = new World(seed, ADDRESSES, rule)
   for (const ip of THREE) world.server(ip).addServers(THREE)

@@ -138,7 +138,7 @@ export class ModelServer {
       ...(controller?.refusal ? { refusal: controller.refusal } : {}),
       greets: controller?.greets ?? [],
       voted: disk.vote.epoch,
-      doing: controller?.problem ?? controller?.decision.why ?? said(''),
+      doing: controller?.problem ?? controller?.decision.reason ?? said(''),
       ...(redis && answers ? { redis: { ...redis.report(world.now), ...(lost ? { lost } : {}) } } : {}),
       ...(redis && !answers ? { redisProblem: 'redis runs, but it does not answer' } : {}),
       ...(sentinel ? { sentinel: sentinel.report(world) } : {}),

@@ -1,5 +1,5 @@
 import fc from 'fast-check'
-import { decide } from '../../../../../src/server/control/decide/decide.ts'
+import { decideNextAction } from '../../../../../src/server/control/decide/decide.ts'
 import { World } from './world.ts'
 
 export const ADDRESSES = ['10.0.0.5', '10.0.0.6', '10.0.0.7', '10.0.0.8'] as const
@@ -91,7 +91,7 @@ export function newestOrder(world: World, away?: string): readonly string[] {
  * Plays a story to its end.
  * @returns nothing if all went well, else what happened, with lines that begin with FAULT
  */
-export function play({ seed, formed, events, absent }: Story, rule = decide): string[] {
+export function play({ seed, formed, events, absent }: Story, rule = decideNextAction): string[] {
   const world = new World(seed, ADDRESSES, rule)
   for (const ip of [...THREE].sort(() => world.random() - 0.5)) world.server(ip).addServers(THREE)
   if (formed) world.settle(60_000, () => THREE)

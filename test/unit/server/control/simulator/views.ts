@@ -7,7 +7,7 @@ import type {
   RedisReport,
   ServerReport,
 } from '../../../../../src/model/cluster/report.ts'
-import type { View } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlView } from '../../../../../src/server/control/decide/types.ts'
 import {
   A,
   B,
@@ -180,7 +180,7 @@ function seen(of: string): fc.Arbitrary<PeerObservation> {
 }
 
 /** Anything that a server may ever see, possible or not. Its own list, if it has one, has it in it or not. */
-export const anyView: fc.Arbitrary<View> = fc
+export const anyView: fc.Arbitrary<ControlView> = fc
   .record({
     self: fc.constantFrom(A, B, C),
     own: fc.tuple(report(A), report(B), report(C)),
@@ -198,7 +198,7 @@ export const anyView: fc.Arbitrary<View> = fc
     const answer = all.get(self)!
     const mine = 'report' in answer ? answer.report : own.find((one) => one.ip === self)!
     const others = new Map([...all].filter(([of]) => of !== self))
-    return clean({ self, mine, peers: others, ...rest }) as View
+    return clean({ self, mine, peers: others, ...rest }) as ControlView
   })
 
 /** Reports have no field that is undefined. */

@@ -1,5 +1,5 @@
 import { controllerReasons } from '../../../../../src/model/messages/controller-reasons.ts'
-import type { Decision, View } from '../../../../../src/server/control/decide/types.ts'
+import type { ControlDecision, ControlView } from '../../../../../src/server/control/decide/types.ts'
 import { ModelAgent } from './agent.ts'
 import { randomFrom } from './random.ts'
 import type { ModelRedis } from './redis.ts'
@@ -13,7 +13,7 @@ export class World {
   now = 1_000_000
   readonly random: () => number
   /** The rule under test. */
-  readonly decide: (view: View) => Decision
+  readonly decide: (view: ControlView) => ControlDecision
   readonly servers: readonly ModelServer[]
   readonly agents: readonly ModelAgent[]
   /** What must never happen and did. */
@@ -27,7 +27,7 @@ export class World {
   private acknowledging: ModelRedis | undefined
   private acknowledgedAt = 0
 
-  constructor(seed: number, ips: readonly string[], decide: (view: View) => Decision) {
+  constructor(seed: number, ips: readonly string[], decide: (view: ControlView) => ControlDecision) {
     this.decide = decide
     this.random = randomFrom(seed)
     this.servers = ips.map((ip) => new ModelServer(this, ip))
@@ -91,8 +91,8 @@ export class World {
     this.acknowledgedAt = this.now
   }
 
-  decided(ip: string, { action, why }: Decision): void {
-    const sentence = controllerReasons.format(why)
+  decided(ip: string, { action, reason }: ControlDecision): void {
+    const sentence = controllerReasons.format(reason)
     if (sentence === '') this.fault(`${ip} does not say why it does ${action.do}`)
     const line = `${ip} ${JSON.stringify(action)}: ${sentence}`
     if (this.lastWhy.get(ip) !== line && action.do !== 'mark') this.tell(line)
