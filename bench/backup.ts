@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { backUpHistory } from '../src/history/backup/create.ts'
 import { HistoryImporter } from '../src/history/backup/import.ts'
-import { seal } from '../src/history/ingest/compactor.ts'
-import { stateAt } from '../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../src/history/storage/history-db.ts'
+import { compactHost } from '../src/history/ingest/compactor.ts'
+import { readStateAt } from '../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { createLog } from '../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../src/platform/paths.ts'
 import { findHistoryBackups, stageHistory } from '../src/server/backup/history.ts'
@@ -35,7 +35,7 @@ export const backup: Bench = {
       const startMs = Date.now() - (trials + 1) * INTERVAL_MS
       writeMonth(paths.history, hosts, CHANGES_PER_HOST, startMs)
       using file = open(paths)
-      file.setMarks({ ...file.marks()!, store: computeStoreDigest(buildStoreKeys(PREFIX)) })
+      file.setCheckpoint({ ...file.readCheckpoint()!, store: computeStoreDigest(buildStoreKeys(PREFIX)) })
       findings.add('history database', 'MB', file.bytes() / 1e6)
       let previous = await measureBackup('full backup', paths, undefined, findings)
       for (let trial = 1; trial <= trials; trial++) {
@@ -50,21 +50,21 @@ export const backup: Bench = {
   },
 }
 
-function open({ history }: Paths): HistoryFile & Disposable {
+function open({ history }: Paths): HistoryDb & Disposable {
   mkdirSync(dirname(history), { recursive: true })
-  const file = new HistoryFile(history)
+  const file = new HistoryDb(history)
   return Object.assign(file, { [Symbol.dispose]: () => file.close() })
 }
 
 /** Writes five minutes of changes on every host, at the rate of the month before. */
-function recordInterval(file: HistoryFile, hosts: number, interval: number, nowMs: number): void {
+function recordInterval(file: HistoryDb, hosts: number, interval: number, nowMs: number): void {
   for (let n = 1; n <= hosts; n++) {
     const text = Array.from({ length: CHANGES_PER_INTERVAL }, somethingNew).join('\n')
-    file.append({ id: `${nowMs}-${n}`, host: `leaf${n}`, seq: interval, changed: nowMs, text })
+    file.appendEntry({ id: `${nowMs}-${n}`, host: `leaf${n}`, seq: interval, changed: nowMs, text })
     if ((n + interval) % COMPACTION_INTERVALS === 0)
-      seal(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
+      compactHost(file, `leaf${n}`, nowMs - COMPACTION_INTERVALS * INTERVAL_MS)
   }
-  file.setMarks({ ...file.marks()!, until: nowMs })
+  file.setCheckpoint({ ...file.readCheckpoint()!, until: nowMs })
 }
 
 async function measureBackup(
@@ -89,14 +89,14 @@ async function measureBackup(
 /** Imports the backup into an empty history, with the pauses that netq-history makes. */
 async function measureRestore(
   from: Paths,
-  original: HistoryFile,
+  original: HistoryDb,
   to: Paths,
   findings: Findings,
 ): Promise<void> {
   using file = open(to)
-  const untilMs = original.marks()!.until
-  file.setBegin(Date.now())
-  file.setMarks({ ...original.marks()!, until: Date.now(), restored: 'bench' })
+  const untilMs = original.readCheckpoint()!.until
+  file.setStartTime(Date.now())
+  file.setCheckpoint({ ...original.readCheckpoint()!, until: Date.now(), restored: 'bench' })
   const startMs = performance.now()
   await stageHistory(to, findHistoryBackups(to, join(from.backup, 'store.gz'), PREFIX).backups, 'bench')
   findings.add('restore: copy and verify', 's', (performance.now() - startMs) / 1000)
@@ -105,6 +105,8 @@ async function measureRestore(
     await delay(waitMs)
   findings.add('restore: until imported', 's', (performance.now() - startMs) / 1000)
   for (const at of [untilMs, untilMs - 14 * 86_400_000])
-    if (!isDeepStrictEqual(stateAt(file, 'leaf7', 'route', at), stateAt(original, 'leaf7', 'route', at)))
+    if (
+      !isDeepStrictEqual(readStateAt(file, 'leaf7', 'route', at), readStateAt(original, 'leaf7', 'route', at))
+    )
       findings.wrong(`the restored routes of leaf7 differ at ${new Date(at).toISOString()}`)
 }

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
 import { until } from '../lab/util/until.ts'
-import { HistoryFile } from '../src/history/storage/history-db.ts'
+import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { isEntryBefore } from '../src/model/protocol/entry-id.ts'
 import { finish, withAgents } from './agents.ts'
 import { ADDRESSES, adminOf, keepPast, withCluster, withFormed } from './clusters.ts'
@@ -80,8 +80,8 @@ async function followed(trials: number, findings: Findings): Promise<void> {
       const { residentBytes, mostResidentBytes } = usageOf(pidOf(server, 'netq-history'))
       findings.add(AT_MOST, 'MB', mostResidentBytes / 1e6)
       findings.add(AT_REST, 'MB', residentBytes / 1e6)
-      const past = new HistoryFile(server.paths.history, true)
-      for (const { why } of past.gaps()) findings.wrong(`the past of ${server.name} has a gap: ${why}`)
+      const past = new HistoryDb(server.paths.history, true)
+      for (const { why } of past.readGaps()) findings.wrong(`the past of ${server.name} has a gap: ${why}`)
       past.close()
     }
     findings.aim(`${AT_REST}, max`, findings.at(AT_REST, 1), 150, 'MB')
@@ -101,10 +101,10 @@ async function caughtUp(cluster: LabCluster): Promise<void> {
   const { redis, keys } = await adminOf(await cluster.master())
   const [[last] = []] = await redis.xrevrange(keys.log, '+', '-', 'COUNT', 1)
   redis.disconnect()
-  const pasts = cluster.servers.map(({ paths }) => new HistoryFile(paths.history, true))
+  const pasts = cluster.servers.map(({ paths }) => new HistoryDb(paths.history, true))
   await until(
     'all of the log is in the past',
-    () => pasts.every((past) => !isEntryBefore(past.marks()!.cursor, last!)),
+    () => pasts.every((past) => !isEntryBefore(past.readCheckpoint()!.cursor, last!)),
     300_000,
   )
   for (const past of pasts) past.close()

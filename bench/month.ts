@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
-import type { PastAgent } from '../src/history/ingest/agent-snapshots.ts'
-import { seal, TABLES } from '../src/history/ingest/compactor.ts'
-import { HistoryFile } from '../src/history/storage/history-db.ts'
+import type { StoredAgent } from '../src/history/ingest/agent-snapshots.ts'
+import { compactHost, RECORDED_TABLE_LIST } from '../src/history/ingest/compactor.ts'
+import { HistoryDb } from '../src/history/storage/history-db.ts'
 import { batchLines, parseBatchLine } from '../src/model/protocol/batch.ts'
 import { formatRowKey } from '../src/tables/core/table.ts'
 import { findTable } from '../src/tables/index.ts'
@@ -19,7 +19,7 @@ const NEWS: readonly Objects[] = ['route', 'route', 'route', 'neighbor', 'mac', 
 /** So many hosts have a past of their own; those of the others are like theirs. */
 const MADE = 100
 
-const agent = (begin: number): PastAgent => ({
+const agent = (begin: number): StoredAgent => ({
   skew: 0,
   initialized: begin,
   info: {
@@ -39,9 +39,9 @@ const agent = (begin: number): PastAgent => ({
  */
 export function writeMonth(path: string, hosts: number, changes: number, now: number): number {
   mkdirSync(dirname(path), { recursive: true })
-  const file = new HistoryFile(path)
+  const file = new HistoryDb(path)
   const begin = now - DAYS * DAY_MS
-  file.setBegin(begin)
+  file.setStartTime(begin)
   let bytes = 0
   for (let n = 1; n <= hosts; n++) {
     const host = `leaf${n}`
@@ -56,17 +56,23 @@ export function writeMonth(path: string, hosts: number, changes: number, now: nu
         ...[host, `leaf${((n - 1) % MADE) + 1}`],
       )
   }
-  file.setMarks({ cursor: `${now}-0`, replid: '', restored: '', tables: TABLES, until: now })
+  file.setCheckpoint({
+    cursor: `${now}-0`,
+    replid: '',
+    restored: '',
+    tables: RECORDED_TABLE_LIST,
+    until: now,
+  })
   file.close()
   return bytes
 }
 
-function writeHost(file: HistoryFile, host: string, changes: number, begin: number): void {
+function writeHost(file: HistoryDb, host: string, changes: number, begin: number): void {
   const n = Number(host.slice('leaf'.length))
   let seq = 0
   const append = (time: number, lines: readonly string[]) => {
     const ms = Math.round(time)
-    file.append({ id: `${ms}-${n}`, host, seq: ++seq, changed: ms, text: lines.join('\n') })
+    file.appendEntry({ id: `${ms}-${n}`, host, seq: ++seq, changed: ms, text: lines.join('\n') })
   }
   append(
     begin,
@@ -76,14 +82,14 @@ function writeHost(file: HistoryFile, host: string, changes: number, begin: numb
   )
   for (let day = 0; day < DAYS; day++) {
     const entries = changes / DAYS / TOGETHER
-    file.atomically(() => {
+    file.writeTransaction(() => {
       for (let i = 1; i <= entries; i++)
         append(
           begin + (day + i / (entries + 1)) * DAY_MS,
           Array.from({ length: TOGETHER }, () => somethingNew()),
         )
     })
-    seal(file, host, begin + (day + 1) * DAY_MS)
+    compactHost(file, host, begin + (day + 1) * DAY_MS)
   }
 }
 

@@ -2,15 +2,15 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { requireServiceSecrets } from '../config/secrets.ts'
 import { HistoryImporter } from '../history/backup/import.ts'
-import { Follower } from '../history/ingest/log-consumer.ts'
-import { isDamage, openAnother, openHistory } from '../history/maintenance/recover.ts'
-import { cutOut, leavingOut, Scrub } from '../history/maintenance/scrub.ts'
-import { makeRoom } from '../history/maintenance/size-retention.ts'
-import { forgetOld, oldestKept } from '../history/maintenance/time-retention.ts'
+import { LogConsumer } from '../history/ingest/log-consumer.ts'
+import { isUnusableFileError, openHistory, replaceHistory } from '../history/maintenance/recover.ts'
+import { removeCorruptChunk, runRemovingCorruptChunks, Scrubber } from '../history/maintenance/scrub.ts'
+import { enforceSizeLimit } from '../history/maintenance/size-retention.ts'
+import { enforceRetention, readRetentionCutoff } from '../history/maintenance/time-retention.ts'
 import { migrateHistory } from '../history/storage/migration.ts'
-import { Backfill } from '../history/sync/backfill.ts'
-import { othersBy } from '../history/sync/peer-client.ts'
-import { pastDoor } from '../history/sync/rpc-handler.ts'
+import { HistoryBackfill } from '../history/sync/backfill.ts'
+import { createHistoryPeers } from '../history/sync/peer-client.ts'
+import { createHistoryRpcServer } from '../history/sync/rpc-handler.ts'
 import { Daemon } from '../platform/daemon/daemon.ts'
 import { BackgroundLoop } from '../platform/daemon/loop.ts'
 import { listenOnGroupSocket } from '../platform/net/unix-listen.ts'
@@ -38,16 +38,16 @@ export class HistoryDaemon extends Daemon {
       commandMs: 5000,
     })
     shutdownHooks.add('the connection to Redis', () => connection.close())
-    let consumer = new Follower(connection, file, log)
+    let consumer = new LogConsumer(connection, file, log)
     /** Whoever meets damage has that piece left out, or else the file put aside, and begins again. */
     const withRecovery = (step: () => Promise<number> | number) => async () => {
       try {
-        return await leavingOut(step, file, log)
+        return await runRemovingCorruptChunks(step, file, log)
       } catch (error) {
-        if (!isDamage(error)) throw error
+        if (!isUnusableFileError(error)) throw error
         file.close()
-        file = openAnother(paths.history, error, log)
-        consumer = new Follower(connection, file, log)
+        file = replaceHistory(paths.history, error, log)
+        consumer = new LogConsumer(connection, file, log)
         return 0
       }
     }
@@ -60,33 +60,33 @@ export class HistoryDaemon extends Daemon {
     shutdownHooks.add('the look at the log', () => consumerLoop.stop())
     const retentionLoop = new BackgroundLoop('what is old of the past', log, async () => {
       const { redis, keys } = await connection.get()
-      forgetOld(file, await redis.hgetall(keys.limits), Date.now())
+      enforceRetention(file, await redis.hgetall(keys.limits), Date.now())
       return RETENTION_INTERVAL_MS
     })
     shutdownHooks.add('the look at its age', () => retentionLoop.stop())
     const sizeLimitLoop = new BackgroundLoop('room for the past', log, async () => {
-      makeRoom(file, paths.history, log)
+      enforceSizeLimit(file, paths.history, log)
       return SIZE_CHECK_INTERVAL_MS
     })
     shutdownHooks.add('the look at the disk', () => sizeLimitLoop.stop())
-    const scrub = new Scrub(log)
+    const scrub = new Scrubber(log)
     const scrubLoop = new BackgroundLoop(
       'damage of the past',
       log,
       withRecovery(() => scrub.step(file)),
     )
     shutdownHooks.add('the look for damage', () => scrubLoop.stop())
-    const server = pastDoor(
+    const server = createHistoryRpcServer(
       () => file,
       paths.history,
-      (id) => cutOut(file, id, log),
+      (id) => removeCorruptChunk(file, id, log),
     )
     await listenOnGroupSocket(server, paths.historySocket, undefined)
     shutdownHooks.add('the socket', () => {
       server.close()
       server.closeAllConnections()
     })
-    const backfill = new Backfill(othersBy(paths.ctsAuthSocket), log)
+    const backfill = new HistoryBackfill(createHistoryPeers(paths.ctsAuthSocket), log)
     const importer = new HistoryImporter(dirname(paths.history), log, (path) =>
       migrateHistory(path, log, systemd),
     )
@@ -100,7 +100,8 @@ export class HistoryDaemon extends Daemon {
         const importWaitMs = await importer.step(file)
         if (importWaitMs !== undefined) return importWaitMs
         if (performance.now() >= backfillDueMs)
-          backfillDueMs = (await backfill.step(file, oldestKept(file, Date.now()))) + performance.now()
+          backfillDueMs =
+            (await backfill.step(file, readRetentionCutoff(file, Date.now()))) + performance.now()
         return Math.min(IMPORT_POLL_MS, backfillDueMs - performance.now())
       }),
     )

@@ -6,8 +6,8 @@ import { dirname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import { expect, onTestFinished } from 'vitest'
 import { Agent } from '../../src/agent/agent.ts'
-import { stateAt } from '../../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../src/history/storage/history-db.ts'
+import { readStateAt } from '../../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../src/history/storage/history-db.ts'
 import type { Log } from '../../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import type { StorageFormat } from '../../src/platform/storage-format.ts'
@@ -82,15 +82,15 @@ export function installHistory(path: string, version: number): void {
 
 /** Asserts that the database holds everything that the history fixtures were generated from. */
 export function expectScenarioHistory(path: string): void {
-  const file = new HistoryFile(path, true)
+  const file = new HistoryDb(path, true)
   try {
     for (const { host, at } of CHANGES.filter((_, index) => index % 13 === 0))
-      expect(stateAt(file, host, 'link', at)).toEqual(replayLinks(host, at))
-    expect(file.begin()).toBe(BEGIN_MS)
-    expect(file.marks()).toMatchObject({ cursor: `${CHANGES.at(-1)!.at}-0`, until: END_MS })
-    expect(file.gaps()).toEqual([GAP])
-    expect(file.limits()).toEqual({ 'past-days': '7' })
-    expect([...file.agentsAt(END_MS).keys()]).toEqual(['leaf01', 'leaf02'])
+      expect(readStateAt(file, host, 'link', at)).toEqual(replayLinks(host, at))
+    expect(file.readStartTime()).toBe(BEGIN_MS)
+    expect(file.readCheckpoint()).toMatchObject({ cursor: `${CHANGES.at(-1)!.at}-0`, until: END_MS })
+    expect(file.readGaps()).toEqual([GAP])
+    expect(file.readLimits()).toEqual({ 'past-days': '7' })
+    expect([...file.readAgentsAt(END_MS).keys()]).toEqual(['leaf01', 'leaf02'])
   } finally {
     file.close()
   }

@@ -1,6 +1,6 @@
-import { eachTransition, type Span } from '../../../src/history/read/change-scan.ts'
-import { stateAt } from '../../../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { forEachTransition, type HistoryRange } from '../../../src/history/read/change-scan.ts'
+import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { parseBatchLine } from '../../../src/model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import type { LabServer } from '../../cluster/server.ts'
@@ -32,7 +32,7 @@ interface Moment {
 
 interface Past {
   readonly name: string
-  readonly file: HistoryFile
+  readonly file: HistoryDb
 }
 
 /**
@@ -59,7 +59,7 @@ export class Pasts {
     const late = () => servers.filter(({ paths }) => isEntryBefore(cursorIn(paths.history), last))
     await until('the pasts have all of the log', () => late().length === 0, FOLLOWED_MS).catch(() => {})
     if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
-    const pasts = servers.map(({ name, paths }) => ({ name, file: new HistoryFile(paths.history, true) }))
+    const pasts = servers.map(({ name, paths }) => ({ name, file: new HistoryDb(paths.history, true) }))
     try {
       const round = { from: this.end, to: parseEntryTime(last) }
       this.end = round.to
@@ -83,10 +83,10 @@ export class Pasts {
 
 /** The file is opened for each look: a server that has just joined puts its own aside, and begins another. */
 function cursorIn(path: string): string {
-  let file: HistoryFile | undefined
+  let file: HistoryDb | undefined
   try {
-    file = new HistoryFile(path, true)
-    return file.marks()?.cursor ?? '0-0'
+    file = new HistoryDb(path, true)
+    return file.readCheckpoint()?.cursor ?? '0-0'
   } catch {
     return '0-0'
   } finally {
@@ -120,13 +120,15 @@ function foldOf({ before, steps }: Taken, until: number) {
 }
 
 function rowsIn({ file }: Past, host: string, at: number): string {
-  return linesIn(new Map([...stateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
+  return linesIn(new Map([...readStateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
 }
 
 /** Whether a server says that it knows all of this while. */
-function knows({ file }: Past, { from, to }: Span): boolean {
-  const begin = file.begin()
-  return begin !== undefined && begin <= from && !file.gaps().some((gap) => gap.from < to && gap.until > from)
+function knows({ file }: Past, { from, to }: HistoryRange): boolean {
+  const begin = file.readStartTime()
+  return (
+    begin !== undefined && begin <= from && !file.readGaps().some((gap) => gap.from < to && gap.until > from)
+  )
 }
 
 function wrongAt(past: Past, { host, at, rows }: Moment): string[] {
@@ -142,11 +144,11 @@ function unequalAt(pasts: readonly Past[], { host, at }: Omit<Moment, 'rows'>): 
 }
 
 /** Whether each change of a round is there, and once. */
-function wrongChanges(past: Past, taken: Taken, { from, to }: Span): string[] {
-  const span = { from: Math.max(from, past.file.begin() ?? to), to }
+function wrongChanges(past: Past, taken: Taken, { from, to }: HistoryRange): string[] {
+  const span = { from: Math.max(from, past.file.readStartTime() ?? to), to }
   if (!knows(past, span)) return []
   const found: string[] = []
-  eachTransition(past.file, taken.host, [TABLE], span, ({ at, key, before, after }) =>
+  forEachTransition(past.file, taken.host, [TABLE], span, ({ at, key, before, after }) =>
     found.push(`${at} ${key} ${before} -> ${after}`),
   )
   const made = foldOf(taken, to).changes.flatMap(({ at, text }) => (at > span.from ? [text] : []))

@@ -16,9 +16,9 @@ import {
   sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { usedBytes } from '../maintenance/size-retention.ts'
-import { HistoryFile } from '../storage/history-db.ts'
-import { type Coverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
+import { readUsedBytes } from '../maintenance/size-retention.ts'
+import { HistoryDb } from '../storage/history-db.ts'
+import { type BackupCoverage, verifyDatabase, writeBase, writeIncrement } from './files.ts'
 
 /** A chain ends when its deltas reach this fraction of its base, and at least the minimum size. */
 const MAX_DELTA_FRACTION = 0.25
@@ -62,22 +62,22 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
     return undefined
   }
   const startedMs = Date.now()
-  const file = new HistoryFile(options.source, true)
+  const db = new HistoryDb(options.source, true)
   try {
-    const source = describeSource(file)
+    const source = describeSource(db)
     if (!source) return undefined
     mkdirSync(root, { recursive: true, mode: 0o750 })
     for (const chain of listBackupChains(root)) if (listManifests(chain).length === 0) removeChain(chain)
-    const isOwn = (chain: HistoryBackupChain): boolean => chain.databaseId === source.databaseId
-    const ownChains = listBackupChains(root).filter(isOwn)
-    const previous = ownChains[0] && readUsableBackup(ownChains[0], log)
+    const isOfThisDatabase = (chain: HistoryBackupChain): boolean => chain.databaseId === source.databaseId
+    const localChains = listBackupChains(root).filter(isOfThisDatabase)
+    const previous = localChains[0] && readUsableBackup(localChains[0], log)
     const increment =
       previous && !isChainFull(previous) ? await extendChain(options, source, previous) : undefined
-    const backup = increment ?? (await startChain(options, source, ownChains))
+    const backup = increment ?? (await startChain(options, source, localChains))
     removeSupersededFiles(backup)
     for (const chain of listBackupChains(root)) {
       const isExpired = statSync(chain.directory).mtimeMs < options.expireBeforeMs
-      if (chain.directory !== backup.directory && (isOwn(chain) || isExpired)) removeChain(chain)
+      if (chain.directory !== backup.directory && (isOfThisDatabase(chain) || isExpired)) removeChain(chain)
     }
     const { files } = backup.manifest
     const written = files.filter(
@@ -89,17 +89,17 @@ export async function backUpHistory(options: HistoryBackupOptions): Promise<Hist
     )
     return backup
   } finally {
-    file.close()
+    db.close()
   }
 }
 
-function describeSource(file: HistoryFile): Source | undefined {
-  const store = file.marks()?.store
+function describeSource(db: HistoryDb): Source | undefined {
+  const store = db.readCheckpoint()?.store
   if (store === undefined) return undefined
-  const databaseId = file.id()
+  const databaseId = db.readId()
   if (databaseId === undefined) throw new Error('netq-history has not been restarted since the upgrade')
   const estimateIncrement: Source['estimateIncrement'] = (seq) => {
-    const [row] = file.all(
+    const [row] = db.all(
       `select (select total(octet_length(text) + 100) from entry) as tail,
          (select 300 * count(*) from journal where seq > ?)
          + (select total(length(bytes)) from piece where id in (select piece from journal where seq > ?)) as delta`,
@@ -108,7 +108,7 @@ function describeSource(file: HistoryFile): Source | undefined {
     )
     return { deltaBytes: Number(row?.delta), tailBytes: Number(row?.tail) }
   }
-  return { store, databaseId, bytes: usedBytes(file), estimateIncrement }
+  return { store, databaseId, bytes: readUsedBytes(db), estimateIncrement }
 }
 
 /** Returns the chain's newest backup if an increment can build on it. */
@@ -164,9 +164,9 @@ async function extendChain(
 async function startChain(
   options: HistoryBackupOptions,
   { store, databaseId, bytes }: Source,
-  ownChains: readonly HistoryBackupChain[],
+  localChains: readonly HistoryBackupChain[],
 ): Promise<HistoryBackup> {
-  const reclaimableBytes = ownChains
+  const reclaimableBytes = localChains
     .flatMap(({ directory }) => listDirectory(directory).map((name) => statSync(join(directory, name)).size))
     .reduce((sum, size) => sum + size, 0)
   await requireSpace(options, bytes - reclaimableBytes)
@@ -174,10 +174,10 @@ async function startChain(
     // Otherwise a disk with space for one copy would retain an ever older one.
     verifyDatabase(options.source)
     options.log.warning('no space for two history backups: deleting the previous one before writing the next')
-    for (const chain of ownChains) removeChain(chain)
+    for (const chain of localChains) removeChain(chain)
   }
   // Later than any existing chain even if the clock was set back, because chains sort by this time.
-  const startedMs = Math.max(Date.now(), (ownChains[0]?.startedMs ?? 0) + 1)
+  const startedMs = Math.max(Date.now(), (localChains[0]?.startedMs ?? 0) + 1)
   const identity = { store, databaseId, startedMs }
   const chain = { ...identity, directory: join(options.root, formatChainName(identity)) }
   mkdirSync(chain.directory, { mode: 0o750 })
@@ -196,7 +196,7 @@ async function startChain(
 async function commitRun(
   chain: HistoryBackupChain,
   run: string,
-  coverage: Coverage,
+  coverage: BackupCoverage,
   retained: readonly HistoryBackupFile[],
   addedKinds: readonly string[],
 ): Promise<HistoryBackup> {
@@ -221,8 +221,8 @@ async function commitRun(
 
 function removeSupersededFiles(chain: HistoryBackupChain): void {
   for (const name of listManifests(chain).slice(RETAINED_MANIFESTS))
-    for (const file of [name.replace('.json', '.tail'), name])
-      rmSync(join(chain.directory, file), { force: true })
+    for (const db of [name.replace('.json', '.tail'), name])
+      rmSync(join(chain.directory, db), { force: true })
 }
 
 async function requireSpace({ root, readSpareBytes }: HistoryBackupOptions, bytes: number): Promise<void> {

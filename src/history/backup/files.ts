@@ -11,20 +11,20 @@ import { JOURNALED_TABLES } from './journal.ts'
 type Position = HistoryManifest['position']
 
 /** The point in the life of the source database that a set of backup files represents. */
-export type Coverage = Pick<HistoryManifest, 'position' | 'beginMs' | 'untilMs'>
+export type BackupCoverage = Pick<HistoryManifest, 'position' | 'beginMs' | 'untilMs'>
 
 /** The caller syncs and renames each file, so SQLite needs neither a journal nor fsync for it. */
-const NO_JOURNAL = (schema: string): string =>
+const formatNoJournalPragmas = (schema: string): string =>
   `pragma ${schema}.journal_mode = off; pragma ${schema}.synchronous = off`
 
 /** Copies the whole database in one read transaction, while netq-history keeps writing. */
-export function writeBase(source: string, path: string): Coverage {
+export function writeBase(source: string, path: string): BackupCoverage {
   using database = new DatabaseSync(source, { readOnly: true, timeout: 5000 })
   database.prepare('vacuum into ?').run(path)
   using base = new DatabaseSync(path)
   const coverage = readCoverage(base, 'main')
   // A base that an operator puts in place of history.db must not pass for the database it was copied from.
-  base.exec(`${NO_JOURNAL('main')}; delete from journal; delete from mark where name = 'id'`)
+  base.exec(`${formatNoJournalPragmas('main')}; delete from journal; delete from mark where name = 'id'`)
   requireIntact(base, path)
   return coverage
 }
@@ -37,11 +37,11 @@ export function writeIncrement(
   source: string,
   since: Position,
   paths: { readonly delta: string; readonly tail: string },
-): Coverage | undefined {
+): BackupCoverage | undefined {
   using database = new DatabaseSync(paths.delta, { timeout: 5000 })
   database.prepare('attach ? as source').run(`${pathToFileURL(source)}?mode=ro`)
   database.prepare('attach ? as tail').run(paths.tail)
-  database.exec(`${NO_JOURNAL('main')}; ${NO_JOURNAL('tail')}; begin`)
+  database.exec(`${formatNoJournalPragmas('main')}; ${formatNoJournalPragmas('tail')}; begin`)
   if (
     !database.prepare('select 1 from source.journal where seq = ? and nonce = ?').get(since.seq, since.nonce)
   )
@@ -98,7 +98,7 @@ function listTables(database: DatabaseSync, schema: string): string[] {
   })
 }
 
-function readCoverage(database: DatabaseSync, schema: string): Coverage {
+function readCoverage(database: DatabaseSync, schema: string): BackupCoverage {
   const readMark = (name: string): number =>
     Number(database.prepare(`select value from ${schema}.mark where name = ?`).get(name)?.value)
   const last = database.prepare(`select seq, nonce from ${schema}.journal order by seq desc limit 1`).get()

@@ -3,11 +3,11 @@ import { join } from 'node:path'
 import { listDirectory, publishFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { listStagedFiles } from '../../store/history-backup.ts'
-import { SCRUB_INTERVAL_MS, Scrub } from '../maintenance/scrub.ts'
-import { oldestKept } from '../maintenance/time-retention.ts'
-import { HistoryFile } from '../storage/history-db.ts'
-import { BACKFILL_IDLE_MS, Backfill } from '../sync/backfill.ts'
-import { excerptOf, spanOf } from '../sync/export.ts'
+import { SCRUB_INTERVAL_MS, Scrubber } from '../maintenance/scrub.ts'
+import { readRetentionCutoff } from '../maintenance/time-retention.ts'
+import { HistoryDb } from '../storage/history-db.ts'
+import { BACKFILL_IDLE_MS, HistoryBackfill } from '../sync/backfill.ts'
+import { readAvailability, readExportPage } from '../sync/export.ts'
 import { applyIncrement } from './files.ts'
 
 /** Staged files of a restore that never took place are deleted after this time. */
@@ -17,10 +17,10 @@ const MAX_FAILURES = 5
 const ACCEPTED_NAME = /^restore_(.+)\.db$/
 
 interface Import {
-  readonly backup: HistoryFile
-  readonly backfill: Backfill
+  readonly backup: HistoryDb
+  readonly backfill: HistoryBackfill
   /** Undefined once the backup has been scrubbed. */
-  scrub: Scrub | undefined
+  scrub: Scrubber | undefined
 }
 
 /**
@@ -48,16 +48,16 @@ export class HistoryImporter {
   }
 
   /** @returns the milliseconds until the next step, or undefined if there is nothing to import */
-  async step(file: HistoryFile): Promise<number | undefined> {
-    const job = this.findAcceptedJob() ?? this.acceptStagedJobs(file)
-    if (job === undefined || file.begin() === undefined) return undefined
+  async step(db: HistoryDb): Promise<number | undefined> {
+    const job = this.findAcceptedJob() ?? this.acceptStagedJobs(db)
+    if (job === undefined || db.readStartTime() === undefined) return undefined
     try {
-      return await this.advance(job, file)
+      return await this.advance(job, db)
     } catch (cause) {
       this.close()
       if (++this.failures >= MAX_FAILURES) {
         this.remove(job)
-        file.setFetching(undefined)
+        db.setTransfer(undefined)
         this.log.error(
           `the history was not restored: ${errorMessage(cause)}. The backup is unchanged; fix the cause and restore again`,
         )
@@ -72,7 +72,7 @@ export class HistoryImporter {
     this.current = undefined
   }
 
-  private async advance(job: string, file: HistoryFile): Promise<number> {
+  private async advance(job: string, db: HistoryDb): Promise<number> {
     const path = this.toDatabasePath(job)
     if (!this.current) {
       const increment = listStagedFiles(this.directory).find((staged) => staged.job === job)
@@ -84,7 +84,7 @@ export class HistoryImporter {
       await this.migrate(path)
       this.current = this.open(path)
       // A transfer from a peer, or this one before a restart, starts over.
-      file.setFetching(undefined)
+      db.setTransfer(undefined)
     }
     const { backup, backfill, scrub } = this.current
     if (scrub) {
@@ -92,27 +92,31 @@ export class HistoryImporter {
       return 0
     }
     // The restored retention limits may not have reached the local database yet.
-    const oldestMs = Math.min(oldestKept(file, Date.now()), oldestKept(backup, Date.now()))
-    const waitMs = await backfill.step(file, oldestMs)
+    const oldestMs = Math.min(readRetentionCutoff(db, Date.now()), readRetentionCutoff(backup, Date.now()))
+    const waitMs = await backfill.step(db, oldestMs)
     if (waitMs !== BACKFILL_IDLE_MS) return waitMs
-    file.setRestoredUntil(backup.marks()?.until ?? 0)
+    db.setRestoredUntil(backup.readCheckpoint()?.until ?? 0)
     this.remove(job)
     this.log.info('the history backup is imported')
     return 0
   }
 
   private open(path: string): Import {
-    const backup = new HistoryFile(path)
-    const untilMs = backup.marks()?.until ?? 0
-    const backfill = new Backfill(
+    const backup = new HistoryDb(path)
+    const untilMs = backup.readCheckpoint()?.until ?? 0
+    const backfill = new HistoryBackfill(
       {
-        servers: async () => ['the backup'],
-        span: async () => ({ ...spanOf(backup), settled: untilMs, restoredUntil: untilMs }),
-        excerpt: async (_, asked) => excerptOf(backup, asked),
+        listServers: async () => ['the backup'],
+        fetchAvailability: async () => ({
+          ...readAvailability(backup),
+          settled: untilMs,
+          restoredUntil: untilMs,
+        }),
+        fetchPage: async (_, request) => readExportPage(backup, request),
       },
       this.log,
     )
-    return { backup, backfill, scrub: new Scrub(this.log) }
+    return { backup, backfill, scrub: new Scrubber(this.log) }
   }
 
   /** Jobs are accepted only while none is, so this returns the same job until that one is removed. */
@@ -122,9 +126,9 @@ export class HistoryImporter {
       .flatMap((name) => ACCEPTED_NAME.exec(name)?.[1] ?? [])[0]
   }
 
-  private acceptStagedJobs(file: HistoryFile): string | undefined {
+  private acceptStagedJobs(db: HistoryDb): string | undefined {
     // The history's own time, not the clock: after a long stop it has yet to learn of the restore.
-    const { restored = '', until = 0 } = file.marks() ?? {}
+    const { restored = '', until = 0 } = db.readCheckpoint() ?? {}
     const [completedRestoreId] = restored.split(' ')
     for (const { path, job, restoreId } of listStagedFiles(this.directory)) {
       if (existsSync(this.toDatabasePath(job))) continue

@@ -1,4 +1,4 @@
-import type { Database } from '../storage/sqlite.ts'
+import type { SqliteDatabase } from '../storage/sqlite.ts'
 
 /** Journal rows retained. A backup whose position has been trimmed starts a new chain. */
 const MAX_JOURNAL_ROWS = 500_000
@@ -17,9 +17,9 @@ export const JOURNALED_TABLES = {
  * A power loss can roll back rows that a backup has seen, and their sequence numbers are then used again. The
  * nonce lets the next backup detect that. The mark `id` identifies this database among those of a cluster.
  */
-export function installJournal(database: Database): void {
+export function installJournal(database: SqliteDatabase): void {
   if (database.all("select 1 from mark where name = 'id'").length > 0) return
-  database.atomically(() => {
+  database.writeTransaction(() => {
     database.run(
       `create table if not exists journal (seq integer primary key, nonce integer not null default (random() >> 16),
          piece integer, host text, ms integer)`,

@@ -1,107 +1,111 @@
 import { SERVER_WRITTEN_TABLES } from '../../model/events/system-events.ts'
 import { tables } from '../../tables/index.ts'
-import { type Piece, packed, type State, type Turn, turn } from '../storage/chunk.ts'
-import type { HistoryFile, HotEntry, PackedPiece } from '../storage/history-db.ts'
-import { isOf, turnsOf } from '../storage/row-changes.ts'
+import { applyChange, type Chunk, encodeChunk, type RowChange, type TableState } from '../storage/chunk.ts'
+import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import { affectsTable, parseRowChanges } from '../storage/row-changes.ts'
 
 /**
  * What is younger stays as it came: a change of master can take back what the lost one had given out last.
  * Milliseconds.
  */
-export const SETTLED_MS = 15 * 60_000
+export const FINALITY_DELAY_MS = 15 * 60_000
 /** A piece takes so many changes at least, and as many as its base has rows: then reading it costs twice. */
-const TURNS = 500
+const MIN_CHUNK_CHANGES = 500
 /** The same in letters, or half of its base, as a row may have a million of them: it has to fit in memory. */
-const LETTERS = 2 ** 20
+const MIN_CHUNK_CHARS = 2 ** 20
 /** So many bytes of entries are packed at once. Anybody can send more than there is memory. */
-const AT_ONCE = 8 * 2 ** 20
+const COMPACTION_BATCH_BYTES = 8 * 2 ** 20
 
 /** What is kept is of these; where there are others now, the past starts over (log-consumer.ts). */
-export const TABLES = [...tables.map(({ name }) => name), ...SERVER_WRITTEN_TABLES].join(' ')
-export const KNOWN: ReadonlySet<string> = new Set(TABLES.split(' '))
+export const RECORDED_TABLE_LIST = [...tables.map(({ name }) => name), ...SERVER_WRITTEN_TABLES].join(' ')
+export const RECORDED_TABLES: ReadonlySet<string> = new Set(RECORDED_TABLE_LIST.split(' '))
 
 /** Brings the entries of a host up to a moment into its pieces, a table each. */
-export function seal(file: HistoryFile, host: string, until: number): void {
-  while (sealSome(file, host, until));
+export function compactHost(db: HistoryDb, host: string, until: number): void {
+  while (compactBatch(db, host, until));
 }
 
 /** Does a part of that. @returns whether there is more */
-export function sealSome(file: HistoryFile, host: string, until: number): boolean {
-  const entries = file.firstEntriesOf(host, until, AT_ONCE)
+export function compactBatch(db: HistoryDb, host: string, until: number): boolean {
+  const entries = db.readHostEntries(host, until, COMPACTION_BATCH_BYTES)
   const last = entries.at(-1)
   if (!last) return false
-  file.atomically(() => {
-    for (const [table, turns] of byTable(file, host, entries)) {
-      const before = file.pieceAt(host, table, Number.MAX_SAFE_INTEGER)
-      addTurns(file, { host, table }, before, turns)
+  db.writeTransaction(() => {
+    for (const [table, changes] of groupChangesByTable(db, host, entries)) {
+      const latest = db.readChunkAt(host, table, Number.MAX_SAFE_INTEGER)
+      appendChanges(db, { host, table }, latest, changes)
     }
-    file.dropEntries(host, last.id)
+    db.deleteCompactedEntries(host, last.id)
   })
   return true
 }
 
-function byTable(file: HistoryFile, host: string, entries: readonly HotEntry[]): Map<string, Turn[]> {
-  const found = new Map<string, Turn[]>()
-  const of = (table: string) => {
-    const turns = found.get(table) ?? []
-    found.set(table, turns)
-    return turns
+function groupChangesByTable(
+  db: HistoryDb,
+  host: string,
+  entries: readonly StoredLogEntry[],
+): Map<string, RowChange[]> {
+  const byTable = new Map<string, RowChange[]>()
+  const listFor = (table: string) => {
+    const changes = byTable.get(table) ?? []
+    byTable.set(table, changes)
+    return changes
   }
-  for (const turn of entries.flatMap(turnsOf)) {
-    const { table, ...one } = turn
+  for (const tableChange of entries.flatMap(parseRowChanges)) {
+    const { table, ...change } = tableChange
     // Anybody can make up tables; nobody can ask for one that this version does not know.
-    if (table !== undefined && !KNOWN.has(table)) continue
-    const names = table === undefined ? new Set([...file.tablesOf(host), ...found.keys()]) : [table]
-    for (const name of names) if (isOf(turn, name)) of(name).push(one)
+    if (table !== undefined && !RECORDED_TABLES.has(table)) continue
+    const names = table === undefined ? new Set([...db.listTables(host), ...byTable.keys()]) : [table]
+    for (const name of names) if (affectsTable(tableChange, name)) listFor(name).push(change)
   }
-  return found
+  return byTable
 }
 
-function addTurns(
-  file: HistoryFile,
-  of: Pick<PackedPiece, 'host' | 'table'>,
-  before: Piece | undefined,
-  turns: readonly Turn[],
+function appendChanges(
+  db: HistoryDb,
+  series: Pick<EncodedChunk, 'host' | 'table'>,
+  latest: Chunk | undefined,
+  changes: readonly RowChange[],
 ): void {
-  let piece = before ?? { base: new Map(), turns: [] }
-  let isNew = !before
-  let rest = turns
+  let chunk = latest ?? { base: new Map(), changes: [] }
+  let isNew = !latest
+  let rest = changes
   while (rest.length > 0) {
-    const taken = rest.slice(0, fitting(piece, rest))
-    if (taken.length > 0) {
-      piece = { base: piece.base, turns: [...piece.turns, ...taken] }
-      const bytes = packed(piece)
-      if (isNew) file.addPiece({ ...of, ms: taken[0]!.at, bytes })
-      else file.replacePiece({ ...of, ms: Number.MAX_SAFE_INTEGER, bytes })
+    const fitting = rest.slice(0, countFitting(chunk, rest))
+    if (fitting.length > 0) {
+      chunk = { base: chunk.base, changes: [...chunk.changes, ...fitting] }
+      const bytes = encodeChunk(chunk)
+      if (isNew) db.addChunk({ ...series, ms: fitting[0]!.at, bytes })
+      else db.replaceChunk({ ...series, ms: Number.MAX_SAFE_INTEGER, bytes })
       isNew = false
-      rest = rest.slice(taken.length)
+      rest = rest.slice(fitting.length)
     } else {
-      piece = { base: endOf(piece), turns: [] }
+      chunk = { base: toFinalState(chunk), changes: [] }
       isNew = true
     }
   }
 }
 
 /** How many of these still go into a piece; one at least into one that has none. */
-function fitting({ base, turns }: Piece, more: readonly Turn[]): number {
-  const most = Math.max(0, Math.max(TURNS, base.size) - turns.length)
-  let letters = Math.max(LETTERS, lettersOf(base.values()) / 2) - lettersOf(turns)
-  const end = more.slice(0, most).findIndex(({ row = '' }) => {
-    letters -= row.length
-    return letters < 0
+function countFitting({ base, changes }: Chunk, pending: readonly RowChange[]): number {
+  const maxChanges = Math.max(0, Math.max(MIN_CHUNK_CHANGES, base.size) - changes.length)
+  let chars = Math.max(MIN_CHUNK_CHARS, countChars(base.values()) / 2) - countChars(changes)
+  const end = pending.slice(0, maxChanges).findIndex(({ row = '' }) => {
+    chars -= row.length
+    return chars < 0
   })
-  return end === -1 ? Math.min(most, more.length) : Math.max(end, turns.length === 0 ? 1 : 0)
+  return end === -1 ? Math.min(maxChanges, pending.length) : Math.max(end, changes.length === 0 ? 1 : 0)
 }
 
-function lettersOf(rows: Iterable<{ readonly row?: string }>): number {
-  let letters = 0
-  for (const { row = '' } of rows) letters += row.length
-  return letters
+function countChars(rows: Iterable<{ readonly row?: string }>): number {
+  let chars = 0
+  for (const { row = '' } of rows) chars += row.length
+  return chars
 }
 
 /** The rows at the end of a piece. */
-function endOf({ base, turns }: Piece): State {
+function toFinalState({ base, changes }: Chunk): TableState {
   const state = new Map(base)
-  for (const one of turns) turn(state, one)
+  for (const change of changes) applyChange(state, change)
   return state
 }

@@ -8,109 +8,111 @@ import { AdaptivePageSize } from '../../store/client/page-size.ts'
 import { type RedisStreamPage, readStreamPage } from '../../store/client/stream.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { formatAge } from '../../text/format/duration.ts'
-import { OtherStore } from '../maintenance/recover.ts'
-import type { HistoryFile, HotEntry } from '../storage/history-db.ts'
-import { type Marks, OPEN } from '../storage/metadata.ts'
-import { agentRecords, hostsOf } from './agent-snapshots.ts'
-import { baseOf } from './baseline.ts'
-import { LogClock } from './clock-step.ts'
-import { SETTLED_MS, seal, sealSome, TABLES } from './compactor.ts'
+import { ClusterMismatchError } from '../maintenance/recover.ts'
+import type { HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
+import { type HistoryCheckpoint, OPEN_END } from '../storage/metadata.ts'
+import { recordAgents, recordHostMembership } from './agent-snapshots.ts'
+import { readBaseline } from './baseline.ts'
+import { ClockStepDetector } from './clock-step.ts'
+import { compactBatch, compactHost, FINALITY_DELAY_MS, RECORDED_TABLE_LIST } from './compactor.ts'
 
 /** Entries read and written at once. */
-const ENTRIES = 500
+const BATCH_ENTRIES = 500
 /** The same on the way back after a change of master, which is a short one. */
-const BACK = 50
+const REWIND_BATCH_ENTRIES = 50
 /** How long to wait once all of the log is here, in milliseconds. */
-const IDLE_MS = 500
+const IDLE_WAIT_MS = 500
 /** What is known of the agents themselves is looked at this often, in milliseconds. */
-const AGENTS_MS = 15_000
+const AGENT_POLL_INTERVAL_MS = 15_000
 /** The same for what is old enough to be packed. */
-const SEAL_MS = 10_000
+const COMPACTION_INTERVAL_MS = 10_000
 /** A host's entries are packed once the first of them is so old, in milliseconds. */
-const SEAL_AFTER_MS = 2 * SETTLED_MS
+const COMPACTION_AGE_MS = 2 * FINALITY_DELAY_MS
 /**
  * Those of a host that sends more than so many bytes do not wait for that, but so long: who looks into the
  * past reads all that is not packed. Where a lost master takes back more than that, the past has a gap.
  */
-const SEAL_BYTES = 8 * 2 ** 20
-const SEAL_NOISY_MS = 20_000
+const NOISY_HOST_BYTES = 8 * 2 ** 20
+const NOISY_HOST_AGE_MS = 20_000
 
 /**
  * Follows the log in this server's own copy, and keeps it. Each step asks the file how far it got, so that
  * whatever dies, nothing is missing and nothing is there twice.
  */
-export class Follower {
-  private readonly own: Pick<LocalRedisConnection, 'get'>
-  private readonly file: HistoryFile
+export class LogConsumer {
+  private readonly connection: Pick<LocalRedisConnection, 'get'>
+  private readonly db: HistoryDb
   private readonly log: Log
-  private lookedAtAgents = Number.NEGATIVE_INFINITY
-  private sealed = Number.NEGATIVE_INFINITY
+  private lastAgentPollMs = Number.NEGATIVE_INFINITY
+  private lastCompactionScanMs = Number.NEGATIVE_INFINITY
   /** Whose entries are to be packed, and up to when. */
-  private due: { readonly host: string; readonly until: number }[] = []
-  private readonly portion = new AdaptivePageSize(ENTRIES)
-  private readonly clock = new LogClock()
+  private compactionQueue: { readonly host: string; readonly until: number }[] = []
+  private readonly pageSize = new AdaptivePageSize(BATCH_ENTRIES)
+  private readonly clockSteps = new ClockStepDetector()
 
-  constructor(own: Pick<LocalRedisConnection, 'get'>, file: HistoryFile, log: Log) {
-    this.own = own
-    this.file = file
+  constructor(connection: Pick<LocalRedisConnection, 'get'>, db: HistoryDb, log: Log) {
+    this.connection = connection
+    this.db = db
     this.log = log
   }
 
   /** @returns the milliseconds until the next step; rejects with a sentence if Redis does not answer */
   async step(): Promise<number> {
-    const opened = await this.own.get()
-    const { redis, keys } = opened
+    const handle = await this.connection.get()
+    const { redis, keys } = handle
     // Read first: every entry up to this moment is then among those that are read after it.
     const [time, restored, format] = await redis.hmget(keys.cluster, 'marker-time', 'restored', 'format')
     requireSupportedStore(format)
-    const marks = this.file.marks()
+    const checkpoint = this.db.readCheckpoint()
     const now = Number(time ?? 0)
     // A new server has no mark yet, and so no time at which anything is known.
-    if (now === 0) return IDLE_MS
-    if (!marks) return this.begin(opened, restored ?? '')
-    const store = computeStoreDigest(opened.keys)
-    if (marks.store !== undefined && marks.store !== store)
-      throw new OtherStore('it is of the cluster in which this server was before')
-    if (marks.restored !== (restored ?? ''))
-      return this.begin(opened, restored ?? '', 'a backup was restored')
-    if (marks.tables !== TABLES) return this.begin(opened, marks.restored, 'netq was upgraded')
-    const timeless = this.clock.look(now, parseEntryTime(marks.cursor))
-    if (timeless) {
-      this.file.addGap(timeless)
+    if (now === 0) return IDLE_WAIT_MS
+    if (!checkpoint) return this.rebaseline(handle, restored ?? '')
+    const store = computeStoreDigest(handle.keys)
+    if (checkpoint.store !== undefined && checkpoint.store !== store)
+      throw new ClusterMismatchError('it is of the cluster in which this server was before')
+    if (checkpoint.restored !== (restored ?? ''))
+      return this.rebaseline(handle, restored ?? '', 'a backup was restored')
+    if (checkpoint.tables !== RECORDED_TABLE_LIST)
+      return this.rebaseline(handle, checkpoint.restored, 'netq was upgraded')
+    const clockGap = this.clockSteps.observe(now, parseEntryTime(checkpoint.cursor))
+    if (clockGap) {
+      this.db.addGap(clockGap)
       this.log.warning(
-        `what happened in ${formatAge(timeless.until - timeless.from)} has no times: ${timeless.why}`,
+        `what happened in ${formatAge(clockGap.until - clockGap.from)} has no times: ${clockGap.why}`,
       )
     }
-    const { part, isAll } = await this.read(opened, marks.cursor)
-    const found = following(part, this.file.newest(1)[0], marks.cursor)
-    if (found === 'gap') return this.begin(opened, marks.restored, 'the log reached no further back')
-    if (found === 'fork') return this.goBack(opened, marks)
-    this.take(found, {
-      ...{ ...marks, store },
+    const { part, isAll } = await this.readLog(handle, checkpoint.cursor)
+    const newEntries = findNewEntries(part, this.db.readNewestEntries(1)[0], checkpoint.cursor)
+    if (newEntries === 'gap')
+      return this.rebaseline(handle, checkpoint.restored, 'the log reached no further back')
+    if (newEntries === 'fork') return this.rewind(handle, checkpoint)
+    this.storeEntries(newEntries, {
+      ...{ ...checkpoint, store },
       replid: part.replid,
-      until: isAll ? Math.max(marks.until, now) : marks.until,
+      until: isAll ? Math.max(checkpoint.until, now) : checkpoint.until,
     })
     if (!isAll) return 0
     // Not before all of the log is here: the other tables would lose what is left of it.
-    if (this.file.damages().some(({ until }) => until === OPEN))
-      return this.begin(opened, marks.restored, 'a part of its past was damaged')
-    if (performance.now() - this.lookedAtAgents > AGENTS_MS) {
+    if (this.db.readCorruptRanges().some(({ until }) => until === OPEN_END))
+      return this.rebaseline(handle, checkpoint.restored, 'a part of its past was damaged')
+    if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // A master's clock may be set back; what is known last stays the last.
-      await agentRecords(new LocalStoreReader(this.own), this.file, Math.max(marks.until, now))
-      this.lookedAtAgents = performance.now()
+      await recordAgents(new LocalStoreReader(this.connection), this.db, Math.max(checkpoint.until, now))
+      this.lastAgentPollMs = performance.now()
     }
-    return this.sealNext(now) ? 0 : IDLE_MS
+    return this.compactNext(now) ? 0 : IDLE_WAIT_MS
   }
 
   /** What follows the entry that was taken last, and that one first. */
-  private async read(
-    opened: StoreHandle,
+  private async readLog(
+    handle: StoreHandle,
     cursor: string,
   ): Promise<{ part: RedisStreamPage; isAll: boolean }> {
     let part: RedisStreamPage | undefined
-    const { isLastPage } = await this.portion.read(
+    const { isLastPage } = await this.pageSize.read(
       async (count) => {
-        part = await readStreamPage(opened, opened.keys.log, cursor, count + 1)
+        part = await readStreamPage(handle, handle.keys.log, cursor, count + 1)
         return part.entries.slice(1)
       },
       ([, fields]) => fields.join('').length,
@@ -118,13 +120,15 @@ export class Follower {
     return { part: part!, isAll: isLastPage }
   }
 
-  private take(entries: readonly LogEntry[], marks: Marks): void {
+  private storeEntries(entries: readonly LogEntry[], checkpoint: HistoryCheckpoint): void {
     const last = entries.at(-1)
-    this.file.atomically(() => {
-      for (const entry of entries) this.file.append(entry)
-      hostsOf(this.file, entries)
-      this.file.setMarks(
-        last ? { ...marks, cursor: last.id, until: Math.max(marks.until, parseEntryTime(last.id)) } : marks,
+    this.db.writeTransaction(() => {
+      for (const entry of entries) this.db.appendEntry(entry)
+      recordHostMembership(this.db, entries)
+      this.db.setCheckpoint(
+        last
+          ? { ...checkpoint, cursor: last.id, until: Math.max(checkpoint.until, parseEntryTime(last.id)) }
+          : checkpoint,
       )
     })
   }
@@ -133,97 +137,108 @@ export class Follower {
    * What the lost master had given out last, the new one never had: agents send it again, and then it is
    * there under other numbers.
    */
-  private async goBack({ redis, keys }: StoreHandle, marks: Marks): Promise<number> {
-    for (let offset = 0; ; offset += BACK) {
-      const ours = this.file.newest(BACK, offset)
-      if (ours.length === 0) return this.begin(await this.own.get(), marks.restored, 'the log is another one')
-      const theirs = (await redis.xrange(keys.log, ours.at(-1)!.id, ours[0]!.id)) as RawStreamEntry[]
-      const byId = new Map(theirs.map((raw) => [raw[0], parseLogEntry(raw)]))
-      const common = ours.findIndex((entry) => isSame(entry, byId.get(entry.id)))
-      if (common === -1) continue
-      const { id } = ours[common]!
-      if (parseEntryTime(id) < this.file.sealed()) {
-        this.file.setMarks({ ...marks, until: parseEntryTime(id) })
-        return this.begin(await this.own.get(), marks.restored, 'the log is another one')
+  private async rewind({ redis, keys }: StoreHandle, checkpoint: HistoryCheckpoint): Promise<number> {
+    for (let offset = 0; ; offset += REWIND_BATCH_ENTRIES) {
+      const stored = this.db.readNewestEntries(REWIND_BATCH_ENTRIES, offset)
+      if (stored.length === 0)
+        return this.rebaseline(await this.connection.get(), checkpoint.restored, 'the log is another one')
+      const logged = (await redis.xrange(keys.log, stored.at(-1)!.id, stored[0]!.id)) as RawStreamEntry[]
+      const byId = new Map(logged.map((raw) => [raw[0], parseLogEntry(raw)]))
+      const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(entry.id)))
+      if (commonIndex === -1) continue
+      const { id } = stored[commonIndex]!
+      if (parseEntryTime(id) < this.db.readCompactedUntil()) {
+        this.db.setCheckpoint({ ...checkpoint, until: parseEntryTime(id) })
+        return this.rebaseline(await this.connection.get(), checkpoint.restored, 'the log is another one')
       }
-      this.file.atomically(() => {
-        this.file.cutAfter(id)
-        this.file.setMarks({ ...marks, cursor: id })
+      this.db.writeTransaction(() => {
+        this.db.deleteEntriesAfter(id)
+        this.db.setCheckpoint({ ...checkpoint, cursor: id })
       })
-      this.log.info(`the log has another source now: its last ${offset + common} entries here are read again`)
+      this.log.info(
+        `the log has another source now: its last ${offset + commonIndex} entries here are read again`,
+      )
       return 0
     }
   }
 
-  /** Begins with the rows as they are now. @param why what was before is unknown; absent: nothing was */
-  private async begin(opened: StoreHandle, restored: string, why?: string): Promise<number> {
-    const { pieces, begin, newest, replid } = await baseOf(opened, this.file)
-    const before = this.file.marks()
-    await agentRecords(new LocalStoreReader(this.own), this.file, begin)
+  /** Begins with the rows as they are now. @param gapReason what was before is unknown; absent: nothing was */
+  private async rebaseline(handle: StoreHandle, restored: string, gapReason?: string): Promise<number> {
+    const { chunks, startMs, newest, replid } = await readBaseline(handle, this.db)
+    const previous = this.db.readCheckpoint()
+    await recordAgents(new LocalStoreReader(this.connection), this.db, startMs)
     // What came before it is not to be applied to what is now.
-    for (const { host } of this.file.hostsBefore(Number.MAX_SAFE_INTEGER))
-      seal(this.file, host, Number.MAX_SAFE_INTEGER)
-    this.file.atomically(() => {
-      for (const piece of pieces) this.file.addPiece(piece)
-      if (newest) this.file.append(newest)
-      if (before) this.file.addGap({ from: before.until, until: begin, why: why ?? '' })
-      else this.file.setBegin(begin)
-      this.file.setDamages(
-        this.file.damages().map((one) => (one.until === OPEN ? { ...one, until: begin } : one)),
+    for (const { host } of this.db.listUncompactedHosts(Number.MAX_SAFE_INTEGER))
+      compactHost(this.db, host, Number.MAX_SAFE_INTEGER)
+    this.db.writeTransaction(() => {
+      for (const chunk of chunks) this.db.addChunk(chunk)
+      if (newest) this.db.appendEntry(newest)
+      if (previous) this.db.addGap({ from: previous.until, until: startMs, why: gapReason ?? '' })
+      else this.db.setStartTime(startMs)
+      this.db.setCorruptRanges(
+        this.db
+          .readCorruptRanges()
+          .map((range) => (range.until === OPEN_END ? { ...range, until: startMs } : range)),
       )
-      this.file.setMarks({
-        ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: TABLES, until: begin },
-        store: computeStoreDigest(opened.keys),
+      this.db.setCheckpoint({
+        ...{ cursor: newest?.id ?? '0-0', replid, restored, tables: RECORDED_TABLE_LIST, until: startMs },
+        store: computeStoreDigest(handle.keys),
       })
     })
-    if (before)
-      this.log.warning(`what happened in ${formatAge(begin - before.until)} is not known here: ${why}`)
+    if (previous)
+      this.log.warning(
+        `what happened in ${formatAge(startMs - previous.until)} is not known here: ${gapReason}`,
+      )
     else this.log.info('the past is kept from now on')
     return 0
   }
 
   /** @returns whether there is more to do */
-  private sealNext(now: number): boolean {
-    if (this.due.length === 0) {
-      if (performance.now() - this.sealed < SEAL_MS) return false
-      this.due = this.hostsToSeal(now)
-      this.sealed = performance.now()
+  private compactNext(now: number): boolean {
+    if (this.compactionQueue.length === 0) {
+      if (performance.now() - this.lastCompactionScanMs < COMPACTION_INTERVAL_MS) return false
+      this.compactionQueue = this.findHostsToCompact(now)
+      this.lastCompactionScanMs = performance.now()
     }
-    const [first] = this.due
-    if (first && !sealSome(this.file, first.host, first.until)) this.due.shift()
-    return this.due.length > 0
+    const [first] = this.compactionQueue
+    if (first && !compactBatch(this.db, first.host, first.until)) this.compactionQueue.shift()
+    return this.compactionQueue.length > 0
   }
 
-  private hostsToSeal(now: number) {
+  private findHostsToCompact(now: number) {
     // The newest stays: by it the next step knows whether the log goes on.
-    const newest = parseEntryTime(this.file.newest(1)[0]?.id ?? '0-0') - 1
-    return this.file.hostsBefore(Math.min(now - SEAL_NOISY_MS, newest)).flatMap(({ host, bytes, first }) => {
-      if (bytes > SEAL_BYTES) return [{ host, until: Math.min(now - SEAL_NOISY_MS, newest) }]
-      return first < now - SEAL_AFTER_MS ? [{ host, until: Math.min(now - SETTLED_MS, newest) }] : []
-    })
+    const newest = parseEntryTime(this.db.readNewestEntries(1)[0]?.id ?? '0-0') - 1
+    return this.db
+      .listUncompactedHosts(Math.min(now - NOISY_HOST_AGE_MS, newest))
+      .flatMap(({ host, bytes, first }) => {
+        if (bytes > NOISY_HOST_BYTES) return [{ host, until: Math.min(now - NOISY_HOST_AGE_MS, newest) }]
+        return first < now - COMPACTION_AGE_MS
+          ? [{ host, until: Math.min(now - FINALITY_DELAY_MS, newest) }]
+          : []
+      })
   }
 }
 
 /** What follows the newest entry that is here; or that the log has forgotten it, or never had it. */
-function following(
+function findNewEntries(
   { entries, oldestRetainedId }: RedisStreamPage,
-  newest: HotEntry | undefined,
+  newest: StoredLogEntry | undefined,
   cursor: string,
 ): LogEntry[] | 'gap' | 'fork' {
-  const [first, ...more] = entries.map(parseLogEntry)
-  if (!newest) return first ? [first, ...more] : []
-  if (isSame(newest, first)) return more
+  const [first, ...rest] = entries.map(parseLogEntry)
+  if (!newest) return first ? [first, ...rest] : []
+  if (isSameEntry(newest, first)) return rest
   if (oldestRetainedId === undefined || isEntryBefore(oldestRetainedId, cursor)) return 'fork'
   return first || oldestRetainedId !== cursor ? 'gap' : []
 }
 
 /** The same id is given twice where two masters wrote in the same millisecond. */
-function isSame(ours: HotEntry, theirs: LogEntry | undefined): boolean {
+function isSameEntry(stored: StoredLogEntry, logged: LogEntry | undefined): boolean {
   return (
-    theirs !== undefined &&
-    theirs.id === ours.id &&
-    theirs.host === ours.host &&
-    theirs.seq === ours.seq &&
-    theirs.text === ours.text
+    logged !== undefined &&
+    logged.id === stored.id &&
+    logged.host === stored.host &&
+    logged.seq === stored.seq &&
+    logged.text === stored.text
   )
 }

@@ -1,49 +1,53 @@
 import { renameSync, rmSync } from 'node:fs'
 import { errorMessage, type Log } from '../../platform/log.ts'
-import { HistoryFile } from '../storage/history-db.ts'
-import { RottenFile } from './scrub.ts'
+import { HistoryDb } from '../storage/history-db.ts'
+import { CorruptFileError } from './scrub.ts'
 
 /** SQLite's numbers for a file that is damaged, that is none of its own, and that cannot be opened. */
-const DAMAGED = new Set([11, 26, 14])
+const SQLITE_CORRUPTION_CODES = new Set([11, 26, 14])
 
 /** Where a file is kept that is of no use; the one before it goes. */
-export const asideOf = (path: string) => `${path}.aside`
+export const toQuarantinePath = (path: string) => `${path}.aside`
 
 /**
  * Opens the past. A file that cannot be read is put aside, and the past begins again from now: the other
  * servers have theirs. A file of another format version is intact: it is left in place, and this throws.
  */
-export function openHistory(path: string, log: Log): HistoryFile {
+export function openHistory(path: string, log: Log): HistoryDb {
   try {
-    return new HistoryFile(path)
+    return new HistoryDb(path)
   } catch (error) {
-    if (!isDamage(error)) throw error
-    return openAnother(path, error, log)
+    if (!isUnusableFileError(error)) throw error
+    return replaceHistory(path, error, log)
   }
 }
 
 /** Puts a file aside for which another is needed, and which is closed. */
-export function openAnother(path: string, why: unknown, log: Log): HistoryFile {
+export function replaceHistory(path: string, cause: unknown, log: Log): HistoryDb {
   // Each server that comes to a cluster was alone before.
-  const level = why instanceof OtherStore ? 'info' : 'error'
+  const level = cause instanceof ClusterMismatchError ? 'info' : 'error'
   log[level](
-    `${path} is of no use here (${errorMessage(why)}): it is ${asideOf(path)} now, the past starts over`,
+    `${path} is of no use here (${errorMessage(cause)}): it is ${toQuarantinePath(path)} now, the past starts over`,
   )
-  putAside(path)
-  return new HistoryFile(path)
+  quarantine(path)
+  return new HistoryDb(path)
 }
 
 /** Whether another file is needed; anything else may pass, as a full disk does. */
-export function isDamage(error: unknown): boolean {
+export function isUnusableFileError(error: unknown): boolean {
   const { errcode = 0 } = error as { errcode?: number }
-  return error instanceof OtherStore || error instanceof RottenFile || DAMAGED.has(errcode & 255)
+  return (
+    error instanceof ClusterMismatchError ||
+    error instanceof CorruptFileError ||
+    SQLITE_CORRUPTION_CODES.has(errcode & 255)
+  )
 }
 
 /** What the file has is no past of this server's store. */
-export class OtherStore extends Error {}
+export class ClusterMismatchError extends Error {}
 
-function putAside(path: string): void {
-  rmSync(asideOf(path), { force: true, recursive: true })
-  renameSync(path, asideOf(path))
+function quarantine(path: string): void {
+  rmSync(toQuarantinePath(path), { force: true, recursive: true })
+  renameSync(path, toQuarantinePath(path))
   for (const suffix of ['-wal', '-shm']) rmSync(`${path}${suffix}`, { force: true })
 }

@@ -1,12 +1,12 @@
 import type { Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { DamagedPiece, isWhole } from '../storage/chunk.ts'
-import type { HistoryFile } from '../storage/history-db.ts'
-import { MOST_DAMAGES, OPEN } from '../storage/metadata.ts'
+import { CorruptChunkError, isChunkIntact } from '../storage/chunk.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
+import { MAX_CORRUPT_RANGES, OPEN_END } from '../storage/metadata.ts'
 
 /** Bytes that are looked at in a second: 3.8 GB in an hour. */
-const BYTES = 2 ** 20
-const SECOND_MS = 1000
+const BYTES_PER_STEP = 2 ** 20
+const STEP_INTERVAL_MS = 1000
 /** The wait after a complete pass. */
 export const SCRUB_INTERVAL_MS = 86_400_000
 
@@ -14,21 +14,21 @@ export const SCRUB_INTERVAL_MS = 86_400_000
  * Reads all of the past once a day, so that what the disk has damaged is found while the other servers still
  * have it.
  */
-export class Scrub {
+export class Scrubber {
   private readonly log: Log
   /** The number of the piece that was read last. */
-  private last = 0
+  private lastChunkId = 0
 
   constructor(log: Log) {
     this.log = log
   }
 
   /** @returns the milliseconds until the next step */
-  step(file: HistoryFile): number {
-    const pieces = file.piecesAfter(this.last, BYTES)
-    for (const { id, bytes } of pieces) if (!isWhole(bytes)) cutOut(file, id, this.log)
-    this.last = pieces.at(-1)?.id ?? 0
-    return pieces.length > 0 ? SECOND_MS : SCRUB_INTERVAL_MS
+  step(db: HistoryDb): number {
+    const chunks = db.readChunksAfterId(this.lastChunkId, BYTES_PER_STEP)
+    for (const { id, bytes } of chunks) if (!isChunkIntact(bytes)) removeCorruptChunk(db, id, this.log)
+    this.lastChunkId = chunks.at(-1)?.id ?? 0
+    return chunks.length > 0 ? STEP_INTERVAL_MS : SCRUB_INTERVAL_MS
   }
 }
 
@@ -38,17 +38,18 @@ export class Scrub {
  * many are damaged that the disk is not to be believed.
  * @param id its number in the file
  */
-export function cutOut(file: HistoryFile, id: number, log: Log): void {
-  const [piece] = file.piecesAfter(id - 1, 1)
-  if (piece?.id !== id || isWhole(piece.bytes)) return
-  const damages = file.damages()
-  if (damages.length >= MOST_DAMAGES) throw new RottenFile(`over ${MOST_DAMAGES} parts of it are damaged`)
-  const { host, table, ms } = piece
+export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
+  const [chunk] = db.readChunksAfterId(id - 1, 1)
+  if (chunk?.id !== id || isChunkIntact(chunk.bytes)) return
+  const corruptRanges = db.readCorruptRanges()
+  if (corruptRanges.length >= MAX_CORRUPT_RANGES)
+    throw new CorruptFileError(`over ${MAX_CORRUPT_RANGES} parts of it are damaged`)
+  const { host, table, ms } = chunk
   // From the moment before it: what changed in its first millisecond is in it, too.
-  const [from, until] = [Math.max(ms - 1, file.begin() ?? 0), file.endOfPiece(piece) ?? OPEN]
-  file.atomically(() => {
-    file.dropPiece(id)
-    if (from < until) file.setDamages([...damages, { host, table, from, until }])
+  const [from, until] = [Math.max(ms - 1, db.readStartTime() ?? 0), db.readChunkEnd(chunk) ?? OPEN_END]
+  db.writeTransaction(() => {
+    db.deleteChunk(id)
+    if (from < until) db.setCorruptRanges([...corruptRanges, { host, table, from, until }])
   })
   log.error(
     `the past of the table ${table} of ${host} is damaged from ${formatIsoSeconds(ms)} on: that part is left out ` +
@@ -57,18 +58,18 @@ export function cutOut(file: HistoryFile, id: number, log: Log): void {
 }
 
 /** Does a step of a loop; a damaged piece that it meets is cut out, and the next step follows at once. */
-export async function leavingOut(
+export async function runRemovingCorruptChunks(
   step: () => Promise<number> | number,
-  file: HistoryFile,
+  db: HistoryDb,
   log: Log,
 ): Promise<number> {
   try {
     return await step()
   } catch (error) {
-    if (!(error instanceof DamagedPiece) || error.id === undefined) throw error
-    cutOut(file, error.id, log)
+    if (!(error instanceof CorruptChunkError) || error.id === undefined) throw error
+    removeCorruptChunk(db, error.id, log)
     return 0
   }
 }
 
-export class RottenFile extends Error {}
+export class CorruptFileError extends Error {}

@@ -2,66 +2,74 @@ import { rmSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { BYTES_PER_GB, resolveLimits } from '../../model/settings/limits.ts'
 import type { Log } from '../../platform/log.ts'
-import { CLUSTER, NEWCOMER } from '../ingest/agent-snapshots.ts'
-import type { HistoryFile } from '../storage/history-db.ts'
-import { asideOf } from './recover.ts'
-import { forget } from './time-retention.ts'
+import { CLUSTER_HOST, PLACEHOLDER_AGENT } from '../ingest/agent-snapshots.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
+import { toQuarantinePath } from './recover.ts'
+import { pruneBefore } from './time-retention.ts'
 
 /** The past takes this share of the disk at most, and leaves that share of it free. */
-const MOST = 1 / 3
-const FREE = 0.05
+const MAX_DISK_FRACTION = 1 / 3
+const MIN_FREE_FRACTION = 0.05
 /** Where that is too little, so much of it is used after others have gone. */
-const AFTER = 0.9
+const DISK_PRUNE_TARGET = 0.9
 /** Of what is more than an operator's limit so much stays each time: that may have been mistyped. */
-const AFTER_LIMIT = 0.998
+const LIMIT_PRUNE_TARGET = 0.998
 /** Bytes given back to the disk at once. */
-const AT_ONCE = 100 * 2 ** 20
+const VACUUM_BATCH_BYTES = 100 * 2 ** 20
 
 /** How many bytes the past at `path` may take of its disk now. */
-export function roomFor(file: HistoryFile, path: string): number {
-  return Math.min(resolveLimits(file.limits())['past-gigabytes'] * BYTES_PER_GB, roomOnDisk(file, path))
+export function readSizeLimit(db: HistoryDb, path: string): number {
+  return Math.min(resolveLimits(db.readLimits())['past-gigabytes'] * BYTES_PER_GB, readDiskBudget(db, path))
 }
 
-function roomOnDisk(file: HistoryFile, path: string): number {
+function readDiskBudget(db: HistoryDb, path: string): number {
   const { bavail, blocks, bsize } = statfsSync(dirname(path))
-  return Math.min(MOST * blocks * bsize, file.bytes() + (bavail - FREE * blocks) * bsize)
+  return Math.min(
+    MAX_DISK_FRACTION * blocks * bsize,
+    db.bytes() + (bavail - MIN_FREE_FRACTION * blocks) * bsize,
+  )
 }
 
 /** Keeps the past within its share of the disk at `path`. */
-export function makeRoom(file: HistoryFile, path: string, log: Log): void {
-  if (usedBytes(file) > roomOnDisk(file, path)) rmSync(asideOf(path), { force: true, recursive: true })
-  const most = roomFor(file, path)
-  if (usedBytes(file) > most) {
-    share(file, Math.min(AFTER * roomOnDisk(file, path), AFTER_LIMIT * usedBytes(file)), log)
+export function enforceSizeLimit(db: HistoryDb, path: string, log: Log): void {
+  if (readUsedBytes(db) > readDiskBudget(db, path))
+    rmSync(toQuarantinePath(path), { force: true, recursive: true })
+  const limitBytes = readSizeLimit(db, path)
+  if (readUsedBytes(db) > limitBytes) {
+    pruneLargestHosts(
+      db,
+      Math.min(DISK_PRUNE_TARGET * readDiskBudget(db, path), LIMIT_PRUNE_TARGET * readUsedBytes(db)),
+      log,
+    )
   }
-  if (file.pragma('freelist_count') > 0 && file.bytes() > most)
-    file.shrink(Math.ceil(AT_ONCE / file.pragma('page_size')))
+  if (db.pragma('freelist_count') > 0 && db.bytes() > limitBytes)
+    db.releaseFreePages(Math.ceil(VACUUM_BATCH_BYTES / db.pragma('page_size')))
 }
 
 /**
  * Makes the past of those hosts shorter that have most of it, until all of it has so many bytes. One that
  * changes all the time thus forgets its own past, and that of the others stays.
  */
-export function share(file: HistoryFile, bytes: number, log: Log): void {
-  const sizes = sizesOf(file)
-  sizes.delete(CLUSTER)
+export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void {
+  const sizes = readHostSizes(db)
+  sizes.delete(CLUSTER_HOST)
   // Indexes, what is not sealed yet, and the record of the cluster take room that no host can give.
-  const besides = [...sizes.values()].reduce((left, size) => left - size, usedBytes(file))
-  const level = levelOf([...sizes.values()], bytes - besides)
-  const large: string[] = []
-  file.atomically(() => {
+  const overheadBytes = [...sizes.values()].reduce((remaining, size) => remaining - size, readUsedBytes(db))
+  const quota = computeFairQuota([...sizes.values()], bytes - overheadBytes)
+  const pruned: string[] = []
+  db.writeTransaction(() => {
     for (const [host, size] of sizes)
-      if (size > level && shorten(file, host, size - level) > 0) large.push(host)
+      if (size > quota && pruneHostBytes(db, host, size - quota) > 0) pruned.push(host)
   })
-  const [first] = large
+  const [first] = pruned
   if (first === undefined) return
-  const others = large.length > 1 ? ` and ${large.length - 1} more hosts` : ''
-  log.warning(`the past has all the room that it may take: that of ${first}${others} is shortened here`)
+  const suffix = pruned.length > 1 ? ` and ${pruned.length - 1} more hosts` : ''
+  log.warning(`the past has all the room that it may take: that of ${first}${suffix} is shortened here`)
 }
 
 /** How many bytes the past of each host takes; that of the cluster has the host ''. */
-export function sizesOf(file: HistoryFile): Map<string, number> {
-  const rows = file.all(
+export function readHostSizes(db: HistoryDb): Map<string, number> {
+  const rows = db.all(
     `select host, sum(size) as size from (select host, length(bytes) as size from piece
        union all select host, length(record) from agent) group by host`,
   )
@@ -69,13 +77,13 @@ export function sizesOf(file: HistoryFile): Map<string, number> {
 }
 
 /** How much each may have, so that all have so much together. */
-export function levelOf(sizes: readonly number[], all: number): number {
-  let left = all
-  const rising = [...sizes].sort((a, b) => a - b)
-  for (const [i, size] of rising.entries()) {
-    const level = left / (rising.length - i)
-    if (size > level) return level
-    left -= size
+export function computeFairQuota(sizes: readonly number[], budget: number): number {
+  let remaining = budget
+  const ascending = [...sizes].sort((a, b) => a - b)
+  for (const [i, size] of ascending.entries()) {
+    const quota = remaining / (ascending.length - i)
+    if (size > quota) return quota
+    remaining -= size
   }
   return Number.POSITIVE_INFINITY
 }
@@ -85,9 +93,9 @@ export function levelOf(sizes: readonly number[], all: number): number {
  * the next one of its table begins, and so the newest never does.
  * @returns how many pieces that were
  */
-function shorten(file: HistoryFile, host: string, bytes: number): number {
-  let [freed, since] = [0, 0]
-  for (const { until, size } of file.each(
+function pruneHostBytes(db: HistoryDb, host: string, bytes: number): number {
+  let [freed, cutoff] = [0, 0]
+  for (const { until, size } of db.iterate(
     `select * from (
        select lead(ms) over (partition by tbl order by ms, id) as until, size
          from (select id, tbl, ms, length(bytes) as size from piece where host = ?)
@@ -96,28 +104,28 @@ function shorten(file: HistoryFile, host: string, bytes: number): number {
     ...[host, host],
   )) {
     freed += Number(size)
-    since = Number(until)
+    cutoff = Number(until)
     if (freed >= bytes) break
   }
-  return since === 0 ? 0 : forgetBefore(file, host, since)
+  return cutoff === 0 ? 0 : pruneHostBefore(db, host, cutoff)
 }
 
 /**
  * Forgets what was of one host before a moment, and keeps that it did; ms since the epoch.
  * @returns how many pieces that were
  */
-export function forgetBefore(file: HistoryFile, host: string, since: number): number {
-  const [first] = file.all('select min(ms) as ms from agent where host = ?', host)
-  const pieces = forget(file, since, host)
-  file.setShortened(host, since)
-  const [now] = file.all('select ms, record from agent where host = ? order by ms limit 1', host)
-  if (!now || Number(first?.ms) >= since) return pieces
-  file.run('delete from agent where host = ? and ms = ?', host, Number(now.ms))
-  file.addAgent(host, Number(first?.ms), JSON.stringify(NEWCOMER))
-  file.addAgent(host, Math.max(since, Number(now.ms)), String(now.record))
-  return pieces
+export function pruneHostBefore(db: HistoryDb, host: string, cutoff: number): number {
+  const [first] = db.all('select min(ms) as ms from agent where host = ?', host)
+  const chunks = pruneBefore(db, cutoff, host)
+  db.setHostCutoff(host, cutoff)
+  const [oldestRecord] = db.all('select ms, record from agent where host = ? order by ms limit 1', host)
+  if (!oldestRecord || Number(first?.ms) >= cutoff) return chunks
+  db.run('delete from agent where host = ? and ms = ?', host, Number(oldestRecord.ms))
+  db.addAgent(host, Number(first?.ms), JSON.stringify(PLACEHOLDER_AGENT))
+  db.addAgent(host, Math.max(cutoff, Number(oldestRecord.ms)), String(oldestRecord.record))
+  return chunks
 }
 
 /** Of its bytes those that hold something. */
-export const usedBytes = (file: HistoryFile) =>
-  file.bytes() - file.pragma('freelist_count') * file.pragma('page_size')
+export const readUsedBytes = (db: HistoryDb) =>
+  db.bytes() - db.pragma('freelist_count') * db.pragma('page_size')

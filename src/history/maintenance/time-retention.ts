@@ -1,10 +1,10 @@
 import { type LimitOverrides, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
-import type { HistoryFile } from '../storage/history-db.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
 
 const [HOUR_MS, DAY_MS] = [3_600_000, 86_400_000]
 /** What belongs to each table as operators know it. */
-const parts = Map.groupBy(
+const TABLES_BY_DISPLAY_NAME = Map.groupBy(
   tables.map(({ name }) => name),
   getTableTitle,
 )
@@ -14,50 +14,55 @@ const parts = Map.groupBy(
  * for a moment nor a limit that was mistyped must cost the past of a month.
  * @param now ms since the epoch
  */
-export function forgetOld(file: HistoryFile, limits: LimitOverrides, now: number): void {
-  file.setLimits(limits)
-  const begin = file.begin() ?? now
-  file.atomically(() => {
-    const oldest = oldestKept(file, now)
-    const before = Math.min(oldest, begin + HOUR_MS)
-    if (before > begin) {
-      forget(file, before)
-      file.setBegin(before)
+export function enforceRetention(db: HistoryDb, limits: LimitOverrides, now: number): void {
+  db.setLimits(limits)
+  const begin = db.readStartTime() ?? now
+  db.writeTransaction(() => {
+    const oldest = readRetentionCutoff(db, now)
+    const cutoff = Math.min(oldest, begin + HOUR_MS)
+    if (cutoff > begin) {
+      pruneBefore(db, cutoff)
+      db.setStartTime(cutoff)
     }
-    const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
-    for (const [shown, names] of parts) {
-      const wanted = Math.max(oldestOf(limits, shown, now), beginOfLast(file, limits, shown, names))
-      const since = Math.max(begin, before, ...names.map((name) => known.get(name) ?? 0))
+    const tableCutoffs = new Map(db.readTableCutoffs().map(({ table, since }) => [table, since]))
+    for (const [displayName, names] of TABLES_BY_DISPLAY_NAME) {
+      const wanted = Math.max(
+        toAgeCutoff(limits, displayName, now),
+        readSizeCutoff(db, limits, displayName, names),
+      )
+      const since = Math.max(begin, cutoff, ...names.map((name) => tableCutoffs.get(name) ?? 0))
       if (wanted <= oldest || wanted <= since) continue
       const until = Math.min(wanted, since + HOUR_MS)
-      forgetTables(file, names, until)
-      for (const name of names) file.setTableSince(name, until)
+      pruneTablesBefore(db, names, until)
+      for (const name of names) db.setTableCutoff(name, until)
     }
   })
 }
 
 /** Of before this moment nothing is to be kept; ms since the epoch. */
-export function oldestKept(file: HistoryFile, now: number): number {
-  const limits = file.limits()
-  return Math.min(...[...parts.keys()].map((shown) => oldestOf(limits, shown, now)))
+export function readRetentionCutoff(db: HistoryDb, now: number): number {
+  const limits = db.readLimits()
+  return Math.min(
+    ...[...TABLES_BY_DISPLAY_NAME.keys()].map((displayName) => toAgeCutoff(limits, displayName, now)),
+  )
 }
 
-const oldestOf = (limits: LimitOverrides, shown: string, now: number) =>
-  now - resolveHistoryDays(limits, shown) * DAY_MS
+const toAgeCutoff = (limits: LimitOverrides, displayName: string, now: number) =>
+  now - resolveHistoryDays(limits, displayName) * DAY_MS
 
 /** When what fits into the limit of a table begins; 0 if all does, or there is none. */
-function beginOfLast(
-  file: HistoryFile,
+function readSizeCutoff(
+  db: HistoryDb,
   limits: LimitOverrides,
-  shown: string,
+  displayName: string,
   names: readonly string[],
 ): number {
-  let left = resolveHistoryBytes(limits, shown)
-  if (left === undefined) return 0
+  let remaining = resolveHistoryBytes(limits, displayName)
+  if (remaining === undefined) return 0
   let begin: number | undefined
-  for (const { ms, bytes } of file.sizesOfPieces(names)) {
-    left -= bytes
-    if (left < 0) return begin ?? ms
+  for (const { ms, bytes } of db.readChunkSizes(names)) {
+    remaining -= bytes
+    if (remaining < 0) return begin ?? ms
     begin = ms
   }
   return 0
@@ -67,41 +72,41 @@ function beginOfLast(
  * Forgets what was before a moment, as far as nothing later is made of it; of one host, or of all.
  * @returns how many pieces that were
  */
-export function forget(file: HistoryFile, before: number, host?: string): number {
-  const [whose, values] =
-    host === undefined ? ['true', [before, before]] : ['host = ?', [host, before, before]]
-  let pieces = file.run(
-    `delete from piece where ${whose} and ms < ? and exists (select 1 from piece as next
+export function pruneBefore(db: HistoryDb, cutoff: number, host?: string): number {
+  const [hostFilter, values] =
+    host === undefined ? ['true', [cutoff, cutoff]] : ['host = ?', [host, cutoff, cutoff]]
+  let chunks = db.run(
+    `delete from piece where ${hostFilter} and ms < ? and exists (select 1 from piece as next
        where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
          and (next.ms, next.id) > (piece.ms, piece.id))`,
     ...values,
   )
-  file.run(
-    `delete from agent where ${whose} and ms < ? and exists (select 1 from agent as next
+  db.run(
+    `delete from agent where ${hostFilter} and ms < ? and exists (select 1 from agent as next
        where next.host = agent.host and next.ms <= ? and next.ms > agent.ms)`,
     ...values,
   )
-  if (host !== undefined) return pieces
+  if (host !== undefined) return chunks
   // Of hosts that are no more nothing is left then, however many were made up.
-  const gone =
+  const removedHostsSql =
     "select host from agent where record = '' and ms < ? and not exists (select 1 from agent as next where next.host = agent.host and next.ms > agent.ms)"
-  pieces += file.run(`delete from piece where host in (${gone})`, before)
-  file.run(`delete from agent where host in (${gone})`, before)
-  file.run('delete from gap where until < ?', before)
-  file.setDamages(file.damages().filter(({ until }) => until >= before))
-  file.run(
+  chunks += db.run(`delete from piece where host in (${removedHostsSql})`, cutoff)
+  db.run(`delete from agent where host in (${removedHostsSql})`, cutoff)
+  db.run('delete from gap where until < ?', cutoff)
+  db.setCorruptRanges(db.readCorruptRanges().filter(({ until }) => until >= cutoff))
+  db.run(
     "delete from mark where (name glob 'since:*' or name glob 'table:*') and cast(value as integer) < ?",
-    before,
+    cutoff,
   )
-  return pieces
+  return chunks
 }
 
 /** The same of single tables. */
-function forgetTables(file: HistoryFile, names: readonly string[], before: number): void {
-  file.run(
+function pruneTablesBefore(db: HistoryDb, names: readonly string[], cutoff: number): void {
+  db.run(
     `delete from piece where tbl in (select value from json_each(?)) and ms < ? and exists (
        select 1 from piece as next where next.host = piece.host and next.tbl = piece.tbl and next.ms <= ?
          and (next.ms, next.id) > (piece.ms, piece.id))`,
-    ...[JSON.stringify(names), before, before],
+    ...[JSON.stringify(names), cutoff, cutoff],
   )
 }

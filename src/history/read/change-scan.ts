@@ -1,9 +1,9 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import { type Piece, type State, type Turn, turn } from '../storage/chunk.ts'
-import type { HistoryFile } from '../storage/history-db.ts'
-import { turnsByTable } from '../storage/row-changes.ts'
+import { applyChange, type Chunk, type RowChange, type TableState } from '../storage/chunk.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
+import { indexChangesByTable } from '../storage/row-changes.ts'
 import { Shelf } from './newest-buffer.ts'
-import { AT_ONCE_MS, damagedAt, stateIn } from './snapshot-reader.ts'
+import { readCorruptRangesAt, replayChunk, TIME_SLICE_MS } from './snapshot-reader.ts'
 
 /** What became of a row: one that is new or gone lacks one of its texts. Times in ms since the epoch. */
 export interface Transition {
@@ -21,33 +21,33 @@ export interface Transition {
 }
 
 /** After `from`, up to `to`; ms since the epoch. */
-export interface Span {
+export interface HistoryRange {
   readonly from: number
   readonly to: number
 }
 
-type Of = Pick<Transition, 'hostname' | 'table'>
-type Tell = (transition: Transition) => void
+type Series = Pick<Transition, 'hostname' | 'table'>
+type Emit = (transition: Transition) => void
 
 /**
  * Tells what changed in these tables of a host, table by table, each in the order of the log: as far back as
  * each is kept.
  */
-export function eachTransition(
-  file: HistoryFile,
+export function forEachTransition(
+  db: HistoryDb,
   hostname: string,
   tables: readonly string[],
-  span: Span,
-  tell: (transition: Transition) => void,
+  range: HistoryRange,
+  emit: (transition: Transition) => void,
 ): void {
-  file.atOnce(() => {
-    const keptSince = file.keptSince(hostname)
-    const recent = turnsByTable(file.firstEntriesOf(hostname, span.to))
-    for (const table of withRows(file, hostname, tables, recent)) {
-      const kept = { from: Math.max(span.from, keptSince(table)), to: span.to }
-      if (kept.from > kept.to) continue
-      const turns = recentAt(file, { hostname, table }, span.to, recent(table))
-      tellTurns(file, { hostname, table }, kept, turns, tell)
+  db.readTransaction(() => {
+    const retentionStart = db.readRetentionStart(hostname)
+    const uncompacted = indexChangesByTable(db.readHostEntries(hostname, range.to))
+    for (const table of selectTablesWithRows(db, hostname, tables, uncompacted)) {
+      const retained = { from: Math.max(range.from, retentionStart(table)), to: range.to }
+      if (retained.from > retained.to) continue
+      const changes = selectUncompacted(db, { hostname, table }, range.to, uncompacted(table))
+      emitChanges(db, { hostname, table }, retained, changes, emit)
     }
   })
 }
@@ -56,118 +56,133 @@ export function eachTransition(
  * Tells which rows of these tables of a host differ between the two moments, whatever was meanwhile. Of a
  * table that is not kept since the first of them, or is damaged at one, nothing is said.
  */
-export function eachDifference(
-  file: HistoryFile,
+export function forEachDifference(
+  db: HistoryDb,
   hostname: string,
   tables: readonly string[],
-  { from, to }: Span,
-  tell: (difference: Transition) => void,
+  { from, to }: HistoryRange,
+  emit: (difference: Transition) => void,
 ): void {
-  file.atOnce(() => {
-    const keptSince = file.keptSince(hostname)
-    const damaged = [from, to].flatMap((at) => damagedAt(file, at)).filter(({ host }) => host === hostname)
-    const recent = turnsByTable(file.firstEntriesOf(hostname, to))
-    for (const table of withRows(file, hostname, tables, recent)) {
-      if (keptSince(table) > from || damaged.some((one) => one.table === table)) continue
-      const turns = recentAt(file, { hostname, table }, to, recent(table))
-      const first = file.pieceAt(hostname, table, from)
-      const isOne = !file.hasPieceAfter(hostname, table, from, to)
-      const later = [...(first?.turns ?? []), ...turns].filter(({ at }) => at > from && at <= to)
-      if (isOne && later.length === 0) continue
-      const before = stateIn(first, recentAt(file, { hostname, table }, from, turns), from)
-      const after = isOne ? new Map(before) : stateIn(file.pieceAt(hostname, table, to), turns, to)
-      if (isOne) for (const one of later) turn(after, one)
-      tellDifferences({ hostname, table }, before, after, to, tell)
+  db.readTransaction(() => {
+    const retentionStart = db.readRetentionStart(hostname)
+    const corruptRanges = [from, to]
+      .flatMap((at) => readCorruptRangesAt(db, at))
+      .filter(({ host }) => host === hostname)
+    const uncompacted = indexChangesByTable(db.readHostEntries(hostname, to))
+    for (const table of selectTablesWithRows(db, hostname, tables, uncompacted)) {
+      if (retentionStart(table) > from || corruptRanges.some((change) => change.table === table)) continue
+      const changes = selectUncompacted(db, { hostname, table }, to, uncompacted(table))
+      const first = db.readChunkAt(hostname, table, from)
+      const isSingleChunk = !db.hasChunkAfter(hostname, table, from, to)
+      const later = [...(first?.changes ?? []), ...changes].filter(({ at }) => at > from && at <= to)
+      if (isSingleChunk && later.length === 0) continue
+      const before = replayChunk(first, selectUncompacted(db, { hostname, table }, from, changes), from)
+      const after = isSingleChunk
+        ? new Map(before)
+        : replayChunk(db.readChunkAt(hostname, table, to), changes, to)
+      if (isSingleChunk) for (const change of later) applyChange(after, change)
+      emitDifferences({ hostname, table }, before, after, to, emit)
     }
   })
 }
 
 /** Of the tables that there are a host has a few: to look for the others is most of the work. */
-function withRows(
-  file: HistoryFile,
+function selectTablesWithRows(
+  db: HistoryDb,
   hostname: string,
   tables: readonly string[],
-  recent: (table: string) => readonly Turn[],
+  uncompacted: (table: string) => readonly RowChange[],
 ): string[] {
-  const known = new Set(file.tablesOf(hostname))
-  return tables.filter((table) => known.has(table) || recent(table).length > 0)
+  const compacted = new Set(db.listTables(hostname))
+  return tables.filter((table) => compacted.has(table) || uncompacted(table).length > 0)
 }
 
 /** What is not packed yet came after the newest piece: of before it there is nothing to add. */
-function recentAt(file: HistoryFile, { hostname, table }: Of, at: number, recent: readonly Turn[]) {
-  return recent.length === 0 || file.hasPieceAfter(hostname, table, at) ? [] : recent
+function selectUncompacted(
+  db: HistoryDb,
+  { hostname, table }: Series,
+  at: number,
+  uncompacted: readonly RowChange[],
+) {
+  return uncompacted.length === 0 || db.hasChunkAfter(hostname, table, at) ? [] : uncompacted
 }
 
 /**
  * Without generators and `...`, as a query may ask for millions of changes.
- * @param recent what is not packed yet
+ * @param uncompacted what is not packed yet
  */
-function tellTurns(
-  file: HistoryFile,
-  { hostname, table }: Of,
-  { from, to }: Span,
-  recent: readonly Turn[],
-  tell: Tell,
+function emitChanges(
+  db: HistoryDb,
+  { hostname, table }: Series,
+  { from, to }: HistoryRange,
+  uncompacted: readonly RowChange[],
+  emit: Emit,
 ): void {
-  const later = file.piecesBetween(hostname, table, from, to)
-  let piece: Piece = file.pieceAt(hostname, table, from) ?? { base: new Map(), turns: [] }
-  let state: State | undefined
+  const later = db.readChunksBetween(hostname, table, from, to)
+  let chunk: Chunk = db.readChunkAt(hostname, table, from) ?? { base: new Map(), changes: [] }
+  let state: TableState | undefined
   for (let ms = from + 1; ; ) {
     const next = later.next()
-    const turns = next.done ? [...piece.turns, ...recent] : piece.turns
-    const within = turns.filter(({ at }) => at >= ms && at <= to)
+    const changes = next.done ? [...chunk.changes, ...uncompacted] : chunk.changes
+    const within = changes.filter(({ at }) => at >= ms && at <= to)
     if (!state && next.done && within.length === 0) return
-    const start = new Map(piece.base)
-    for (const one of turns) if (one.at < ms) turn(start, one)
+    const start = new Map(chunk.base)
+    for (const change of changes) if (change.at < ms) applyChange(start, change)
     // They differ only where the past has a gap: when in it that came to be, nobody knows.
-    if (state) tellDifferences({ hostname, table }, state, start, ms, tell)
+    if (state) emitDifferences({ hostname, table }, state, start, ms, emit)
     state = start
-    for (const one of within) {
-      const { at, changed, key, row: after } = one
+    for (const change of within) {
+      const { at, changed, key, row: after } = change
       const before = state.get(key)?.row
       if (key === '' && after === undefined)
-        for (const [gone, { row }] of state)
-          tell({ hostname, table, key: gone, at, changed, before: row, withHost: true })
-      else if (before !== after) tell({ hostname, table, key, at, changed, before, after })
-      turn(state, one)
+        for (const [removedKey, { row }] of state)
+          emit({ hostname, table, key: removedKey, at, changed, before: row, withHost: true })
+      else if (before !== after) emit({ hostname, table, key, at, changed, before, after })
+      applyChange(state, change)
     }
     if (next.done) return
-    ;({ ms, piece } = next.value)
+    ;({ ms, piece: chunk } = next.value)
   }
 }
 
-function tellDifferences({ hostname, table }: Of, was: State, is: State, at: number, tell: Tell): void {
-  for (const [key, { row: before }] of was)
-    if (!is.has(key)) tell({ hostname, table, key, at, changed: at, before })
-  for (const [key, { row: after, changed }] of is) {
-    const before = was.get(key)?.row
-    if (before !== after) tell({ hostname, table, key, at, changed, before, after })
+function emitDifferences(
+  { hostname, table }: Series,
+  oldState: TableState,
+  newState: TableState,
+  at: number,
+  emit: Emit,
+): void {
+  for (const [key, { row: before }] of oldState)
+    if (!newState.has(key)) emit({ hostname, table, key, at, changed: at, before })
+  for (const [key, { row: after, changed }] of newState) {
+    const before = oldState.get(key)?.row
+    if (before !== after) emit({ hostname, table, key, at, changed, before, after })
   }
 }
 
 /**
  * Does something for each host, and lets others be answered in between. @returns false if time was up before
  * the end
- * @param end as performance.now() has it
+ * @param deadline as performance.now() has it
  */
-export async function eachHost(
+export async function forEachHost(
   hosts: readonly string[],
-  end: number,
-  look: (host: string) => void,
+  deadline: number,
+  visit: (host: string) => void,
 ): Promise<boolean> {
-  let turned = performance.now()
+  let lastYieldMs = performance.now()
   for (const host of hosts) {
-    look(host)
-    if (performance.now() - turned < AT_ONCE_MS) continue
-    if (performance.now() > end) return false
+    visit(host)
+    if (performance.now() - lastYieldMs < TIME_SLICE_MS) continue
+    if (performance.now() > deadline) return false
     await turnOfLoop()
-    turned = performance.now()
+    lastYieldMs = performance.now()
   }
   return true
 }
 
 /** The newest of many changes. */
-export interface Newest<T> {
+export interface NewestChanges<T> {
   /** The last first. */
   readonly found: readonly T[]
   readonly count: number
@@ -176,35 +191,39 @@ export interface Newest<T> {
 }
 
 /** The while that is looked through first; each one before that is four times as long. */
-const FIRST_MS = 15 * 60_000
+const FIRST_WINDOW_MS = 15 * 60_000
 
 /**
  * Looks for changes from the newest on, a while after the other, until there are so many, or time is up: then
  * the whiles that are complete are the answer.
  * @param counts whether all of them are to be counted, however few are kept
- * @param take what to keep of a change; undefined: it is not asked for
+ * @param select what to keep of a change; undefined: it is not asked for
  */
-export async function newestOf<T>(
-  file: HistoryFile,
-  asked: Span & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
-  { most, withinMs, counts }: { readonly most: number; readonly withinMs: number; readonly counts: boolean },
-  take: (change: Transition) => T | undefined,
-): Promise<Newest<T>> {
-  const end = performance.now() + withinMs
-  const shelf = new Shelf<T>(most)
-  let [since, count] = [asked.to, 0]
-  for (let ms = FIRST_MS; since > asked.from && (counts || !shelf.isFull); ms *= 4) {
-    const span = { from: Math.max(asked.from, since - ms), to: since }
-    const isWhole = await eachHost(asked.hosts, end, (host) =>
-      eachTransition(file, host, asked.tables, span, (change) => {
-        const value = take(change)
-        if (value !== undefined) shelf.put(change, value)
+export async function findNewestChanges<T>(
+  db: HistoryDb,
+  request: HistoryRange & { readonly hosts: readonly string[]; readonly tables: readonly string[] },
+  {
+    limit,
+    timeoutMs,
+    countAll,
+  }: { readonly limit: number; readonly timeoutMs: number; readonly countAll: boolean },
+  select: (change: Transition) => T | undefined,
+): Promise<NewestChanges<T>> {
+  const deadline = performance.now() + timeoutMs
+  const buffer = new Shelf<T>(limit)
+  let [since, count] = [request.to, 0]
+  for (let windowMs = FIRST_WINDOW_MS; since > request.from && (countAll || !buffer.isFull); windowMs *= 4) {
+    const range = { from: Math.max(request.from, since - windowMs), to: since }
+    const isComplete = await forEachHost(request.hosts, deadline, (host) =>
+      forEachTransition(db, host, request.tables, range, (change) => {
+        const value = select(change)
+        if (value !== undefined) buffer.add(change, value)
       }),
     )
-    if (!isWhole) return { found: shelf.after(since).found, count, since }
-    since = span.from
-    count = shelf.count
+    if (!isComplete) return { found: buffer.listAfter(since).found, count, since }
+    since = range.from
+    count = buffer.count
   }
-  const { found, oldest } = shelf.after(since)
-  return { found, count, since: counts || oldest === undefined ? since : oldest }
+  const { found, oldest } = buffer.listAfter(since)
+  return { found, count, since: countAll || oldest === undefined ? since : oldest }
 }

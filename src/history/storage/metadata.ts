@@ -1,9 +1,9 @@
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import type { LimitOverrides } from '../../model/settings/limits.ts'
-import { Database } from './sqlite.ts'
+import { SqliteDatabase } from './sqlite.ts'
 
 /** How far the past is known, and of which line of the log. */
-export interface Marks {
+export interface HistoryCheckpoint {
   /** The id of the newest entry that was taken. */
   readonly cursor: string
   readonly replid: string
@@ -18,105 +18,105 @@ export interface Marks {
 }
 
 /** A while of one table of one host of which nothing is known, as its piece was damaged (scrub.ts). */
-export interface Damage extends Pick<HistoryGap, 'from' | 'until'> {
+export interface CorruptRange extends Pick<HistoryGap, 'from' | 'until'> {
   readonly host: string
   readonly table: string
 }
 
 /** The end of the damage of a newest piece, until the past has begun again with the rows of now. */
-export const OPEN = Number.MAX_SAFE_INTEGER
+export const OPEN_END = Number.MAX_SAFE_INTEGER
 /** A file keeps so many at most. */
-export const MOST_DAMAGES = 1000
+export const MAX_CORRUPT_RANGES = 1000
 
 /** What the file of the past says of itself: of which time it knows what. Times in ms since the epoch. */
-export class Ledger extends Database {
-  marks(): Marks | undefined {
-    const cursor = this.mark('cursor')
+export class HistoryMetadata extends SqliteDatabase {
+  readCheckpoint(): HistoryCheckpoint | undefined {
+    const cursor = this.readValue('cursor')
     if (cursor === undefined) return undefined
-    const store = this.mark('store')
+    const store = this.readValue('store')
     return {
       cursor,
-      replid: this.mark('replid') ?? '',
-      restored: this.mark('restored') ?? '',
-      tables: this.mark('tables') ?? '',
-      until: Number(this.mark('until') ?? 0),
+      replid: this.readValue('replid') ?? '',
+      restored: this.readValue('restored') ?? '',
+      tables: this.readValue('tables') ?? '',
+      until: Number(this.readValue('until') ?? 0),
       ...(store === undefined ? {} : { store }),
     }
   }
 
-  setMarks(marks: Marks): void {
-    for (const [name, value] of Object.entries(marks)) this.setMark(name, String(value))
+  setCheckpoint(checkpoint: HistoryCheckpoint): void {
+    for (const [name, value] of Object.entries(checkpoint)) this.setValue(name, String(value))
   }
 
   /** Since when there is a past at all. */
-  begin(): number | undefined {
-    return this.numberOf('begin')
+  readStartTime(): number | undefined {
+    return this.readNumber('begin')
   }
 
-  setBegin(ms: number): void {
-    this.setMark('begin', String(ms))
+  setStartTime(ms: number): void {
+    this.setValue('begin', String(ms))
   }
 
   /** How much of it is to be kept, as of the last look. */
-  limits(): LimitOverrides {
-    return JSON.parse(this.mark('limits') ?? '{}') as LimitOverrides
+  readLimits(): LimitOverrides {
+    return JSON.parse(this.readValue('limits') ?? '{}') as LimitOverrides
   }
 
   setLimits(limits: LimitOverrides): void {
-    this.setMark('limits', JSON.stringify(limits))
+    this.setValue('limits', JSON.stringify(limits))
   }
 
   /** The tables of which less is kept than of others, and since when that is there. */
-  tablesSince(): { readonly table: string; readonly since: number }[] {
+  readTableCutoffs(): { readonly table: string; readonly since: number }[] {
     const rows = this.all("select substr(name, 7) as tbl, value from mark where name glob 'table:*'")
     return rows.map(({ tbl, value }) => ({ table: String(tbl), since: Number(value) }))
   }
 
-  setTableSince(table: string, ms: number): void {
-    this.setMark(`table:${table}`, String(ms))
+  setTableCutoff(table: string, ms: number): void {
+    this.setValue(`table:${table}`, String(ms))
   }
 
   /** Since when the rows of a host are kept, by table: what was before is forgotten, and not unchanged. */
-  keptSince(host: string): (table: string) => number {
-    const ofHost = this.numberOf(`since:${host}`) ?? 0
-    const tables = new Map(this.tablesSince().map(({ table, since }) => [table, since]))
-    return (table) => Math.max(ofHost, tables.get(table) ?? 0)
+  readRetentionStart(host: string): (table: string) => number {
+    const hostCutoff = this.readNumber(`since:${host}`) ?? 0
+    const tables = new Map(this.readTableCutoffs().map(({ table, since }) => [table, since]))
+    return (table) => Math.max(hostCutoff, tables.get(table) ?? 0)
   }
 
   /** Of before this moment there may be entries in pieces, which are not taken back. */
-  sealed(): number {
-    return this.numberOf('sealed') ?? 0
+  readCompactedUntil(): number {
+    return this.readNumber('sealed') ?? 0
   }
 
-  protected setSealed(ms: number): void {
-    this.setMark('sealed', String(ms))
+  protected setCompactedUntil(ms: number): void {
+    this.setValue('sealed', String(ms))
   }
 
   /** Identifies this database in backups. Undefined until a release with history backups has opened it. */
-  id(): string | undefined {
-    return this.mark('id')
+  readId(): string | undefined {
+    return this.readValue('id')
   }
 
   /** The end of the newest history that was imported from a backup. */
-  restoredUntil(): number | undefined {
-    return this.numberOf('restored-until')
+  readRestoredUntil(): number | undefined {
+    return this.readNumber('restored-until')
   }
 
   setRestoredUntil(ms: number): void {
-    this.setMark('restored-until', String(Math.max(ms, this.restoredUntil() ?? 0)))
+    this.setValue('restored-until', String(Math.max(ms, this.readRestoredUntil() ?? 0)))
   }
 
   /** What is being fetched from another server, as `Backfill` left it; undefined: nothing. */
-  fetching(): string | undefined {
-    return this.mark('fetching')
+  readTransfer(): string | undefined {
+    return this.readValue('fetching')
   }
 
-  setFetching(text: string | undefined): void {
+  setTransfer(text: string | undefined): void {
     if (text === undefined) this.run("delete from mark where name = 'fetching'")
-    else this.setMark('fetching', text)
+    else this.setValue('fetching', text)
   }
 
-  gaps(): HistoryGap[] {
+  readGaps(): HistoryGap[] {
     const rows = this.all('select ms, until, why from gap order by ms')
     return rows.map(({ ms, until, why }) => ({ from: Number(ms), until: Number(until), why: String(why) }))
   }
@@ -125,60 +125,60 @@ export class Ledger extends Database {
     this.run('insert or replace into gap values (?, ?, ?)', from, until, why)
   }
 
-  dropGap({ from }: Pick<HistoryGap, 'from'>): void {
+  deleteGap({ from }: Pick<HistoryGap, 'from'>): void {
     this.run('delete from gap where ms = ?', from)
   }
 
-  damages(): Damage[] {
-    return JSON.parse(this.mark('damages') ?? '[]') as Damage[]
+  readCorruptRanges(): CorruptRange[] {
+    return JSON.parse(this.readValue('damages') ?? '[]') as CorruptRange[]
   }
 
-  setDamages(all: readonly Damage[]): void {
-    this.setMark('damages', JSON.stringify(all))
+  setCorruptRanges(ranges: readonly CorruptRange[]): void {
+    this.setValue('damages', JSON.stringify(ranges))
   }
 
   /** Of which whiles something is not known: of all rows, or of one table of one host. */
-  unknown(): HistoryGap[] {
-    const end = this.marks()?.until ?? 0
-    const damaged = this.damages().map(({ host, table, from, until }) => {
+  readUnknownRanges(): HistoryGap[] {
+    const end = this.readCheckpoint()?.until ?? 0
+    const corrupt = this.readCorruptRanges().map(({ host, table, from, until }) => {
       const why = `what it kept of the table ${table} of ${host} was damaged`
       return { from, until: Math.min(until, Math.max(from, end)), why }
     })
-    return [...this.gaps(), ...damaged]
+    return [...this.readGaps(), ...corrupt]
   }
 
   /** As `keptSince`, and since when nothing of it is damaged, up to a moment. */
-  wholeSince(host: string, to: number): (table: string) => number {
-    const keptSince = this.keptSince(host)
-    const damages = this.damages().filter((one) => one.host === host && one.from < to)
+  readIntactStart(host: string, to: number): (table: string) => number {
+    const retentionStart = this.readRetentionStart(host)
+    const corruptRanges = this.readCorruptRanges().filter((range) => range.host === host && range.from < to)
     const ends = (table: string) =>
-      damages.flatMap((one) => (one.table === table ? Math.min(one.until, to) : []))
-    return (table) => Math.max(keptSince(table), ...ends(table))
+      corruptRanges.flatMap((range) => (range.table === table ? Math.min(range.until, to) : []))
+    return (table) => Math.max(retentionStart(table), ...ends(table))
   }
 
   /** The hosts whose past was made shorter than that of the others, and since when it is there. */
-  shortened(): { readonly host: string; readonly since: number }[] {
+  readHostCutoffs(): { readonly host: string; readonly since: number }[] {
     const rows = this.all("select substr(name, 7) as host, value from mark where name glob 'since:*'")
     return rows.map(({ host, value }) => ({ host: String(host), since: Number(value) }))
   }
 
   /** Never earlier than it was: what is forgotten does not come back. */
-  setShortened(host: string, since: number): void {
+  setHostCutoff(host: string, since: number): void {
     const name = `since:${host}`
-    this.setMark(name, String(Math.max(since, this.numberOf(name) ?? 0)))
+    this.setValue(name, String(Math.max(since, this.readNumber(name) ?? 0)))
   }
 
-  private mark(name: string): string | undefined {
-    const [found] = this.all('select value from mark where name = ?', name)
-    return found && String(found.value)
+  private readValue(name: string): string | undefined {
+    const [row] = this.all('select value from mark where name = ?', name)
+    return row && String(row.value)
   }
 
-  private numberOf(name: string): number | undefined {
-    const value = this.mark(name)
+  private readNumber(name: string): number | undefined {
+    const value = this.readValue(name)
     return value === undefined ? undefined : Number(value)
   }
 
-  private setMark(name: string, value: string): void {
+  private setValue(name: string, value: string): void {
     this.run('insert or replace into mark values (?, ?)', name, value)
   }
 }

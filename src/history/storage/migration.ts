@@ -6,8 +6,8 @@ import type { SystemdNotifier } from '../../platform/daemon/sd-notify.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { FORMAT_VERSIONS } from '../../platform/storage-format.ts'
 import { pluralize } from '../../text/format/plural.ts'
-import { isDamage, openAnother } from '../maintenance/recover.ts'
-import { isFromBytes, type Piece, packed, type State } from './chunk.ts'
+import { isUnusableFileError, replaceHistory } from '../maintenance/recover.ts'
+import { type Chunk, encodeChunk, isDataError, type TableState } from './chunk.ts'
 import { probeFormatVersion } from './sqlite.ts'
 
 /** Converts the open database by one version. It awaits `onProgress` after each unit of work. */
@@ -38,13 +38,13 @@ export async function migrateHistory(
     })
     log.info(`migrated ${path} to format version ${to}`)
   } catch (error) {
-    if (!isDamage(error))
+    if (!isUnusableFileError(error))
       throw new Error(
         `${path} could not be migrated from format version ${from} to ${to}: ${errorMessage(error)}. ` +
           'Nothing was changed. The migration needs as much free disk space as the file takes, and runs ' +
           'again when netq-history starts',
       )
-    openAnother(path, error, log).close()
+    replaceHistory(path, error, log).close()
   }
 }
 
@@ -79,7 +79,7 @@ async function migrateFromVersion1(
     const text = decompressChunk(row.bytes as Uint8Array)
     // A chunk that fails its checksum stays as it is: the scrub finds it and records the gap.
     if (text === undefined) corrupt++
-    else update.run(packed(parseVersion1Chunk(text)), Number(row.id))
+    else update.run(encodeChunk(parseVersion1Chunk(text)), Number(row.id))
     await onProgress()
   }
   database.exec(
@@ -98,27 +98,27 @@ function decompressChunk(bytes: Uint8Array): string | undefined {
   try {
     return zstdDecompressSync(bytes).toString('utf8')
   } catch (error) {
-    if (isFromBytes(error)) return undefined
+    if (isDataError(error)) return undefined
     throw error
   }
 }
 
 /** The lines are: both counts, the snapshot rows, then the times, the keys and the rows of the changes. */
-function parseVersion1Chunk(text: string): Piece {
+function parseVersion1Chunk(text: string): Chunk {
   const [header = '', ...lines] = text.split('\n')
   const [rowCount = 0, changeCount = 0] = header.split(' ').map(Number)
-  const base: State = new Map()
+  const base: TableState = new Map()
   for (const line of lines.slice(0, rowCount)) {
     const tab = line.indexOf('\t')
     base.set(line.slice(0, tab), parseStoredRowText(line.slice(tab + 1)))
   }
   let at = 0
-  const turns = lines.slice(rowCount, rowCount + changeCount).map((times, index) => {
+  const changes = lines.slice(rowCount, rowCount + changeCount).map((times, index) => {
     const [step = 0, delay = 0] = times.split(' ').map(Number)
     at += step
     const key = lines[rowCount + changeCount + index]!
     const row = lines[rowCount + 2 * changeCount + index]!
     return { at, changed: at - delay, key, ...(row === '' ? {} : { row }) }
   })
-  return { base, turns }
+  return { base, changes }
 }

@@ -2,24 +2,24 @@ import { DatabaseSync, type StatementSync } from 'node:sqlite'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
 /** What is left in the log of the database after it was written into the file, in bytes. */
-const LOG_BYTES = 64 * 2 ** 20
+const WAL_SIZE_LIMIT_BYTES = 64 * 2 ** 20
 /** Of a new file. What is kept is some 6 kB at a time: in larger pages a tenth more would stay empty. */
 const PAGE_BYTES = 2048
 
-interface Form {
+interface OpenOptions {
   readonly readOnly: boolean
   /** Makes the tables of a new file. */
   readonly schema: string
 }
 
 /** A file of SQLite that one process writes, while others read. */
-export class Database {
+export class SqliteDatabase {
   private readonly path: string
   private readonly database: DatabaseSync
   private readonly statements = new Map<string, StatementSync>()
 
   /** Throws if the file cannot be opened, is not a database, or has another format version. */
-  constructor(path: string, { readOnly, schema }: Form) {
+  constructor(path: string, { readOnly, schema }: OpenOptions) {
     // Closing a writable connection checkpoints the WAL, which would modify a file that is refused.
     if (!readOnly) requireSupportedVersion('history', path, probeFormatVersion(path) ?? 0)
     this.path = path
@@ -33,7 +33,7 @@ export class Database {
       else {
         this.database.exec(
           `pragma page_size = ${PAGE_BYTES}; pragma auto_vacuum = incremental; pragma journal_mode = wal; pragma synchronous = normal;
-           pragma journal_size_limit = ${LOG_BYTES}`,
+           pragma journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}`,
         )
         if (isNew)
           this.database.exec(`begin; ${schema} pragma user_version = ${FORMAT_VERSIONS.history}; commit`)
@@ -56,7 +56,7 @@ export class Database {
   }
 
   /** What `read` reads is of one moment, whatever another process writes meanwhile. */
-  atOnce<T>(read: () => T): T {
+  readTransaction<T>(read: () => T): T {
     this.database.exec('begin')
     try {
       return read()
@@ -66,7 +66,7 @@ export class Database {
   }
 
   /** All of what `write` does, or nothing of it. */
-  atomically(write: () => void): void {
+  writeTransaction(write: () => void): void {
     this.database.exec('begin immediate')
     try {
       write()
@@ -83,28 +83,28 @@ export class Database {
   }
 
   /** Gives so many free pages back to the disk. */
-  shrink(pages: number): void {
+  releaseFreePages(pages: number): void {
     this.database.exec(`pragma incremental_vacuum(${pages})`)
   }
 
   all(sql: string, ...values: readonly (string | number)[]): Record<string, unknown>[] {
-    return this.statement(sql).all(...values) as Record<string, unknown>[]
+    return this.prepare(sql).all(...values) as Record<string, unknown>[]
   }
 
   /** The same one by one, for who needs the first of many. */
-  each(sql: string, ...values: readonly (string | number)[]): Iterable<Record<string, unknown>> {
-    return this.statement(sql).iterate(...values) as Iterable<Record<string, unknown>>
+  iterate(sql: string, ...values: readonly (string | number)[]): Iterable<Record<string, unknown>> {
+    return this.prepare(sql).iterate(...values) as Iterable<Record<string, unknown>>
   }
 
   /** @returns how many rows were changed */
   run(sql: string, ...values: readonly (string | number | Uint8Array)[]): number {
-    return Number(this.statement(sql).run(...values).changes)
+    return Number(this.prepare(sql).run(...values).changes)
   }
 
-  private statement(sql: string): StatementSync {
-    const known = this.statements.get(sql) ?? this.database.prepare(sql)
-    this.statements.set(sql, known)
-    return known
+  private prepare(sql: string): StatementSync {
+    const statement = this.statements.get(sql) ?? this.database.prepare(sql)
+    this.statements.set(sql, statement)
+    return statement
   }
 }
 

@@ -2,42 +2,48 @@ import { isDeepStrictEqual } from 'node:util'
 import type { HistoryGap } from '../../model/queries/store-reader.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { KNOWN } from '../ingest/compactor.ts'
-import { forgetBefore } from '../maintenance/size-retention.ts'
-import { DamagedPiece, type Piece, packed, unpacked } from '../storage/chunk.ts'
-import type { HistoryFile, PackedPiece } from '../storage/history-db.ts'
-import { type Damage, OPEN } from '../storage/metadata.ts'
-import { type Excerpt, isIn, type PartsAsked, type Span, since } from './export.ts'
+import { RECORDED_TABLES } from '../ingest/compactor.ts'
+import { pruneHostBefore } from '../maintenance/size-retention.ts'
+import { type Chunk, CorruptChunkError, decodeChunk, encodeChunk } from '../storage/chunk.ts'
+import type { EncodedChunk, HistoryDb } from '../storage/history-db.ts'
+import { type CorruptRange, OPEN_END } from '../storage/metadata.ts'
+import {
+  type ExportPage,
+  type ExportRequest,
+  type HistoryAvailability,
+  matchesSeries,
+  sliceChunkFrom,
+} from './export.ts'
 
 const [MINUTE_MS, HOUR_MS] = [60_000, 3_600_000]
 /** How long to wait while nothing is missing, or nobody has it; milliseconds. */
 export const BACKFILL_IDLE_MS = 10_000
 /** The least between two portions, in milliseconds; one that took longer is followed by a rest as long. */
-const REST_MS = 20
+const MIN_PAUSE_MS = 20
 /** A server that failed so often is not asked for a while, in milliseconds: another may have the same. */
-const TRIES = 5
-const AVOIDED_MS = 600_000
+const MAX_FAILURES = 5
+const PEER_BACKOFF_MS = 600_000
 
 /** The other servers of the cluster. All reject with a sentence if one cannot be asked. */
-export interface Others {
-  servers(): Promise<readonly string[]>
-  span(server: string): Promise<Span>
-  excerpt(server: string, asked: PartsAsked): Promise<Excerpt>
+export interface HistoryPeers {
+  listServers(): Promise<readonly string[]>
+  fetchAvailability(server: string): Promise<HistoryAvailability>
+  fetchPage(server: string, request: ExportRequest): Promise<ExportPage>
 }
 
 type Range = Pick<HistoryGap, 'from' | 'until'>
 
 /** A gap; with `only`, one of a single table of one host. */
-interface Lack extends HistoryGap {
-  readonly only?: Pick<Damage, 'host' | 'table'>
+interface MissingRange extends HistoryGap {
+  readonly only?: Pick<CorruptRange, 'host' | 'table'>
 }
 
 /** What is being had of another server, and how far that is. */
-interface Fetching extends Range {
+interface Transfer extends Range {
   readonly server: string
   /** In which gap it is. */
-  readonly gap: Lack
-  readonly after?: PartsAsked['after']
+  readonly gap: MissingRange
+  readonly after?: ExportRequest['after']
 }
 
 /**
@@ -46,15 +52,15 @@ interface Fetching extends Range {
  * what is settled is given out: the last quarter of an hour before a server came is there as much later.
  * A gap stays one until all of it is here, whatever dies meanwhile.
  */
-export class Backfill {
-  private readonly others: Others
+export class HistoryBackfill {
+  private readonly peers: HistoryPeers
   private readonly log: Log
   private failures = 0
   /** Until when each is not asked, as performance.now() has it. */
-  private readonly avoided = new Map<string, number>()
+  private readonly backoffUntil = new Map<string, number>()
 
-  constructor(others: Others, log: Log) {
-    this.others = others
+  constructor(peers: HistoryPeers, log: Log) {
+    this.peers = peers
     this.log = log
   }
 
@@ -63,67 +69,67 @@ export class Backfill {
    * server stopped giving
    * @param oldest of before this moment nothing is kept; ms since the epoch
    */
-  async step(file: HistoryFile, oldest: number): Promise<number> {
-    const fetching = fetchingIn(file) ?? (await this.choose(file, oldest))
-    if (!fetching) return BACKFILL_IDLE_MS
-    const { server, from, until, after } = fetching
-    const { only } = fetching.gap
-    const begun = performance.now()
+  async step(db: HistoryDb, oldest: number): Promise<number> {
+    const transfer = readPendingTransfer(db) ?? (await this.chooseTransfer(db, oldest))
+    if (!transfer) return BACKFILL_IDLE_MS
+    const { server, from, until, after } = transfer
+    const { only } = transfer.gap
+    const startedMs = performance.now()
     try {
-      const asked = {
+      const request = {
         what: 'parts',
         from,
         // What changed as a damage ends is in the next piece here, and would be there twice.
-        until: only && until === fetching.gap.until ? until - 1 : until,
+        until: only && until === transfer.gap.until ? until - 1 : until,
         ...(after ? { after } : {}),
         ...(only ? { only } : {}),
       } as const
-      const { parts, damages, next } = await this.others.excerpt(server, asked)
+      const { parts, damages, next } = await this.peers.fetchPage(server, request)
       if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
         throw new Error('that is damaged there, too, or too large')
-      file.atomically(() => {
-        const own = file.damages()
-        file.setDamages([
-          ...own,
-          ...damages.filter((one) => !own.some((other) => isDeepStrictEqual(one, other))),
+      db.writeTransaction(() => {
+        const local = db.readCorruptRanges()
+        db.setCorruptRanges([
+          ...local,
+          ...damages.filter((range) => !local.some((other) => isDeepStrictEqual(range, other))),
         ])
-        for (const part of parts.filter((one) => isIn(only, one)))
-          take(file, part, { from, until: fetching.gap.until })
-        file.setFetching(next && JSON.stringify({ ...fetching, after: next }))
+        for (const part of parts.filter((range) => matchesSeries(only, range)))
+          importChunk(db, part, { from, until: transfer.gap.until })
+        db.setTransfer(next && JSON.stringify({ ...transfer, after: next }))
         if (next) return
-        clearRest(file, { from, until: fetching.gap.until }, only)
-        known(file, fetching)
+        clearUnreceived(db, { from, until: transfer.gap.until }, only)
+        markFilled(db, transfer)
       })
       this.failures = 0
-      const what = only ? ` of the table ${only.table} of ${only.host}` : ''
+      const scope = only ? ` of the table ${only.table} of ${only.host}` : ''
       if (!next)
         this.log.info(
-          `${server} gave the past${what} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
+          `${server} gave the past${scope} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
         )
     } catch (error) {
       // One of this server's own is no fault of the other.
-      if (error instanceof DamagedPiece && error.id !== undefined) throw error
-      if (++this.failures >= TRIES) {
-        this.avoided.set(server, performance.now() + AVOIDED_MS)
-        file.setFetching(undefined)
+      if (error instanceof CorruptChunkError && error.id !== undefined) throw error
+      if (++this.failures >= MAX_FAILURES) {
+        this.backoffUntil.set(server, performance.now() + PEER_BACKOFF_MS)
+        db.setTransfer(undefined)
         this.failures = 0
       }
       throw new Error(`${server} does not give what it has: ${errorMessage(error)}`)
     }
-    return Math.max(REST_MS, performance.now() - begun)
+    return Math.max(MIN_PAUSE_MS, performance.now() - startedMs)
   }
 
   /** The longest while that another server knows and this one does not. */
-  private async choose(file: HistoryFile, oldest: number): Promise<Fetching | undefined> {
-    const gaps = missing(file, oldest)
+  private async chooseTransfer(db: HistoryDb, oldest: number): Promise<Transfer | undefined> {
+    const gaps = readMissingRanges(db, oldest)
     if (gaps.length === 0) return undefined
-    const offers: (Fetching & { readonly span: Span })[] = []
-    for (const server of await this.others.servers()) {
-      if ((this.avoided.get(server) ?? 0) > performance.now()) continue
+    const offers: (Transfer & { readonly span: HistoryAvailability })[] = []
+    for (const server of await this.peers.listServers()) {
+      if ((this.backoffUntil.get(server) ?? 0) > performance.now()) continue
       try {
-        const span = await this.others.span(server)
+        const span = await this.peers.fetchAvailability(server)
         for (const gap of gaps) {
-          const range = offered(gap, gap.only ? spanOfTable(span, gap.only) : span, oldest)
+          const range = findBackfillRange(gap, gap.only ? narrowToSeries(span, gap.only) : span, oldest)
           if (range) offers.push({ server, gap, span, ...range })
         }
       } catch (error) {
@@ -133,120 +139,130 @@ export class Backfill {
     }
     const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))
     if (!best) return undefined
-    const { span, ...fetching } = best
-    file.atomically(() => {
-      file.setFetching(JSON.stringify(fetching))
-      if (!fetching.gap.only) lackAlike(file, span, fetching)
+    const { span, ...transfer } = best
+    db.writeTransaction(() => {
+      db.setTransfer(JSON.stringify(transfer))
+      if (!transfer.gap.only) adoptCutoffs(db, span, transfer)
     })
-    return fetching
+    return transfer
   }
 }
 
 /** What the other server lacks of single hosts and tables, this one will lack, too. */
-function lackAlike(file: HistoryFile, span: Span, { from, gap }: Fetching): void {
+function adoptCutoffs(db: HistoryDb, span: HistoryAvailability, { from, gap }: Transfer): void {
   for (const { host, since } of span.shortened)
-    if (since > from) file.setShortened(host, Math.min(since, gap.until))
-  const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
+    if (since > from) db.setHostCutoff(host, Math.min(since, gap.until))
+  const tableCutoffs = new Map(db.readTableCutoffs().map(({ table, since }) => [table, since]))
   for (const { table, since } of span.tables)
-    if (since > Math.max(from, known.get(table) ?? 0)) file.setTableSince(table, Math.min(since, gap.until))
+    if (since > Math.max(from, tableCutoffs.get(table) ?? 0))
+      db.setTableCutoff(table, Math.min(since, gap.until))
 }
 
 /** Of which time a server knows one table of one host. */
-function spanOfTable(span: Span, only: NonNullable<Lack['only']>): Span {
-  const shorter = [
+function narrowToSeries(
+  span: HistoryAvailability,
+  only: NonNullable<MissingRange['only']>,
+): HistoryAvailability {
+  const cutoffs = [
     ...span.shortened.filter(({ host }) => host === only.host),
     ...span.tables.filter(({ table }) => table === only.table),
   ]
   return {
     ...span,
-    begin: Math.max(span.begin, ...shorter.map(({ since }) => since)),
-    gaps: [...span.gaps, ...span.damages.filter((one) => isIn(only, one))].sort((a, b) => a.from - b.from),
+    begin: Math.max(span.begin, ...cutoffs.map(({ since }) => since)),
+    gaps: [...span.gaps, ...span.damages.filter((range) => matchesSeries(only, range))].sort(
+      (a, b) => a.from - b.from,
+    ),
   }
 }
 
-function fetchingIn(file: HistoryFile): Fetching | undefined {
-  const text = file.fetching()
+function readPendingTransfer(db: HistoryDb): Transfer | undefined {
+  const text = db.readTransfer()
   if (text === undefined) return undefined
-  const fetching = JSON.parse(text) as Fetching
+  const transfer = JSON.parse(text) as Transfer
   // It may be forgotten meanwhile, as too old.
-  const { until, only } = fetching.gap
-  return missing(file, 0).some((one) => one.until === until && isDeepStrictEqual(one.only, only))
-    ? fetching
+  const { until, only } = transfer.gap
+  return readMissingRanges(db, 0).some(
+    (range) => range.until === until && isDeepStrictEqual(range.only, only),
+  )
+    ? transfer
     : undefined
 }
 
 /** Of which time this server knows nothing. The time before its past begins is a gap from 0 on. */
-function missing(file: HistoryFile, oldest: number): Lack[] {
-  const begin = file.begin()
+function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
+  const begin = db.readStartTime()
   if (begin === undefined) return []
-  const damaged = file
-    .damages()
-    .flatMap(({ from, until, ...only }) => (until === OPEN ? [] : { from, until, why: '', only }))
-  return [{ from: 0, until: begin, why: 'this server was not there yet' }, ...file.gaps(), ...damaged].filter(
-    ({ until }) => until > oldest,
-  )
+  const corrupt = db
+    .readCorruptRanges()
+    .flatMap(({ from, until, ...only }) => (until === OPEN_END ? [] : { from, until, why: '', only }))
+  return [
+    { from: 0, until: begin, why: 'this server was not there yet' },
+    ...db.readGaps(),
+    ...corrupt,
+  ].filter(({ until }) => until > oldest)
 }
 
 /**
  * The longest part of a gap that another server knows, if it is worth its rows: each while brings all of
  * them, as they were at its beginning.
  */
-export function offered(
+export function findBackfillRange(
   gap: HistoryGap,
-  { begin, settled, gaps, restoredUntil }: Span,
+  { begin, settled, gaps, restoredUntil }: HistoryAvailability,
   oldest: number,
 ): Range | undefined {
   const [from, until] = [Math.max(gap.from, begin, oldest), Math.min(gap.until, settled)]
-  const unknown = gaps.filter((one) => one.until > from && one.from < until)
-  const ends = [...unknown.map((one) => one.from), until]
+  const peerGaps = gaps.filter((range) => range.until > from && range.from < until)
+  const ends = [...peerGaps.map((range) => range.from), until]
   // One may lie within another.
   let start = from
   const ranges = ends.map((end, i) => {
-    start = Math.max(start, unknown[i - 1]?.until ?? 0)
+    start = Math.max(start, peerGaps[i - 1]?.until ?? 0)
     return { from: start, until: end }
   })
   const [longest] = ranges.sort((a, b) => b.until - b.from - (a.until - a.from))
   const length = longest!.until - longest!.from
-  const isWhole = longest!.from === gap.from && longest!.until === gap.until
+  const coversGap = longest!.from === gap.from && longest!.until === gap.until
   const isRestored = restoredUntil !== undefined && longest!.until <= restoredUntil
   // What is not settled yet comes soon, and with it the rest.
-  const least = settled < gap.until ? HOUR_MS : MINUTE_MS
-  return length > 0 && (isWhole || isRestored || length >= least) ? longest : undefined
+  const minLengthMs = settled < gap.until ? HOUR_MS : MINUTE_MS
+  return length > 0 && (coversGap || isRestored || length >= minLengthMs) ? longest : undefined
 }
 
 /** All of it is here now. What is left of the gap stays one. */
-function known(file: HistoryFile, { gap, from, until }: Fetching): void {
+function markFilled(db: HistoryDb, { gap, from, until }: Transfer): void {
   const { only } = gap
   if (only) {
-    const others = file
-      .damages()
-      .filter((one) => !isIn(only, one) || one.from !== gap.from || one.until !== gap.until)
-    const left = [
+    const unaffected = db
+      .readCorruptRanges()
+      .filter((range) => !matchesSeries(only, range) || range.from !== gap.from || range.until !== gap.until)
+    const remainders = [
       { ...only, from: gap.from, until: from },
       { ...only, from: until, until: gap.until },
     ]
-    file.setDamages([...others, ...left.filter((one) => one.from < one.until)])
+    db.setCorruptRanges([...unaffected, ...remainders.filter((range) => range.from < range.until)])
     return
   }
-  if (gap.from === 0) file.setBegin(from)
+  if (gap.from === 0) db.setStartTime(from)
   else {
-    file.dropGap(gap)
-    if (gap.from < from) file.addGap({ ...gap, until: from })
+    db.deleteGap(gap)
+    if (gap.from < from) db.addGap({ ...gap, until: from })
   }
-  if (until < gap.until) file.addGap({ ...gap, from: until })
+  if (until < gap.until) db.addGap({ ...gap, from: until })
 }
 
 /** @param within from where on the part is of use, and the end of the gap: from there on this server knows */
-function take(file: HistoryFile, part: PackedPiece, within: Range): void {
+function importChunk(db: HistoryDb, part: EncodedChunk, within: Range): void {
   const { host, table, ms, bytes } = part
-  if (bytes.length === 0) forgetBefore(file, host, within.until)
+  if (bytes.length === 0) pruneHostBefore(db, host, within.until)
   else {
     // Also to see that it is whole.
-    const piece = unpacked(bytes)
-    if (table === '') takeRecords(file, part, piece, within)
-    if (!KNOWN.has(table) || ms < within.from || ms >= within.until) return
-    if (ms === within.from) clear(file, part, within)
-    file.addPiece(part)
+    const chunk = decodeChunk(bytes)
+    if (table === '') importAgentRecords(db, part, chunk, within)
+    if (!RECORDED_TABLES.has(table) || ms < within.from || ms >= within.until) return
+    if (ms === within.from) clearSeries(db, part, within)
+    db.addChunk(part)
   }
 }
 
@@ -254,44 +270,45 @@ function take(file: HistoryFile, part: PackedPiece, within: Range): void {
  * Forgets what is here of a table in a gap: a lost master may have given it out. How it was at the end of the
  * gap stays as this server has it.
  */
-function clear(
-  file: HistoryFile,
-  { host, table }: Pick<PackedPiece, 'host' | 'table'>,
+function clearSeries(
+  db: HistoryDb,
+  { host, table }: Pick<EncodedChunk, 'host' | 'table'>,
   { from, until }: Range,
 ): void {
-  const after = file.pieceAt(host, table, until)
-  if ([...file.packedBetween(host, table, until - 1, until)].length === 0) {
-    const piece = after ? since(after, until) : { base: new Map(), turns: [] }
-    file.addPiece({ host, table, ms: until, bytes: packed(piece) })
+  const after = db.readChunkAt(host, table, until)
+  if ([...db.readStoredChunksBetween(host, table, until - 1, until)].length === 0) {
+    const chunk = after ? sliceChunkFrom(after, until) : { base: new Map(), turns: [] }
+    db.addChunk({ host, table, ms: until, bytes: encodeChunk(chunk) })
   }
-  file.dropPieces(host, table, { from, until })
-  const before = file.pieceAt(host, table, from)
-  if (!before?.turns.some(({ at }) => at > from)) return
-  const turns = before.turns.filter(({ at }) => at <= from)
-  file.replacePiece({ host, table, ms: from, bytes: packed({ base: before.base, turns }) })
+  db.deleteChunks(host, table, { from, until })
+  const before = db.readChunkAt(host, table, from)
+  if (!before?.changes.some(({ at }) => at > from)) return
+  const changes = before.changes.filter(({ at }) => at <= from)
+  db.replaceChunk({ host, table, ms: from, bytes: encodeChunk({ base: before.base, changes }) })
 }
 
 /** Does the same where the other server knows nothing of a table or an agent: a lost master alone did. */
-function clearRest(file: HistoryFile, within: Range, only: Lack['only']): void {
+function clearUnreceived(db: HistoryDb, within: Range, only: MissingRange['only']): void {
   const { from } = within
-  for (const of of only ? [only] : file.known())
-    if ([...file.packedBetween(of.host, of.table, from - 1, from)].length === 0) clear(file, of, within)
-  for (const host of only ? [] : file.agentsFirstSeen(within))
-    takeRecords(file, { host, ms: from }, { base: new Map(), turns: [] }, within)
+  for (const series of only ? [only] : db.listSeries())
+    if ([...db.readStoredChunksBetween(series.host, series.table, from - 1, from)].length === 0)
+      clearSeries(db, series, within)
+  for (const host of only ? [] : db.listAgentsFirstSeen(within))
+    importAgentRecords(db, { host, ms: from }, { base: new Map(), changes: [] }, within)
 }
 
 /** The same for what was known of an agent itself. */
-function takeRecords(
-  file: HistoryFile,
-  { host, ms }: Pick<PackedPiece, 'host' | 'ms'>,
-  { base, turns }: Piece,
+function importAgentRecords(
+  db: HistoryDb,
+  { host, ms }: Pick<EncodedChunk, 'host' | 'ms'>,
+  { base, changes }: Chunk,
   { from, until }: Range,
 ): void {
   if (ms === from) {
-    const [after] = file.agentBetween(host, until, until, 1)
-    file.dropAgent(host, { from, until })
-    file.addAgent(host, from, base.get('')?.row ?? '')
-    file.addAgent(host, until, after?.record ?? '')
+    const [after] = db.readAgentBetween(host, until, until, 1)
+    db.deleteAgent(host, { from, until })
+    db.addAgent(host, from, base.get('')?.row ?? '')
+    db.addAgent(host, until, after?.record ?? '')
   }
-  for (const { at, row } of turns) if (at > from && at < until) file.addAgent(host, at, row ?? '')
+  for (const { at, row } of changes) if (at > from && at < until) db.addAgent(host, at, row ?? '')
 }

@@ -10,33 +10,37 @@ import { type HistoryPeerResponse, peerRequestSchemas } from '../../model/protoc
 import { parseJsonWithSchema } from '../../model/protocol/primitives.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { readBodyText } from '../../platform/net/body.ts'
-import { roomFor, usedBytes } from '../maintenance/size-retention.ts'
-import { oldestKept } from '../maintenance/time-retention.ts'
-import type { HistoryFile } from '../storage/history-db.ts'
-import { excerptOf, spanOf } from './export.ts'
+import { readSizeLimit, readUsedBytes } from '../maintenance/size-retention.ts'
+import { readRetentionCutoff } from '../maintenance/time-retention.ts'
+import type { HistoryDb } from '../storage/history-db.ts'
+import { readAvailability, readExportPage } from './export.ts'
 
 /** The most that a question may have, in bytes. */
-const QUESTION_BYTES = 4096
+const MAX_REQUEST_BYTES = 4096
 
 /**
  * Answers what the other servers ask of this one's past. Their questions come by way of cts-auth, which alone
  * knows who they are.
  * @param path of the file
- * @param onDamage is told the number of a piece that somebody cannot read
+ * @param onCorruptChunk is told the number of a piece that somebody cannot read
  */
-export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: number) => void): Server {
-  const answerAt = (url: string | undefined, text: string) => {
-    if (url === HISTORY_STATS_PATH) return figuresOf(file(), path)
-    if (url !== CORRUPT_CHUNK_PATH) return answerTo(file(), text)
-    onDamage(parseJsonWithSchema(corruptChunkSchema, text, 'that is no piece').id)
+export function createHistoryRpcServer(
+  getDb: () => HistoryDb,
+  path: string,
+  onCorruptChunk: (id: number) => void,
+): Server {
+  const route = (url: string | undefined, text: string) => {
+    if (url === HISTORY_STATS_PATH) return readHistoryStats(getDb(), path)
+    if (url !== CORRUPT_CHUNK_PATH) return handlePeerRequest(getDb(), text)
+    onCorruptChunk(parseJsonWithSchema(corruptChunkSchema, text, 'that is no piece').id)
     return {}
   }
-  return createServer(async (call, response) => {
+  return createServer(async (request, response) => {
     try {
-      const text = (await readBodyText(call, QUESTION_BYTES)) ?? ''
-      const answer = answerAt(call.url, text)
+      const text = (await readBodyText(request, MAX_REQUEST_BYTES)) ?? ''
+      const result = route(request.url, text)
       response.setHeader('content-type', 'application/json')
-      response.end(JSON.stringify(answer))
+      response.end(JSON.stringify(result))
     } catch (error) {
       response.statusCode = 503
       response.setHeader('content-type', PROBLEM_CONTENT_TYPE)
@@ -45,31 +49,31 @@ export function pastDoor(file: () => HistoryFile, path: string, onDamage: (id: n
   })
 }
 
-function figuresOf(file: HistoryFile, path: string): HistoryStats {
-  const [begin, marks] = [file.begin(), file.marks()]
-  if (begin === undefined || !marks) throw new Error('there is no past yet')
-  let [unknownMs, counted] = [0, begin]
-  for (const { from, until } of file.unknown().sort((a, b) => a.from - b.from)) {
-    unknownMs += Math.max(0, until - Math.max(from, counted))
-    counted = Math.max(counted, until)
+function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
+  const [begin, checkpoint] = [db.readStartTime(), db.readCheckpoint()]
+  if (begin === undefined || !checkpoint) throw new Error('there is no past yet')
+  let [unknownMs, countedUntil] = [0, begin]
+  for (const { from, until } of db.readUnknownRanges().sort((a, b) => a.from - b.from)) {
+    unknownMs += Math.max(0, until - Math.max(from, countedUntil))
+    countedUntil = Math.max(countedUntil, until)
   }
   return {
-    id: file.id(),
-    retainedFrom: oldestKept(file, Date.now()),
-    hasCorruption: file.damages().length > 0,
-    restoredUntil: file.restoredUntil(),
+    id: db.readId(),
+    retainedFrom: readRetentionCutoff(db, Date.now()),
+    hasCorruption: db.readCorruptRanges().length > 0,
+    restoredUntil: db.readRestoredUntil(),
     begin,
-    until: marks.until,
+    until: checkpoint.until,
     unknownMs,
-    bytes: usedBytes(file),
-    most: roomFor(file, path),
+    bytes: readUsedBytes(db),
+    most: readSizeLimit(db, path),
   }
 }
 
-function answerTo(file: HistoryFile, text: string): HistoryPeerResponse {
-  const question = parseJsonWithSchema(peerRequestSchemas.past, text, 'that is no question about the past')
-  if (question.what === 'span') return { ...spanOf(file) }
-  const { parts, ...besides } = excerptOf(file, question)
+function handlePeerRequest(db: HistoryDb, text: string): HistoryPeerResponse {
+  const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'that is no question about the past')
+  if (request.what === 'span') return { ...readAvailability(db) }
+  const { parts, ...rest } = readExportPage(db, request)
   return {
     parts: parts.map(({ host, table, ms, bytes }) => ({
       host,
@@ -77,6 +81,6 @@ function answerTo(file: HistoryFile, text: string): HistoryPeerResponse {
       ms,
       bytes: Buffer.from(bytes).toString('base64'),
     })),
-    ...besides,
+    ...rest,
   }
 }

@@ -1,5 +1,5 @@
-import { eachHost, type Transition } from '../../history/read/change-scan.ts'
-import { stateAt } from '../../history/read/snapshot-reader.ts'
+import { forEachHost, type Transition } from '../../history/read/change-scan.ts'
+import { readStateAt } from '../../history/read/snapshot-reader.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { fieldText } from '../../tables/core/event-builder.ts'
@@ -117,12 +117,12 @@ async function rowsAt(
   take: (transition: Transition) => ParsedChange | undefined,
 ): Promise<ParsedChange[]> {
   const found: ParsedChange[] = []
-  const isWhole = await eachHost(
+  const isWhole = await forEachHost(
     hosts.filter(fits),
     performance.now() + CHANGE_SCAN_TIMEOUT_MS,
     (hostname) => {
       for (const { name: table } of tables)
-        for (const [key, { row, changed }] of stateAt(file, hostname, table, from)) {
+        for (const [key, { row, changed }] of readStateAt(file, hostname, table, from)) {
           const change = take({ hostname, table, key, at: from, changed, after: row })
           if (change) found.push(change)
         }

@@ -1,4 +1,4 @@
-import { eachDifference, eachHost } from '../../history/read/change-scan.ts'
+import { forEachDifference, forEachHost } from '../../history/read/change-scan.ts'
 import { Shelf } from '../../history/read/newest-buffer.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { EXIT } from '../../model/messages/exit.ts'
@@ -92,18 +92,18 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
   const missing = new MissingRowTracker()
   const shelf = new Shelf<ParsedChange>(MAX_CHANGES_PER_RESULT)
   const names = tables.map(({ name }) => name)
-  const isWhole = await eachHost(hosts, performance.now() + WITHIN_MS, (host) =>
-    eachDifference(known.file, host, names, range, (one) => {
+  const isWhole = await forEachHost(hosts, performance.now() + WITHIN_MS, (host) =>
+    forEachDifference(known.file, host, names, range, (one) => {
       const change = parseTransition(one)
       if (!change) missing.record(host, 'no-row')
       if (!change) return
       count(counts, change)
       // The first stay, as if they were the newest.
-      shelf.put({ ...one, at: -shelf.count }, change)
+      shelf.add({ ...one, at: -shelf.count }, change)
     }),
   )
   if (!isWhole) throw new ApiError(apiErrors.create('many-changes'))
-  const { found } = shelf.after(Number.NEGATIVE_INFINITY)
+  const { found } = shelf.listAfter(Number.NEGATIVE_INFINITY)
   const place = (table: string) => visibleTableTitles.indexOf(table)
   found.sort((a, b) => place(getTableTitle(a.table.name)) - place(getTableTitle(b.table.name)))
   const tally = [...counts.values()].sort((a, b) => place(a.table) - place(b.table))

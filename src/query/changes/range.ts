@@ -1,5 +1,5 @@
-import { newestOf, type Span, type Transition } from '../../history/read/change-scan.ts'
-import { forgottenAt } from '../../history/read/snapshot-reader.ts'
+import { findNewestChanges, type HistoryRange, type Transition } from '../../history/read/change-scan.ts'
+import { readPrunedAt } from '../../history/read/snapshot-reader.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { buildStalenessWarnings } from '../../store/read/staleness.ts'
@@ -88,14 +88,14 @@ export async function scanHistory<T>(
 ): Promise<HistoryScan<T>> {
   const { known, notes: ofWhile } = resolveChangeRange(asked, tables, history, now)
   const fits = createHostFilter(asked.hostname)
-  const servers = observed.length > 0 ? known.file.namesOfServers() : []
+  const servers = observed.length > 0 ? known.file.listServerNames() : []
   // Anybody can call a host like a server.
   const hosts = [...new Set([...known.hosts, ...servers])].filter(fits).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...observed]
-  const { found, count, since } = await newestOf(
+  const { found, count, since } = await findNewestChanges(
     known.file,
     { hosts, tables: names, from: known.from, to: known.to },
-    { most: MAX_CHANGES_PER_RESULT, withinMs: CHANGE_SCAN_TIMEOUT_MS, counts: asked.args.count === true },
+    { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS, countAll: asked.args.count === true },
     take,
   )
   if (since === known.to && known.from < known.to) throw new ApiError(apiErrors.create('many-changes'))
@@ -141,7 +141,7 @@ export function resolveChangeRange(
 }
 
 /** Of which while an answer is, and by whose past. */
-export const toRangeDetails = ({ from, to, server }: Span & Pick<AvailableRange, 'server'>) => ({
+export const toRangeDetails = ({ from, to, server }: HistoryRange & Pick<AvailableRange, 'server'>) => ({
   from: formatIsoSeconds(from),
   until: formatIsoSeconds(to),
   server,
@@ -168,7 +168,7 @@ export function buildRetentionWarnings(
   tables: readonly Table[],
   fits: (hostname: string) => boolean,
 ): Warning[] {
-  const forgotten = forgottenAt(file, from)
+  const forgotten = readPrunedAt(file, from)
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const of = (all: ReadonlyMap<string, string>, isAsked: (name: string) => boolean) =>
     [...all].flatMap(([name, why]) => (isAsked(name) ? why : []))

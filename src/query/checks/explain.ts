@@ -1,4 +1,4 @@
-import { newestOf } from '../../history/read/change-scan.ts'
+import { findNewestChanges } from '../../history/read/change-scan.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { visibleTables } from '../../tables/index.ts'
 import { lldpTable } from '../../tables/link/lldp.ts'
@@ -129,10 +129,10 @@ async function lookBack(
   let [open, then, reach] = [failed.filter((found) => !begun.has(found)), evidence, known.to]
   for (let most = FEW; open.length > 0 && reach > from && performance.now() < end; most *= 4) {
     const asked = { hosts: [...hosts], tables: [...tables], from, to: reach }
-    const { found, since } = await newestOf(
+    const { found, since } = await findNewestChanges(
       known.file,
       asked,
-      { most, withinMs: end - performance.now(), counts: false },
+      { limit: most, timeoutMs: end - performance.now(), countAll: false },
       (transition) => {
         const change = parseTransition(transition)
         return change && { at: transition.at, change }
@@ -166,7 +166,7 @@ function keptSince(
 ) {
   let latest = from
   for (const host of hosts) {
-    const ofTable = file.wholeSince(host, to)
+    const ofTable = file.readIntactStart(host, to)
     for (const table of tables) latest = Math.max(latest, ofTable(table))
   }
   return latest
@@ -189,7 +189,7 @@ async function changesBefore(
       to: Math.min(to, at + LATE_MS),
     }
     const limits = { most: MOST, withinMs: end - performance.now(), counts: false }
-    const { found } = await newestOf(file, asked, limits, (transition) => {
+    const { found } = await findNewestChanges(file, asked, limits, (transition) => {
       const ms = changed - transition.changed
       const change = ms > -SLACK_MS && ms <= BEFORE_MS ? parseTransition(transition) : undefined
       return (

@@ -1,5 +1,5 @@
-import type { Span } from '../../history/read/change-scan.ts'
-import type { HistoryFile } from '../../history/storage/history-db.ts'
+import type { HistoryRange } from '../../history/read/change-scan.ts'
+import type { HistoryDb } from '../../history/storage/history-db.ts'
 import { queryWarnings, type Warning, warningsToJson } from '../../model/messages/warnings.ts'
 import type { ClusterView, ShowRequest } from '../../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth, StoreReader } from '../../model/queries/store-reader.ts'
@@ -56,7 +56,7 @@ export interface QuerySources {
 
 /** The past as a whole: since when, for how many days at most, and bytes: taken, and at most. */
 export interface HistoryUsage {
-  readonly file: HistoryFile
+  readonly file: HistoryDb
   readonly begin: number
   readonly retentionDays: number
   readonly bytes: number
@@ -69,12 +69,12 @@ export interface HistoryAccess {
   /** The store as it was at a moment. Throws Declined if that is not known here. */
   openAt(at: number, now: number): StoreReader
   /** What is known of a while. Throws Declined if that is nothing. */
-  openRange(span: Span, now: number): AvailableRange
+  openRange(span: HistoryRange, now: number): AvailableRange
 }
 
 /** As much of a while as is known here. */
-export interface AvailableRange extends Span {
-  readonly file: HistoryFile
+export interface AvailableRange extends HistoryRange {
+  readonly file: HistoryDb
   /** Whose past it is: an address or a name. */
   readonly server: string
   /** The store as it was at its end. */

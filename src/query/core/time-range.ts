@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs'
-import { roomFor, usedBytes } from '../../history/maintenance/size-retention.ts'
-import type { Span } from '../../history/read/change-scan.ts'
-import { PastReader } from '../../history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../history/storage/history-db.ts'
+import { readSizeLimit, readUsedBytes } from '../../history/maintenance/size-retention.ts'
+import type { HistoryRange } from '../../history/read/change-scan.ts'
+import { SnapshotReader } from '../../history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../history/storage/history-db.ts'
 import { OlderFormatError } from '../../history/storage/sqlite.ts'
 import { ApiError, apiErrors } from '../../model/messages/errors.ts'
 import { queryWarnings } from '../../model/messages/warnings.ts'
@@ -56,7 +56,7 @@ export function parseTimeRange(
 export class LocalHistory implements HistoryAccess {
   private readonly path: string
   private readonly server: string
-  private file: HistoryFile | undefined
+  private file: HistoryDb | undefined
   /** Which file that is: netq-history puts one aside that is damaged. */
   private inode = 0
 
@@ -68,28 +68,34 @@ export class LocalHistory implements HistoryAccess {
 
   openAt(at: number, now: number): StoreReader {
     this.beginOf(at, now)
-    return new PastReader(this.opened(), at, this.server)
+    return new SnapshotReader(this.opened(), at, this.server)
   }
 
   readUsage(now: number): HistoryUsage {
     const begin = this.beginOf(now, now)
     const file = this.opened()
-    const days = resolveLimits(file.limits())['past-days']
-    return { file, begin, retentionDays: days, bytes: usedBytes(file), maxBytes: roomFor(file, this.path) }
+    const days = resolveLimits(file.readLimits())['past-days']
+    return {
+      file,
+      begin,
+      retentionDays: days,
+      bytes: readUsedBytes(file),
+      maxBytes: readSizeLimit(file, this.path),
+    }
   }
 
-  openRange({ from, to }: Span, now: number): AvailableRange {
+  openRange({ from, to }: HistoryRange, now: number): AvailableRange {
     const begin = this.beginOf(to, now)
     const file = this.opened()
     const since = Math.max(from, begin)
-    const gaps = file.unknown().filter((gap) => gap.from < to && gap.until > since)
+    const gaps = file.readUnknownRanges().filter((gap) => gap.from < to && gap.until > since)
     return {
       from: since,
       to,
       file,
       server: this.server,
-      store: new PastReader(file, to, this.server),
-      hosts: file.hostsBetween(since, to),
+      store: new SnapshotReader(file, to, this.server),
+      hosts: file.listHostsBetween(since, to),
       warnings: [
         ...(from < begin ? [queryWarnings.create('past-begins', { time: isoOf(begin) })] : []),
         ...gaps.map((gap) =>
@@ -106,7 +112,7 @@ export class LocalHistory implements HistoryAccess {
   /** Since when there is a past; throws Declined if it has not this moment. */
   private beginOf(at: number, now: number): number {
     if (at > now) throw new ApiError(apiErrors.create('time-to-come', { time: isoOf(at) }))
-    const begin = this.opened().begin()
+    const begin = this.opened().readStartTime()
     if (begin !== undefined && at >= begin) return begin
     const since = begin === undefined ? {} : { since: isoOf(begin) }
     throw new ApiError(apiErrors.create('before-the-past', { time: isoOf(at), ...since }))
@@ -114,7 +120,7 @@ export class LocalHistory implements HistoryAccess {
 
   /** What is damaged of it, as a text to compare; nothing while nobody has asked it. */
   getCorruptionSignature(): string {
-    return JSON.stringify(this.file?.damages() ?? [])
+    return JSON.stringify(this.file?.readCorruptRanges() ?? [])
   }
 
   close(): void {
@@ -122,14 +128,14 @@ export class LocalHistory implements HistoryAccess {
     this.file = undefined
   }
 
-  private opened(): HistoryFile {
+  private opened(): HistoryDb {
     const inode = statSync(this.path, { throwIfNoEntry: false })?.ino
     if (inode !== this.inode) this.close()
     if (inode === undefined) throw new ApiError(apiErrors.create('no-past'))
     try {
       // A later release of netq-history migrates the file in place, while this connection stays open.
       this.file?.requireCurrentFormat()
-      this.file ??= new HistoryFile(this.path, true)
+      this.file ??= new HistoryDb(this.path, true)
     } catch (error) {
       this.close()
       throw toFormatRefusal(error) ?? error

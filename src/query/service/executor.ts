@@ -1,6 +1,6 @@
 import { hostname } from 'node:os'
 import { requireServiceSecrets } from '../../config/secrets.ts'
-import { DamagedPiece } from '../../history/storage/chunk.ts'
+import { CorruptChunkError } from '../../history/storage/chunk.ts'
 import { clusterViewSchema } from '../../model/cluster/view.ts'
 import { CORRUPT_CHUNK_PATH } from '../../model/protocol/history-stats.ts'
 import type { ShowRequest } from '../../model/protocol/local-api.ts'
@@ -70,7 +70,7 @@ export class QueryExecutor {
         if (this.past.getCorruptionSignature() === damages) return answered
       } catch (error) {
         // One damaged piece must not hide the past of all other hosts: netq-history leaves it out.
-        if (!(error instanceof DamagedPiece) || error.id === undefined || told.has(error.id)) throw error
+        if (!(error instanceof CorruptChunkError) || error.id === undefined || told.has(error.id)) throw error
         told.add(error.id)
         await callDaemon(this.historySocket, CORRUPT_CHUNK_PATH, { id: error.id }).catch(() =>
           Promise.reject(error),
@@ -84,11 +84,14 @@ export class QueryExecutor {
     const store = isPast ? this.past.openAt(at, now) : new LocalStoreReader(this.own)
     const { past, statistics, servers } = this
     const from = {
-      ...{ store, past, statistics, servers },
+      store,
+      history: past,
+      statistics,
+      servers,
       suppressions: () => this.read(readSuppressions),
-      moments: () => this.read(readNamedSnapshots),
+      snapshots: () => this.read(readNamedSnapshots),
       blueprint: () => this.read(readBlueprint),
-      ownChecks: () => this.read(readCustomChecks),
+      customChecks: () => this.read(readCustomChecks),
     }
     // Of now: it may have waited. Taken for what was when it came, the copy would be ahead of this clock.
     return executeQuery(request, from, isPast ? at : Date.now())

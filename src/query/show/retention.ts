@@ -1,4 +1,4 @@
-import { sizesOf } from '../../history/maintenance/size-retention.ts'
+import { readHostSizes } from '../../history/maintenance/size-retention.ts'
 import { queryWarnings } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
 import { BYTES_PER_GB, resolveHistoryBytes, resolveHistoryDays } from '../../model/settings/limits.ts'
@@ -41,9 +41,9 @@ export const retentionHandler: QueryHandler = {
   },
   async execute(asked, { history }, now) {
     const { begin, file } = history.readUsage(now)
-    const limits = file.limits()
-    const known = new Map(file.tablesSince().map(({ table, since }) => [table, since]))
-    const sizes = Map.groupBy(file.sizesOfTables(), ({ table }) => getTableTitle(table))
+    const limits = file.readLimits()
+    const known = new Map(file.readTableCutoffs().map(({ table, since }) => [table, since]))
+    const sizes = Map.groupBy(file.readTableSizes(), ({ table }) => getTableTitle(table))
     const tables = visibleTableTitles.map((table) => {
       const parts = sizes.get(table) ?? []
       const since = Math.max(begin, ...parts.map((part) => known.get(part.table) ?? 0))
@@ -89,9 +89,9 @@ export const storageHandler: QueryHandler = {
   },
   async execute(asked, { history }, now) {
     const { begin, retentionDays, bytes, maxBytes, file } = history.readUsage(now)
-    const since = new Map(file.shortened().map((one) => [one.host, one.since]))
+    const since = new Map(file.readHostCutoffs().map((one) => [one.host, one.since]))
     const fits = createHostFilter(asked.hostname)
-    const hosts = [...sizesOf(file)]
+    const hosts = [...readHostSizes(file)]
       .filter(([host]) => host !== '' && fits(host))
       .map(([hostname, size]) => ({
         hostname,
@@ -107,15 +107,13 @@ export const storageHandler: QueryHandler = {
         growth: now - begin < SHORT_MS ? '' : formatBytes((bytes * DAY_MS) / (now - begin)),
         most: formatBytes(maxBytes),
       }),
-      ...file
-        .unknown()
-        .map(({ from, until, why }) =>
-          queryWarnings.create('changes-unknown', {
-            from: formatIsoSeconds(from),
-            until: formatIsoSeconds(until),
-            why,
-          }),
-        ),
+      ...file.readUnknownRanges().map(({ from, until, why }) =>
+        queryWarnings.create('changes-unknown', {
+          from: formatIsoSeconds(from),
+          until: formatIsoSeconds(until),
+          why,
+        }),
+      ),
       ...buildStalenessWarnings(await history.openAt(now, now).health(), now),
       ...(hosts.length > 0 ? [] : buildUnknownHostWarnings([], asked.hostname)),
     ]

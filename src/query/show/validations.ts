@@ -1,4 +1,4 @@
-import { newestOf, type Transition } from '../../history/read/change-scan.ts'
+import { findNewestChanges, type Transition } from '../../history/read/change-scan.ts'
 import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import { builtinQueries } from '../../model/queries/specs.ts'
@@ -84,7 +84,7 @@ export const validationHistoryHandler: QueryHandler = {
       withinMs: CHANGE_SCAN_TIMEOUT_MS,
       counts: asked.args.count === true,
     }
-    const { found, count, since } = await newestOf(known.file, asking, limits, take)
+    const { found, count, since } = await findNewestChanges(known.file, asking, limits, take)
     const isCut = since > known.from
     const told = [
       queryWarnings.create('changes', toRangeDetails(known)),

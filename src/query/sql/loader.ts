@@ -1,4 +1,4 @@
-import { eachTransition } from '../../history/read/change-scan.ts'
+import { forEachTransition } from '../../history/read/change-scan.ts'
 import type { Warning } from '../../model/messages/warnings.ts'
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { buildReplicaWarnings, buildStalenessWarnings } from '../../store/read/staleness.ts'
@@ -127,7 +127,7 @@ export class SqlLoader {
       for (const host of this.changed) {
         const rows: unknown[][] = []
         const read = readOnce()
-        eachTransition(known.file, host, [table!.name], known, (transition) => {
+        forEachTransition(known.file, host, [table!.name], known, (transition) => {
           const change = parseTransition(transition, read)
           if (change) rows.push(values(change))
           else this.missing.record(host, 'no-row')

@@ -2,11 +2,11 @@ import { mkdirSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { requireServiceSecrets } from '../../../src/config/secrets.ts'
-import { NEWCOMER } from '../../../src/history/ingest/agent-snapshots.ts'
-import { TABLES } from '../../../src/history/ingest/compactor.ts'
-import { packed } from '../../../src/history/storage/chunk.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
-import { turnsOf } from '../../../src/history/storage/row-changes.ts'
+import { PLACEHOLDER_AGENT } from '../../../src/history/ingest/agent-snapshots.ts'
+import { RECORDED_TABLE_LIST } from '../../../src/history/ingest/compactor.ts'
+import { encodeChunk } from '../../../src/history/storage/chunk.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
+import { parseRowChanges } from '../../../src/history/storage/row-changes.ts'
 import { parseLogEntry, type RawStreamEntry } from '../../../src/model/protocol/batch.ts'
 import { parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import { createReaderConnection } from '../../../src/store/client/local-connection.ts'
@@ -24,9 +24,9 @@ beforeAll(async () => {
   // Who joins puts aside what it kept alone, and begins again.
   await until('each keeps the past of this cluster', () => {
     const stores = cluster.servers.map(({ paths }) => {
-      const file = new HistoryFile(paths.history, true)
+      const file = new HistoryDb(paths.history, true)
       try {
-        return file.marks()?.store
+        return file.readCheckpoint()?.store
       } finally {
         file.close()
       }
@@ -43,13 +43,19 @@ const formerly = Date.now() - 3 * HOUR_MS
 /** The past of a server that is there for longer than the others: of a host that is no more. */
 function keepFormerHost(path: string): void {
   mkdirSync(dirname(path), { recursive: true })
-  const file = new HistoryFile(path)
+  const file = new HistoryDb(path)
   const stored = { taken: formerly, changed: formerly, row: '{"interface":"swp1","mtu":9216}' }
   const piece = { base: new Map([['swp1', stored]]), turns: [] }
-  file.addPiece({ host: 'leaf99', table: 'link', ms: formerly, bytes: packed(piece) })
-  file.addAgent('leaf99', formerly, JSON.stringify(NEWCOMER))
-  file.setBegin(formerly)
-  file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: TABLES, until: formerly + HOUR_MS })
+  file.addChunk({ host: 'leaf99', table: 'link', ms: formerly, bytes: encodeChunk(piece) })
+  file.addAgent('leaf99', formerly, JSON.stringify(PLACEHOLDER_AGENT))
+  file.setStartTime(formerly)
+  file.setCheckpoint({
+    cursor: '0-0',
+    replid: '',
+    restored: '',
+    tables: RECORDED_TABLE_LIST,
+    until: formerly + HOUR_MS,
+  })
   file.close()
 }
 
@@ -93,7 +99,7 @@ async function truth(name: string): Promise<Map<number, Moment>> {
       const entry = parseLogEntry(raw)
       const at = parseEntryTime(entry.id)
       let changed = moments.get(at)?.changed ?? 0
-      for (const { table, key, row } of turnsOf(entry).filter((one) => one.table === 'link')) {
+      for (const { table, key, row } of parseRowChanges(entry).filter((one) => one.table === 'link')) {
         const id = `${entry.host} ${table} ${key}`
         if (before.get(id) !== row) changed++
         before.set(id, row)
@@ -120,9 +126,12 @@ test('a server that came later has the past of before it from another one', asyn
 })
 
 test('a piece that the disk has damaged ends no answer, and comes back from another server', async () => {
-  const file = new HistoryFile(cluster.named('ts02').paths.history)
+  const file = new HistoryDb(cluster.named('ts02').paths.history)
   try {
-    spoil(file, file.piecesAfter(0, 1e6).find(({ host, ms }) => host === 'leaf99' && ms === formerly)!.id)
+    spoil(
+      file,
+      file.readChunksAfterId(0, 1e6).find(({ host, ms }) => host === 'leaf99' && ms === formerly)!.id,
+    )
   } finally {
     file.close()
   }

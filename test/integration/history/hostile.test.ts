@@ -1,9 +1,9 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { ClusterSecrets } from '../../../src/config/secrets.ts'
-import { Follower } from '../../../src/history/ingest/log-consumer.ts'
-import { PastReader } from '../../../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { LogConsumer } from '../../../src/history/ingest/log-consumer.ts'
+import { SnapshotReader } from '../../../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { READER_USER, REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { LocalRedisConnection } from '../../../src/store/client/local-connection.ts'
@@ -12,14 +12,14 @@ import { startStore } from '../../support/redis.ts'
 import { until } from '../../support/until.ts'
 
 let store: Awaited<ReturnType<typeof startStore>>
-let file: HistoryFile
+let file: HistoryDb
 let own: LocalRedisConnection<ClusterSecrets>
 const open: Redis[] = []
 const log = { info() {}, warning() {}, error() {}, debug() {} }
 
 beforeEach(async () => {
   store = await startStore()
-  file = new HistoryFile(':memory:')
+  file = new HistoryDb(':memory:')
   own = new LocalRedisConnection(
     () => store.secrets,
     ({ reader }) => patient({ username: READER_USER, password: reader }),
@@ -53,7 +53,7 @@ async function agent(host: string) {
 test('an agent whose rows are more than Redis gives out at once does not end the past of the others', async () => {
   const [noisy, other] = [await agent('leaf01'), await agent('leaf02')]
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":1500}')
-  const follower = new Follower(own, file, log)
+  const follower = new LogConsumer(own, file, log)
   await follower.step()
   await store.admin.config('SET', 'client-output-buffer-limit', 'normal 6mb 6mb 1')
   const long = 'x'.repeat(200_000)
@@ -61,7 +61,7 @@ test('an agent whose rows are more than Redis gives out at once does not end the
   await other('P\tlink\tswp1\t{"interface":"swp1","mtu":9000}')
   await until('what came after them is known', async () => {
     await follower.step().catch(() => {})
-    const [rows = []] = await new PastReader(file, Date.now()).rows(['link'], ['leaf02'])
+    const [rows = []] = await new SnapshotReader(file, Date.now()).rows(['link'], ['leaf02'])
     return rows[0]?.row.mtu === 9000
   })
 })

@@ -12,10 +12,10 @@ import { dirname, join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { expect, onTestFinished, test } from 'vitest'
 import { HistoryDaemon } from '../../../src/app/netq-history.ts'
-import { asideOf } from '../../../src/history/maintenance/recover.ts'
-import { Scrub } from '../../../src/history/maintenance/scrub.ts'
-import { stateAt } from '../../../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { toQuarantinePath } from '../../../src/history/maintenance/recover.ts'
+import { Scrubber } from '../../../src/history/maintenance/scrub.ts'
+import { readStateAt } from '../../../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { migrateHistory } from '../../../src/history/storage/migration.ts'
 import { probeFormatVersion } from '../../../src/history/storage/sqlite.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
@@ -67,7 +67,7 @@ test('netq-history migrates version 1 when it starts, and queries are refused un
   const log = createLog()
   await createDaemon(paths, log).start()
   expect(log.lines).toContain(`migrated ${paths.history} to format version 2`)
-  expect(existsSync(asideOf(paths.history))).toBe(false)
+  expect(existsSync(toQuarantinePath(paths.history))).toBe(false)
   expect(past.readUsage(END_MS).retentionDays).toBe(7)
   expectScenarioHistory(paths.history)
 })
@@ -110,11 +110,11 @@ test('a corrupt chunk of version 1 is reported and becomes a gap; the rest is mi
   const log = createLog()
   await migrateHistory(history, log, manager)
   expect(log.lines.join('\n')).toContain('1 corrupt chunk of the history could not be converted')
-  const file = new HistoryFile(history)
+  const file = new HistoryDb(history)
   onTestFinished(() => file.close())
-  new Scrub(log).step(file)
-  expect(file.damages()).toMatchObject([{ host: 'leaf02', table: 'link' }])
-  expect(stateAt(file, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
+  new Scrubber(log).step(file)
+  expect(file.readCorruptRanges()).toMatchObject([{ host: 'leaf02', table: 'link' }])
+  expect(readStateAt(file, 'leaf01', 'link', END_MS)).toEqual(replayLinks('leaf01', END_MS))
 })
 
 test('a truncated database of version 1 is set aside like any corrupt one', async () => {
@@ -122,7 +122,7 @@ test('a truncated database of version 1 is set aside like any corrupt one', asyn
   installHistory(paths.history, 1)
   truncateSync(paths.history, 20_480)
   await createDaemon(paths).start()
-  expect(existsSync(asideOf(paths.history))).toBe(true)
+  expect(existsSync(toQuarantinePath(paths.history))).toBe(true)
   expect(probeFormatVersion(paths.history)).toBe(2)
 })
 
@@ -145,7 +145,7 @@ test.each([
   )
   expect(() => openPast(paths.history).openAt(END_MS, END_MS)).toThrow(refusal('history-format-newer', 3))
   expect(readFileSync(paths.history).equals(before)).toBe(true)
-  expect(existsSync(asideOf(paths.history))).toBe(false)
+  expect(existsSync(toQuarantinePath(paths.history))).toBe(false)
 })
 
 test('the WAL of a newer database whose writer crashed is not checkpointed', async () => {

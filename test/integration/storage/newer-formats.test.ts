@@ -14,8 +14,8 @@ import {
   readServiceSecrets,
   repairSecrets,
 } from '../../../src/config/secrets.ts'
-import { Follower } from '../../../src/history/ingest/log-consumer.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { LogConsumer } from '../../../src/history/ingest/log-consumer.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { KnownServers } from '../../../src/http/known-servers.ts'
 import { readNotifierStatus } from '../../../src/notifier/status.ts'
 import { ShutdownHooks } from '../../../src/platform/daemon/shutdown-hooks.ts'
@@ -150,8 +150,8 @@ test('a newer store is not reported to the control loop, queried, or copied into
   const refusal = refusalFor('the store')
   expect(await report()).toEqual({ redisProblem: expect.stringContaining(refusal) })
   await expect((await store.reader()).health()).rejects.toThrow(refusal)
-  const file = new HistoryFile(':memory:')
+  const file = new HistoryDb(':memory:')
   onTestFinished(() => file.close())
-  const follower = new Follower({ get: async () => ({ redis: admin, keys }) }, file, createLog())
+  const follower = new LogConsumer({ get: async () => ({ redis: admin, keys }) }, file, createLog())
   await expect(follower.step()).rejects.toThrow(refusal)
 })

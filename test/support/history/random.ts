@@ -1,7 +1,7 @@
 import fc from 'fast-check'
-import { seal } from '../../../src/history/ingest/compactor.ts'
-import { packed } from '../../../src/history/storage/chunk.ts'
-import type { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { compactHost } from '../../../src/history/ingest/compactor.ts'
+import { encodeChunk } from '../../../src/history/storage/chunk.ts'
+import type { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../src/model/protocol/batch.ts'
 
 export const HOSTS = ['leaf01', 'leaf02']
@@ -37,11 +37,11 @@ export type Rows = ReadonlyMap<string, string>
  * master gave out
  */
 export function written(
-  file: HistoryFile,
+  file: HistoryDb,
   steps: readonly Step[],
   away: readonly [number, number] = [0, 0],
 ): [ms: number, rows: Rows][] {
-  file.setBegin(0)
+  file.setStartTime(0)
   let known = 0
   const truth = new Map<string, string>()
   const moments: [ms: number, rows: Rows][] = [[0, new Map()]]
@@ -67,28 +67,28 @@ export function written(
         changed: ms,
         text: batchLines.put('link', 'a', '{"value":-1}'),
       }
-      if (ms > known) file.append(lost)
+      if (ms > known) file.appendEntry(lost)
       if (i < away[1] - 1) continue
       beginAnew(file, truth, ms)
-      if (away[0] === 0) file.setBegin(ms)
+      if (away[0] === 0) file.setStartTime(ms)
       else if (ms > known) file.addGap({ from: known, until: ms, why: 'it was away' })
     } else if (isMissed) beginAnew(file, truth, ms)
-    else file.append({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
+    else file.appendEntry({ id: `${ms}-${n}`, host, seq: n, changed: ms, text: text.join('\n') })
     if (moments.at(-1)![0] === ms) moments.pop()
     moments.push([ms, new Map(truth)])
-    if (seals) for (const one of HOSTS) seal(file, one, ms - 1)
+    if (seals) for (const one of HOSTS) compactHost(file, one, ms - 1)
   }
   return moments
 }
 
 /** As a server does that was away for too long. */
-function beginAnew(file: HistoryFile, rows: Rows, ms: number): void {
+function beginAnew(file: HistoryDb, rows: Rows, ms: number): void {
   for (const host of HOSTS) {
-    seal(file, host, Number.MAX_SAFE_INTEGER)
+    compactHost(file, host, Number.MAX_SAFE_INTEGER)
     for (const table of TABLES) {
       const own = [...rows].filter(([name]) => name.startsWith(`${host} ${table} `))
       const base = new Map(own.map(([name, row]) => [name.split(' ')[2]!, { taken: ms, changed: ms, row }]))
-      file.addPiece({ host, table, ms, bytes: packed({ base, turns: [] }) })
+      file.addChunk({ host, table, ms, bytes: encodeChunk({ base, changes: [] }) })
     }
   }
 }

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { hostsOf } from '../../../src/history/ingest/agent-snapshots.ts'
-import { HistoryFile } from '../../../src/history/storage/history-db.ts'
+import { recordHostMembership } from '../../../src/history/ingest/agent-snapshots.ts'
+import { HistoryDb } from '../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../src/model/protocol/batch.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
 import type { StoreReader } from '../../../src/model/queries/store-reader.ts'
@@ -14,7 +14,7 @@ import { FakeReader, NOW, show } from './fake-reader.ts'
 
 /** A past in which a test says what happened, and of which it asks. */
 export class PastMade {
-  readonly file: HistoryFile
+  readonly file: HistoryDb
   readonly kept: LocalHistory
   private readonly folder: string
   private entries = 0
@@ -22,10 +22,10 @@ export class PastMade {
   /** @param begin ms since the epoch */
   constructor(begin: number) {
     this.folder = mkdtempSync(join(tmpdir(), 'past-'))
-    this.file = new HistoryFile(join(this.folder, 'history.db'))
+    this.file = new HistoryDb(join(this.folder, 'history.db'))
     this.kept = new LocalHistory(join(this.folder, 'history.db'), 'ts01')
-    this.file.setBegin(begin)
-    this.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
+    this.file.setStartTime(begin)
+    this.file.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW })
   }
 
   close(): void {
@@ -59,8 +59,8 @@ export class PastMade {
   /** An entry of the log. @param seq 0: the servers wrote it */
   write(at: number, host: string, seq: number, text: string): void {
     const entry = { id: `${at}-${this.entries++}`, host, seq, changed: at, text }
-    this.file.append(entry)
-    hostsOf(this.file, [entry])
+    this.file.appendEntry(entry)
+    recordHostMembership(this.file, [entry])
   }
 
   ask(request: ShowRequest, store: StoreReader = new FakeReader([]), at = NOW): Promise<QueryResponse> {

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path'
 import { leafSpine, type Node, neighboursOf, type Sizes } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
-import { CLUSTER } from '../../../src/history/ingest/agent-snapshots.ts'
+import { CLUSTER_HOST } from '../../../src/history/ingest/agent-snapshots.ts'
 import { ResponseBudget } from '../../../src/http/response-budget.ts'
 import type {
   ConsoleCluster,
@@ -46,7 +46,7 @@ export class MadeUpConsole {
   async start(): Promise<void> {
     const paths = resolvePaths(this.folder)
     const log = createLog('console', 'error')
-    const parts = { log, unread: new ResponseBudget(), token: async () => ({ name: 'root' }) }
+    const parts = { log, responseBudget: new ResponseBudget(), token: async () => ({ name: 'root' }) }
     const show = (request: ShowRequest) => this.show(request)
     const netqd = routeByPath(
       createQueryRpcListener({ ...parts, show }),
@@ -92,7 +92,12 @@ export class MadeUpConsole {
     const [suppressions, servers] = [undefined, undefined]
     const store = (request.question === 'trace' && this.traced) || past.openAt(at, NOW)
     const { body, exit } = await show(request, store, at, past, suppressions, servers, this.said)
-    return { status: 200, type: 'application/json', body, ...(exit === undefined ? {} : { exit }) }
+    return {
+      status: 200,
+      type: 'application/json',
+      body,
+      ...(exit === undefined ? {} : { exitStatus: exit }),
+    }
   }
 }
 
@@ -148,7 +153,7 @@ export class MadeUpFabric {
   constructor(past: PastMade, sizes: Sizes) {
     this.past = past
     this.topology = leafSpine(sizes)
-    past.file.addAgent(CLUSTER, BEGIN, JSON.stringify({ writableSince: BEGIN }))
+    past.file.addAgent(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
     for (const node of this.topology.nodes) this.begin(node)
   }
 
@@ -205,7 +210,7 @@ export class MadeUpFabric {
 
   /** An agent is not heard any more. */
   silence(at: number, hostname: string): void {
-    const before = JSON.parse(this.past.file.agentsAt(at).get(hostname)!)
+    const before = JSON.parse(this.past.file.readAgentsAt(at).get(hostname)!)
     this.past.file.addAgent(hostname, at, JSON.stringify({ ...before, seen: at }))
   }
 }

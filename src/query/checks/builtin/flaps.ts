@@ -1,5 +1,5 @@
-import { eachHost, eachTransition } from '../../../history/read/change-scan.ts'
-import { stateAt } from '../../../history/read/snapshot-reader.ts'
+import { forEachHost, forEachTransition } from '../../../history/read/change-scan.ts'
+import { readStateAt } from '../../../history/read/snapshot-reader.ts'
 import { parseStoredRow } from '../../../store/read/stored-row.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { toLinkEvent } from '../../../tables/link/link-events.ts'
@@ -57,7 +57,7 @@ export async function lostLinks(
   try {
     if (changed.length === 0) return found
     const known = past.openRange({ from, to }, to)
-    await eachHost(changed, performance.now() + LOOK_MS, (hostname) =>
+    await forEachHost(changed, performance.now() + LOOK_MS, (hostname) =>
       found.set(hostname, lostOn(hostname, from, known)),
     )
   } catch {
@@ -70,7 +70,7 @@ export async function lostLinks(
 
 function lostOn(hostname: string, from: number, known: AvailableRange): LostLinks {
   const losses: { readonly name: string; readonly at: number }[] = []
-  eachTransition(known.file, hostname, [linkTable.name], known, (transition) => {
+  forEachTransition(known.file, hostname, [linkTable.name], known, (transition) => {
     const { before, after, changed } = parseTransition(transition) ?? {}
     if (!before || !after || !isPort(after)) return
     // As the notifier tells it: what an administrator shuts down is not lost.
@@ -85,22 +85,24 @@ function lostOn(hostname: string, from: number, known: AvailableRange): LostLink
 
 /** Why links may have been lost more often than is known; undefined: they were not. */
 function whyMore(hostname: string, from: number, { file, to, ...known }: AvailableRange): string | undefined {
-  const end = file.marks()?.until ?? 0
+  const end = file.readCheckpoint()?.until ?? 0
   if (end < to - SLACK_MS) return `the past ends ${formatAge(to - end)} ago`
-  const gaps = file.gaps().filter((gap) => gap.from < to)
+  const gaps = file.readGaps().filter((gap) => gap.from < to)
   const lasting = gaps.find(({ until }) => until > to)
   if (lasting) return lasting.why
   const begins = [
     known.from,
-    file.wholeSince(hostname, to)(linkTable.name),
+    file.readIntactStart(hostname, to)(linkTable.name),
     ...gaps.map(({ until }) => until),
   ]
   const begin = Math.max(...begins.filter((ms) => ms <= to))
   if (begin <= from) return undefined
-  const changes = [...stateAt(file, hostname, linkTable.name, begin).values()].flatMap(({ changed, row }) => {
-    const stored = parseStoredRow(hostname, { taken: begin, changed, row })
-    return stored && isPort(stored) ? changed : []
-  })
+  const changes = [...readStateAt(file, hostname, linkTable.name, begin).values()].flatMap(
+    ({ changed, row }) => {
+      const stored = parseStoredRow(hostname, { taken: begin, changed, row })
+      return stored && isPort(stored) ? changed : []
+    },
+  )
   // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
   const isOpen = changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - SLACK_MS)
   return isOpen ? `the past begins ${formatAge(to - begin)} ago` : undefined

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
+import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { listBackups } from '../../../../src/server/backup/files.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
@@ -31,9 +31,9 @@ async function showInterfaces(cluster, name, at = undefined) {
 }
 
 function readHistoryEnd({ paths }) {
-  const file = new HistoryFile(paths.history, true)
+  const file = new HistoryDb(paths.history, true)
   try {
-    return file.marks().until
+    return file.readCheckpoint().until
   } finally {
     file.close()
   }

@@ -15,10 +15,10 @@ import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { backUpHistory } from '../../../../src/history/backup/create.ts'
 import { HistoryImporter } from '../../../../src/history/backup/import.ts'
-import { seal } from '../../../../src/history/ingest/compactor.ts'
-import { forget } from '../../../../src/history/maintenance/time-retention.ts'
-import { stateAt } from '../../../../src/history/read/snapshot-reader.ts'
-import { HistoryFile } from '../../../../src/history/storage/history-db.ts'
+import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import { pruneBefore } from '../../../../src/history/maintenance/time-retention.ts'
+import { readStateAt } from '../../../../src/history/read/snapshot-reader.ts'
+import { HistoryDb } from '../../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { isBackupInLocalHistory } from '../../../../src/server/api/cluster/restore-history.ts'
@@ -55,7 +55,7 @@ class Server {
   }
 
   create() {
-    this.file = new HistoryFile(this.paths.history)
+    this.file = new HistoryDb(this.paths.history)
     this.file.setBegin(this.now)
     this.mark()
   }
@@ -78,7 +78,7 @@ class Server {
   }
 
   compact() {
-    for (const host of ['leaf01', 'leaf02']) seal(this.file, host, this.now)
+    for (const host of ['leaf01', 'leaf02']) compactHost(this.file, host, this.now)
   }
 
   backUp({ spareBytes = Number.MAX_SAFE_INTEGER, expireBeforeMs = 0 } = {}) {
@@ -166,7 +166,7 @@ test('a restore has every moment, whenever backups, compaction, pruning and a cr
           if (one === 'compact') lost.compact()
           else if (one === 'backup') await lost.backUp()
           else if (one === 'prune') {
-            forget(lost.file, lost.now)
+            pruneBefore(lost.file, lost.now)
             lost.file.setBegin(lost.now)
           } else lost.change(...one)
         }
@@ -347,7 +347,7 @@ describe('a restore of the history', () => {
     await server.backUp()
     const { file } = await restore(server)
     expect(file.damages()).toMatchObject([{ host: 'leaf01', table: 'link' }])
-    expect(stateAt(file, 'leaf02', 'link', server.now).size).toBe(1)
+    expect(readStateAt(file, 'leaf02', 'link', server.now).size).toBe(1)
   })
 
   test('imports nothing unless the store was restored, and deletes the staged files later', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { seal } from '../../../../src/history/ingest/compactor.ts'
-import { PastReader } from '../../../../src/history/read/snapshot-reader.ts'
+import { compactHost } from '../../../../src/history/ingest/compactor.ts'
+import { SnapshotReader } from '../../../../src/history/read/snapshot-reader.ts'
 import { formatWarnings } from '../../../../src/model/messages/warnings.ts'
 import { batchLines } from '../../../../src/model/protocol/batch.ts'
 import { MAX_CHANGES_PER_RESULT } from '../../../../src/query/changes/range.ts'
@@ -130,10 +130,10 @@ describe('what is not known of a while', () => {
 
   it('is said: of which table and which host less is kept, and nothing is new or different for that', async () => {
     const past = made()
-    for (const host of ['leaf01', 'leaf02']) seal(past.file, host, NOW)
+    for (const host of ['leaf01', 'leaf02']) compactHost(past.file, host, NOW)
     const since = NOW - 20 * MINUTE
-    past.file.setTableSince('bgp', since)
-    past.file.setShortened('leaf02', NOW - 15 * MINUTE)
+    past.file.setTableCutoff('bgp', since)
+    past.file.setHostCutoff('leaf02', NOW - 15 * MINUTE)
     const ofTable =
       'FORGOTTEN: nothing from before 2026-11-23T14:40:00Z is kept of the table bgp, as its limit says.'
     const ofHost =
@@ -153,14 +153,14 @@ describe('what is not known of a while', () => {
     expect(difference.said).toEqual([ofTable, ofHost])
     expect(difference.body).toMatch(/^link +0 +0 +1$/m)
     expect(difference.body).not.toContain('bgp')
-    const then = new PastReader(past.file, NOW - HOUR)
+    const then = new SnapshotReader(past.file, NOW - HOUR)
     const { notes } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, then, NOW - HOUR)
     expect(formatWarnings(notes)).toContain(ofTable)
   })
 
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
     const past = made()
-    past.file.setMarks({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW - 10 * MINUTE })
+    past.file.setCheckpoint({ cursor: '0-0', replid: '', restored: '', tables: '', until: NOW - 10 * MINUTE })
     expect(await told(past, between('1h', 'now'))).toContain('STALE: this is as of 10m:0s earlier')
     expect(await told(past, between('1h', 'now'), 'leaf99')).toContain('UNKNOWN: no agent called leaf99')
   })
@@ -300,7 +300,8 @@ describe('show events', () => {
   it('has what happened as the notifier tells it, the newest first, from the log or packed', async () => {
     const past = seen()
     for (const isPacked of [false, true]) {
-      if (isPacked) for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) seal(past.file, host, NOW)
+      if (isPacked)
+        for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHost(past.file, host, NOW)
       const { body, notes } = await past.ask(events())
       expect(formatWarnings(notes)).toBe(
         'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
@@ -344,9 +345,9 @@ more, or the neighbor was taken out of its configuration
 
 it('show retention says since when each table is kept, for how long at most, and how much it grows', async () => {
   const past = made()
-  seal(past.file, 'leaf01', NOW)
+  compactHost(past.file, 'leaf01', NOW)
   past.file.setLimits({ 'past-days': '60', 'past-days:link': '7', 'past-gigabytes:link': '2' })
-  past.file.setTableSince('link', NOW - 2 * HOUR)
+  past.file.setTableCutoff('link', NOW - 2 * HOUR)
   const { body } = await past.ask({ question: 'retention', args: {} })
   expect(body).toMatch(/^link +7d, 2 GB +2026-11-23T13:00:00Z +0\.0 MiB +0\.0 MiB$/m)
   expect(body).toMatch(/^route +60d +2026-11-23T10:00:00Z +0\.0 MiB +0\.0 MiB$/m)
@@ -361,7 +362,7 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
   'show %s says that the past has ended, and not that the store has',
   async (question) => {
     const past = made()
-    past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR })
+    past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR })
     const { notes } = await past.ask({ question, args: {} })
     expect(formatWarnings(notes)).toMatch(
       /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest'
-import { NEWCOMER } from '../../../../src/history/ingest/agent-snapshots.ts'
+import { PLACEHOLDER_AGENT } from '../../../../src/history/ingest/agent-snapshots.ts'
 import { HOUR, NOW, show } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
 
@@ -58,7 +58,7 @@ it('all checks are compared at once, and JSON has the same beside their verdicts
 
 it('a node that cannot be judged any more has not healed', async () => {
   const past = upgraded()
-  const silent = { ...NEWCOMER, seen: NOW - HOUR / 2 }
+  const silent = { ...PLACEHOLDER_AGENT, seen: NOW - HOUR / 2 }
   past.file.addAgent('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   const { body, exit } = await compare(past, 'bgp', onlySessions)
   expect(body).toContain('0 new, 1 not judged any more, 0 still failing, 0 healed')
@@ -67,7 +67,7 @@ it('a node that cannot be judged any more has not healed', async () => {
 
 it('a failure is not new where the past knows nothing of then', async () => {
   const past = upgraded()
-  past.file.setTableSince('bgp', NOW - HOUR / 2)
+  past.file.setTableCutoff('bgp', NOW - HOUR / 2)
   const { body, exit } = await compare(past, 'bgp', onlySessions)
   expect(body).toContain('0 new, 2 not judged then, 0 not judged any more, 0 still failing, 0 healed')
   expect(exit).toBe(2)
@@ -79,12 +79,12 @@ it('what one test cannot judge, then and now, hides nothing of what another one 
   const vlan = (mtu: number) => ({ interface: 'vlan10', type: 'vlan', parent: 'swp1', mtu })
   past.add(NOW - 2 * HOUR, 'leaf01', { link: [{ interface: 'swp1', type: 'swp', mtu: 1500 }, vlan(9000)] })
   past.add(NOW - HOUR / 2, 'leaf01', { link: vlan(1500) })
-  const info = { ...NEWCOMER.info, unreadable: { lldp: { since: 1, why: 'lldpd does not run' } } }
-  past.file.addAgent('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...NEWCOMER, info }))
+  const info = { ...PLACEHOLDER_AGENT.info, unreadable: { lldp: { since: 1, why: 'lldpd does not run' } } }
+  past.file.addAgent('leaf01', NOW - 2 * HOUR, JSON.stringify({ ...PLACEHOLDER_AGENT, info }))
   const healed = await compare(past, 'mtu')
   expect(healed.body).toContain('0 new, 0 not judged any more, 0 still failing, 1 healed')
   expect(healed.exit).toBe(0)
-  const silent = { ...NEWCOMER, info, seen: NOW - HOUR / 2 }
+  const silent = { ...PLACEHOLDER_AGENT, info, seen: NOW - HOUR / 2 }
   past.file.addAgent('leaf01', NOW - HOUR / 2, JSON.stringify(silent))
   expect((await compare(past, 'mtu')).body).toContain(
     '0 new, 1 not judged any more, 0 still failing, 0 healed',

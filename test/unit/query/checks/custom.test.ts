@@ -149,7 +149,7 @@ it('a query judges the changes of the last hour, and passes only where all of it
   expect((await asked(NOW, { against: true, 'text-endtime': '1h' })).body).toMatch(/^new .*leaf01 +swp1/m)
   expect((await asked(NOW, { explain: true })).body).toContain('When that began is not known')
 
-  past.file.setMarks({ ...past.file.marks()!, until: NOW - HOUR / 4 })
+  past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
   expect((await past.ask(query)).notes.map(({ code }) => code)).toContain('stale')
 })

@@ -74,10 +74,10 @@ When    Hostname    Table    What            Change
     [
       'the other end is forgotten',
       NOW - 60 * MINUTE,
-      (p) => p.file.setShortened('spine01', since),
+      (p) => p.file.setHostCutoff('spine01', since),
       ['forgotten'],
     ],
-    ['a table is forgotten', NOW - 60 * MINUTE, (p) => p.file.setTableSince('route', since), ['forgotten']],
+    ['a table is forgotten', NOW - 60 * MINUTE, (p) => p.file.setTableCutoff('route', since), ['forgotten']],
   ])('says what it knows of the minute before: %s', async (_, begin, lose, codes) => {
     const past = broken(begin)
     lose(past)

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { packed } from '../../../../src/history/storage/chunk.ts'
+import { encodeChunk } from '../../../../src/history/storage/chunk.ts'
 import { agent, FakeReader, NOW, SECOND, show, stored } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
 
@@ -44,8 +44,8 @@ it.each([
   const past = new PastMade(NOW - 10 * MINUTE)
   const row = JSON.stringify(swp1('up'))
   const base = new Map([['swp1', { taken: NOW, changed: NOW - ago * MINUTE, row }]])
-  past.file.addPiece({
-    ...{ host: 'leaf01', table: 'link', ms: NOW - 10 * MINUTE, bytes: packed({ base, turns: [] }) },
+  past.file.addChunk({
+    ...{ host: 'leaf01', table: 'link', ms: NOW - 10 * MINUTE, bytes: encodeChunk({ base, changes: [] }) },
   })
   past.add(NOW - MINUTE, 'leaf01', { link: { ...swp1('up'), interface: 'swp2' } })
   const { body, exit } = await flapsIn(past)
@@ -60,7 +60,7 @@ it('a port that changed just before the past began may have done so all the time
   const kept = (name: string, changed: number) =>
     [name, { taken: begin, changed, row: JSON.stringify({ ...swp1('up'), interface: name }) }] as const
   const base = new Map([kept('swp1', begin - 20 * SECOND), kept('swp2', NOW - 600 * MINUTE)])
-  past.file.addPiece({ host: 'leaf01', table: 'link', ms: begin, bytes: packed({ base, turns: [] }) })
+  past.file.addChunk({ host: 'leaf01', table: 'link', ms: begin, bytes: encodeChunk({ base, changes: [] }) })
   past.add(NOW - 30 * SECOND, 'leaf01', { link: swp1('down') })
   const { body, exit } = await flapsIn(past)
   past.close()

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../../../lab/cluster/server.ts'
 import { Pasts } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
-import { HistoryFile } from '../../../../../src/history/storage/history-db.ts'
+import { HistoryDb } from '../../../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../../../src/model/protocol/batch.ts'
 
 let folder: string
@@ -19,11 +19,11 @@ const payloadAt = (ms: number) => batchLines.put('link', `swp${ms % 3}`, `{"mtu"
 /** A server whose past has what happened in these milliseconds. */
 function server(name: string, known: readonly number[]): LabServer {
   const history = join(folder, name)
-  const file = new HistoryFile(history)
-  file.setBegin(0)
+  const file = new HistoryDb(history)
+  file.setStartTime(0)
   for (const ms of known)
-    file.append({ id: `${ms}-0`, host: 'agent1', seq: ms, changed: ms, text: payloadAt(ms) })
-  file.setMarks({ cursor: '20-0', replid: '', restored: '', tables: '', until: 20 })
+    file.appendEntry({ id: `${ms}-0`, host: 'agent1', seq: ms, changed: ms, text: payloadAt(ms) })
+  file.setCheckpoint({ cursor: '20-0', replid: '', restored: '', tables: '', until: 20 })
   file.close()
   return { name, paths: { history } } as LabServer
 }
