@@ -36,7 +36,7 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import { listenOnGroupSocket, listenOnPublicSocket } from '../platform/net/unix-listen.ts'
 import type { Paths } from '../platform/paths.ts'
 import { requireSupportedFiles } from '../platform/versioned-files.ts'
-import { ChecksFolder } from '../query/checks/custom/loader.ts'
+import { CustomCheckLoader } from '../query/checks/custom/loader.ts'
 import { evaluateLiveness } from '../query/core/agent-liveness.ts'
 import { handleStageRequest } from '../server/api/cluster/remote-staging.ts'
 import { createAdminApi } from '../server/api/routes.ts'
@@ -235,7 +235,7 @@ async function start(deps: ClusterDaemonDeps): Promise<void> {
   registerSnapshotRoutes(api, settingsDeps)
   registerSuppressionRoutes(api, settingsDeps)
   registerValidationRoutes(api, settingsDeps)
-  const checkLoader = new ChecksFolder(paths.checks)
+  const checkLoader = new CustomCheckLoader(paths.checks)
   const customChecks = new CustomCheckPublisher(settingsDeps, () => checkLoader.checks(), log)
   registerCheckInputRoutes(api, settingsDeps, customChecks)
   registerEnrollmentRoutes(api, settingsDeps)

@@ -4,15 +4,15 @@ import { formatTable } from '../../text/format/table.ts'
 import { subtractList } from '../../text/parse/difference.ts'
 import type { QueryHandler, QueryParams } from '../core/handler.ts'
 import { createEnumSchema, numberSchema, stringSchema } from '../core/json-schema.ts'
-import { against, comparedSchema } from './compare.ts'
-import { ENDS } from './engine/link-pairs.ts'
-import { judgement } from './engine/run.ts'
-import type { Check } from './engine/types.ts'
-import { EXIT_OF, VERDICTS } from './handler.ts'
-import { checks } from './index.ts'
+import { compareWithEarlier, comparisonSchema } from './compare.ts'
+import { LINK_COLUMNS } from './engine/link-pairs.ts'
+import { runChecks } from './engine/run.ts'
+import type { CheckDefinition } from './engine/types.ts'
+import { CHECK_VERDICTS, EXIT_BY_VERDICT } from './handler.ts'
+import { ALL_CHECKS } from './index.ts'
 
 /** All checks at once, of one reading of the store: what to look at first. */
-export const allQuestion: QueryHandler = {
+export const checkAllHandler: QueryHandler = {
   name: checkSpecs.all.name,
   command: {
     line: checkSpecs.all,
@@ -20,29 +20,32 @@ export const allQuestion: QueryHandler = {
       name: 'checks',
       fields: {
         check: stringSchema,
-        verdict: createEnumSchema(...VERDICTS),
+        verdict: createEnumSchema(...CHECK_VERDICTS),
         judged: numberSchema,
         failed: numberSchema,
         unknown: numberSchema,
       },
-      extraFields: { against: comparedSchema, verdict: createEnumSchema(...VERDICTS) },
+      extraFields: { against: comparisonSchema, verdict: createEnumSchema(...CHECK_VERDICTS) },
     },
   },
   hasVerdict: true,
-  async execute(asked, from, at) {
-    const declared = checks.filter(({ of }) => of === undefined || asksAll(asked))
+  async execute(params, sources, at) {
+    const declared = ALL_CHECKS.filter(({ target }) => target === undefined || isUnscopedLiveQuery(params))
     // Where it cannot be read what they judge by, they have no test, and are unknown.
     const prepared = await Promise.all(
-      declared.map(async (one) => (await one.prepared?.(from).catch(() => one)) ?? one),
+      declared.map(async (item) => (await item.prepare?.(sources).catch(() => item)) ?? item),
     )
     // What operators have not said is not missed.
-    const all = prepared.filter(({ lacks }) => lacks === undefined)
-    const judged = await judgement(all, asked, from, at)
+    const runnable = prepared.filter(({ missingInput }) => missingInput === undefined)
+    const judged = await runChecks(runnable, params, sources, at)
     const { results } = judged
-    const compared = asked.args.against === true ? await against(all, judged, asked, from, at) : undefined
-    const notes = [...judged.notes, ...(compared?.notes ?? [])]
+    const comparison =
+      params.args.against === true
+        ? await compareWithEarlier(runnable, judged, params, sources, at)
+        : undefined
+    const notes = [...judged.notes, ...(comparison?.notes ?? [])]
     const rows = results.map(({ verdict, counts, failed, unknown }, i) => ({
-      check: toCheckName(all[i]!.line),
+      check: toCheckName(runnable[i]!.line),
       verdict,
       judged: counts.things,
       failed: failed.length,
@@ -50,12 +53,12 @@ export const allQuestion: QueryHandler = {
     }))
     const hasPorts = rows.some(({ check, judged }) => check === 'interfaces' && judged > 0)
     const absent = rows.filter(
-      ({ judged, unknown }, i) => judged + unknown === 0 && mayLack(all[i]!, hasPorts),
+      ({ judged, unknown }, i) => judged + unknown === 0 && mayBeAbsent(runnable[i]!, hasPorts),
     )
     const counted = absent.some(({ check }) => check === 'agents') ? rows : subtractList(rows, absent)
     const verdict =
-      (['failed', 'unknown'] as const).find((one) => counted.some((row) => row.verdict === one)) ?? 'passed'
-    const besides =
+      (['failed', 'unknown'] as const).find((item) => counted.some((row) => row.verdict === item)) ?? 'passed'
+    const footnote =
       counted.length < rows.length
         ? `Not in this network, and not counted: ${absent.map(({ check }) => check).join(', ')}\n`
         : ''
@@ -63,7 +66,7 @@ export const allQuestion: QueryHandler = {
       ...warningsToJson(notes),
       verdict,
       checks: rows,
-      ...(compared ? { against: compared.records } : {}),
+      ...(comparison ? { against: comparison.records } : {}),
       truncatedResult: false,
     }
     const cells = rows.map((row) => [
@@ -72,15 +75,15 @@ export const allQuestion: QueryHandler = {
       ...[row.judged, row.failed, row.unknown].map(String),
     ])
     return {
-      ...(asked.args.json === true
+      ...(params.args.json === true
         ? { json }
         : {
             text:
-              compared?.text ??
-              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${besides}What is behind a line: netq check <name>\n`,
+              comparison?.text ??
+              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${footnote}What is behind a line: netq check <name>\n`,
           }),
       notes,
-      exit: compared?.exit ?? EXIT_OF[verdict],
+      exit: comparison?.exit ?? EXIT_BY_VERDICT[verdict],
     }
   },
 }
@@ -89,9 +92,9 @@ export const allQuestion: QueryHandler = {
  * Whether a network may have nothing that a check judges: where all nodes say that they have no OSPF, nothing
  * of it is unknown. But ports on which LLDP hears nobody have cables all the same.
  */
-const mayLack = ({ of, tests, columns }: Check, hasPorts: boolean) =>
-  of === undefined && tests.length > 0 && !(hasPorts && columns === ENDS)
+const mayBeAbsent = ({ target, tests, columns }: CheckDefinition, hasPorts: boolean) =>
+  target === undefined && tests.length > 0 && !(hasPorts && columns === LINK_COLUMNS)
 
 /** Whether it is asked of everything as it is now: of the servers no past is kept, and they are no hosts. */
-const asksAll = ({ hostname, args }: QueryParams) =>
-  [hostname, args.hostnames, args.around, args.against].every((one) => one === undefined)
+const isUnscopedLiveQuery = ({ hostname, args }: QueryParams) =>
+  [hostname, args.hostnames, args.around, args.against].every((item) => item === undefined)

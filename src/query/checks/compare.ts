@@ -9,28 +9,28 @@ import { formatIsoSeconds } from '../../text/parse/time.ts'
 import type { QueryParams, QuerySources } from '../core/handler.ts'
 import { createEnumSchema, stringSchema } from '../core/json-schema.ts'
 import { parseAgainstTime } from '../core/time-range.ts'
-import { type Found, identityOf, type Result, unique } from './engine/evaluate.ts'
-import { type Judgement, judgement } from './engine/run.ts'
-import type { Evidence } from './engine/snapshot.ts'
-import type { Check } from './engine/types.ts'
+import { type CheckFinding, type CheckResult, dedupeFindings, toFindingKey } from './engine/evaluate.ts'
+import { type CheckRun, runChecks } from './engine/run.ts'
+import type { CheckSnapshot } from './engine/snapshot.ts'
+import type { CheckDefinition } from './engine/types.ts'
 
 /** What has become of a thing that a check judged at two moments, the worst first. */
-const FATES = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
-type Fate = (typeof FATES)[number]
+const CHANGE_KINDS = ['new', 'not judged then', 'not judged any more', 'still failing', 'healed'] as const
+type ChangeKind = (typeof CHANGE_KINDS)[number]
 /** It is counted only where there is any: most pasts know the earlier moment. */
-const SELDOM: Fate = 'not judged then'
+const OMITTED_IF_ZERO: ChangeKind = 'not judged then'
 
-interface Fated {
-  readonly fate: Fate
-  readonly found: Found
+interface FindingChange {
+  readonly change: ChangeKind
+  readonly finding: CheckFinding
 }
 
-interface Compared extends Fated {
+interface CheckChange extends FindingChange {
   readonly check: string
 }
 
 /** What failed then and what fails now: whether a change of the network did harm. */
-export interface Comparison {
+export interface CheckComparison {
   readonly text: string
   readonly records: readonly object[]
   /** What is to be known of then. */
@@ -39,13 +39,13 @@ export interface Comparison {
   readonly exit: number
 }
 
-export const comparedSchema = {
+export const comparisonSchema = {
   type: 'array',
   items: {
     type: 'object',
     properties: {
       ...{
-        change: createEnumSchema(...FATES),
+        change: createEnumSchema(...CHANGE_KINDS),
         check: stringSchema,
         hostname: stringSchema,
         what: stringSchema,
@@ -61,30 +61,35 @@ export const comparedSchema = {
  * Judges by the same tests as they were at an earlier moment, and says what is different now.
  * @param judgement what these checks say now
  */
-export async function against(
-  checks: readonly Check[],
-  { results, evidence, notes }: Judgement,
-  asked: QueryParams,
-  from: QuerySources,
+export async function compareWithEarlier(
+  checks: readonly CheckDefinition[],
+  { results, snapshot, notes }: CheckRun,
+  params: QueryParams,
+  sources: QuerySources,
   at: number,
-): Promise<Comparison> {
-  const then = parseAgainstTime(asked, at)
-  const before = await judgement(checks, asked, { ...from, store: from.history.openAt(then, at) }, then)
-  const compared = checks
+): Promise<CheckComparison> {
+  const earlierMs = parseAgainstTime(params, at)
+  const before = await runChecks(
+    checks,
+    params,
+    { ...sources, store: sources.history.openAt(earlierMs, at) },
+    earlierMs,
+  )
+  const changes = checks
     .flatMap(({ line }, i) =>
-      fates(before.results[i]!, results[i]!, evidence).map((one) => ({
-        ...{ check: toCheckName(line), ...one },
+      classifyChanges(before.results[i]!, results[i]!, snapshot).map((item) => ({
+        ...{ check: toCheckName(line), ...item },
       })),
     )
-    .sort((a, b) => FATES.indexOf(a.fate) - FATES.indexOf(b.fate))
-  const count = (fate: Fate) => compared.filter((one) => one.fate === fate).length
-  const nothing = results.every(({ counts }) => counts.things === 0)
-  const isOpen = nothing || count('not judged then') + count('not judged any more') > 0
+    .sort((a, b) => CHANGE_KINDS.indexOf(a.change) - CHANGE_KINDS.indexOf(b.change))
+  const count = (change: ChangeKind) => changes.filter((item) => item.change === change).length
+  const isEmpty = results.every(({ counts }) => counts.things === 0)
+  const isUnknown = isEmpty || count('not judged then') + count('not judged any more') > 0
   return {
-    text: screenOf(compared, then, nothing),
-    records: compared.map(comparedRecord),
-    notes: before.notes.filter((note) => notes.every((one) => !isDeepStrictEqual(one, note))),
-    exit: count('new') > 0 ? EXIT.negative : isOpen ? EXIT.indeterminate : EXIT.success,
+    text: formatComparison(changes, earlierMs, isEmpty),
+    records: changes.map(toChangeRecord),
+    notes: before.notes.filter((note) => notes.every((item) => !isDeepStrictEqual(item, note))),
+    exit: count('new') > 0 ? EXIT.negative : isUnknown ? EXIT.indeterminate : EXIT.success,
   }
 }
 
@@ -92,65 +97,71 @@ export async function against(
  * By each test: what failed before and does not now has healed only if the same test judged it now, whatever
  * another one cannot judge.
  */
-function fates(before: Result, now: Result, evidence: Evidence): Fated[] {
+function classifyChanges(
+  before: CheckResult,
+  current: CheckResult,
+  snapshot: CheckSnapshot,
+): FindingChange[] {
   // What is suppressed has not healed by that, and is not new when the suppression ends.
-  const failed = among([...before.failed, ...before.suppressed])
-  const fails = among([...now.failed, ...now.suppressed])
-  const wasOpen = among(before.open)
-  const isOpen = among(now.open)
-  const fateOfFailure = (found: Found): Fate => {
-    if (failed(found)) return 'still failing'
+  const failedBefore = createFindingMatcher([...before.failed, ...before.suppressed])
+  const failsNow = createFindingMatcher([...current.failed, ...current.suppressed])
+  const wasUnknown = createFindingMatcher(before.unknownByTest)
+  const isUnknown = createFindingMatcher(current.unknownByTest)
+  const classifyFailure = (finding: CheckFinding): ChangeKind => {
+    if (failedBefore(finding)) return 'still failing'
     // It may have failed for weeks.
-    return withItsHost(wasOpen, found) ? 'not judged then' : 'new'
+    return appliesToFindingOrHost(wasUnknown, finding) ? 'not judged then' : 'new'
   }
   return [
-    ...now.failed.map((found): Fated => ({ found, fate: fateOfFailure(found) })),
-    ...unique(now.open.filter((found) => !wasOpen(found))).map(
-      (found): Fated => ({ found, fate: 'not judged any more' }),
+    ...current.failed.map((finding): FindingChange => ({ finding, change: classifyFailure(finding) })),
+    ...dedupeFindings(current.unknownByTest.filter((finding) => !wasUnknown(finding))).map(
+      (finding): FindingChange => ({ finding, change: 'not judged any more' }),
     ),
-    ...before.failed.flatMap((found): Fated[] => {
-      if (fails(found)) return []
-      if (evidence.heard(found.hostname) === undefined)
-        return [{ found: { ...found, reason: 'no agent has this name' }, fate: 'not judged any more' }]
-      if (isCut(found, evidence))
-        return [{ found: { ...found, reason: 'nobody is heard there by LLDP' }, fate: 'not judged any more' }]
+    ...before.failed.flatMap((finding): FindingChange[] => {
+      if (failsNow(finding)) return []
+      if (snapshot.getLiveness(finding.hostname) === undefined)
+        return [{ finding: { ...finding, reason: 'no agent has this name' }, change: 'not judged any more' }]
+      if (isLinkGone(finding, snapshot))
+        return [
+          { finding: { ...finding, reason: 'nobody is heard there by LLDP' }, change: 'not judged any more' },
+        ]
       // The whole host cannot be judged, or this alone: it is among those above.
-      return withItsHost(isOpen, found) ? [] : [{ found, fate: 'healed' }]
+      return appliesToFindingOrHost(isUnknown, finding) ? [] : [{ finding, change: 'healed' }]
     }),
   ]
 }
 
 /** Whether that is so of its whole host, or of this alone. */
-const withItsHost = (isSo: (found: Found) => boolean, found: Found) =>
-  isSo({ ...found, about: {} }) || isSo(found)
+const appliesToFindingOrHost = (matches: (finding: CheckFinding) => boolean, finding: CheckFinding) =>
+  matches({ ...finding, about: {} }) || matches(finding)
 
 /** Whether it is about both ends of a cable that is gone: nothing is compared there, and nothing mended. */
-function isCut({ hostname, about }: Found, evidence: Evidence): boolean {
-  const heard = about.peerInterface === undefined ? undefined : evidence.rows(lldpTable, hostname)
+function isLinkGone({ hostname, about }: CheckFinding, snapshot: CheckSnapshot): boolean {
+  const neighbors = about.peerInterface === undefined ? undefined : snapshot.rows(lldpTable, hostname)
   // A blueprint may call a port by its MAC address, and has failed by itself where nobody is heard.
-  const isPort = evidence.rowsWith(linkTable, hostname, 'interface', about.interface).length > 0
-  return isPort && heard?.every(({ row }) => row.interface !== about.interface) === true
+  const isPort = snapshot.findRows(linkTable, hostname, 'interface', about.interface).length > 0
+  return isPort && neighbors?.every(({ row }) => row.interface !== about.interface) === true
 }
 
 /** Whether the same test found the same thing among these. */
-function among(all: readonly Found[]): (found: Found) => boolean {
-  const named = (found: Found) => `${found.test}\t${identityOf(found)}`
-  const names = new Set(all.map(named))
-  return (found) => names.has(named(found))
+function createFindingMatcher(findings: readonly CheckFinding[]): (finding: CheckFinding) => boolean {
+  const toKey = (finding: CheckFinding) => `${finding.test}\t${toFindingKey(finding)}`
+  const keys = new Set(findings.map(toKey))
+  return (finding) => keys.has(toKey(finding))
 }
 
-function screenOf(compared: readonly Compared[], then: number, nothing: boolean): string {
-  const counts = FATES.flatMap((fate) => {
-    const { length } = compared.filter((one) => one.fate === fate)
-    return length === 0 && fate === SELDOM ? [] : `${length} ${fate}`
+function formatComparison(changes: readonly CheckChange[], earlierMs: number, isEmpty: boolean): string {
+  const counts = CHANGE_KINDS.flatMap((change) => {
+    const { length } = changes.filter((item) => item.change === change)
+    return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
   })
-  const summary = `Compared with ${formatIsoSeconds(then)}: ${counts.join(', ')}.\n`
-  if (nothing) return `${summary}There was nothing to judge.\n`
-  if (compared.length === 0) return summary
-  const cells = compared.map((one) => Object.values(comparedRecord(one)).slice(0, 5))
+  const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
+  if (isEmpty) return `${summary}There was nothing to judge.\n`
+  if (changes.length === 0) return summary
+  const cells = changes.map((item) => Object.values(toChangeRecord(item)).slice(0, 5))
   return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`
 }
 
-const comparedRecord = ({ fate, check, found: { hostname, about, reason, test } }: Compared) => ({
-  ...{ change: fate, check, hostname, what: Object.values(about).join(' ') || '-', reason, test },
+const toChangeRecord = ({ change, check, finding: { hostname, about, reason, test } }: CheckChange) => ({
+  ...{ change: change, check, hostname, what: Object.values(about).join(' ') || '-', reason, test },
 })

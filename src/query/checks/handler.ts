@@ -20,85 +20,99 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { against, type Comparison, comparedSchema } from './compare.ts'
-import type { Found, Result, SuppressedFailure } from './engine/evaluate.ts'
-import { judgement } from './engine/run.ts'
-import type { Check, Verdict } from './engine/types.ts'
-import { type Explanation, explain } from './explain.ts'
-import { numbered } from './render-numbered.ts'
+import { type CheckComparison, compareWithEarlier, comparisonSchema } from './compare.ts'
+import type { CheckFinding, CheckResult, SuppressedFailure } from './engine/evaluate.ts'
+import { runChecks } from './engine/run.ts'
+import type { CheckDefinition, CheckVerdict } from './engine/types.ts'
+import { explainFailures, type FailureExplanation } from './explain.ts'
+import { renderNumbered } from './render-numbered.ts'
 
 /** The exit status of a check, for pipelines. */
-export const EXIT_OF: Readonly<Record<Verdict, number>> = {
+export const EXIT_BY_VERDICT: Readonly<Record<CheckVerdict, number>> = {
   passed: EXIT.success,
   failed: EXIT.negative,
   unknown: EXIT.indeterminate,
 }
-export const VERDICTS: readonly Verdict[] = ['passed', 'failed', 'unknown']
+export const CHECK_VERDICTS: readonly CheckVerdict[] = ['passed', 'failed', 'unknown']
 
 /** The question that a check is. */
-export function questionOf(declared: Check): QueryHandler {
+export function createCheckHandler(declared: CheckDefinition): QueryHandler {
   return {
     name: declared.line.name,
-    command: { line: declared.line, records: recordsOf(declared) },
+    command: { line: declared.line, records: describeRecords(declared) },
     hasVerdict: true,
-    async execute(asked, from, at) {
-      const { args } = asked
+    async execute(params, sources, at) {
+      const { args } = params
       if (args.numbered === true && (args.explain === true || args.against === true))
         throw new ApiError(apiErrors.create('numbered-alone'))
-      const check = (await declared.prepared?.(from)) ?? declared
-      const judged = await judgement([check], asked, from, at)
-      const { results, evidence, notes } = judged
-      const [result] = results as [Result]
-      const compared =
-        asked.args.against === true ? await against([check], judged, asked, from, at) : undefined
-      const explained =
-        asked.args.explain === true && result.failed.length > 0
-          ? await explain(check, result.failed, evidence, from.history.openRange({ from: 0, to: at }, at))
-          : undefined
-      const lacks = check.lacks ? [check.lacks] : []
-      const all = [...notes, ...lacks, ...(explained?.notes ?? []), ...(compared?.notes ?? [])]
-      const content =
-        asked.args.numbered === true
-          ? numbered({ check, result, evidence }, all, asked, (found) =>
-              tableOf(check, found, changedAgo(at)),
+      const check = (await declared.prepare?.(sources)) ?? declared
+      const run = await runChecks([check], params, sources, at)
+      const { results, snapshot, notes } = run
+      const [result] = results as [CheckResult]
+      const comparison =
+        params.args.against === true ? await compareWithEarlier([check], run, params, sources, at) : undefined
+      const explanation =
+        params.args.explain === true && result.failed.length > 0
+          ? await explainFailures(
+              check,
+              result.failed,
+              snapshot,
+              sources.history.openRange({ from: 0, to: at }, at),
             )
-          : contentOf({ check, result, explained, compared, at }, all, asked)
-      return { ...content, notes: all, exit: compared?.exit ?? EXIT_OF[result.verdict] }
+          : undefined
+      const inputWarnings = check.missingInput ? [check.missingInput] : []
+      const warnings = [
+        ...notes,
+        ...inputWarnings,
+        ...(explanation?.notes ?? []),
+        ...(comparison?.notes ?? []),
+      ]
+      const content =
+        params.args.numbered === true
+          ? renderNumbered({ check, result, snapshot }, warnings, params, (finding) =>
+              formatFindings(check, finding, createLastChangedColumn(at)),
+            )
+          : renderReport({ check, result, explanation, comparison, at }, warnings, params)
+      return { ...content, notes: warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[result.verdict] }
     },
   }
 }
 
-interface Checked {
-  readonly check: Check
-  readonly result: Result
+interface CheckReport {
+  readonly check: CheckDefinition
+  readonly result: CheckResult
   /** Where it was asked for, and something failed. */
-  readonly explained: Explanation | undefined
+  readonly explanation: FailureExplanation | undefined
   /** Where an earlier moment was named. */
-  readonly compared: Comparison | undefined
+  readonly comparison: CheckComparison | undefined
   readonly at: number
 }
 
-function contentOf(checked: Checked, notes: readonly Warning[], { args }: QueryParams): QueryContent {
+function renderReport(report: CheckReport, notes: readonly Warning[], { args }: QueryParams): QueryContent {
   return args.json === true
-    ? { json: checkJson(checked, notes) }
-    : { text: checked.compared?.text ?? screenOf(checked) }
+    ? { json: toReportJson(report, notes) }
+    : { text: report.comparison?.text ?? formatReport(report) }
 }
 
-function screenOf({ check, result, explained, at }: Checked): string {
+function formatReport({ check, result, explanation, at }: CheckReport): string {
   const { counts, failed, suppressed, unknown, verdict, tests } = result
-  const changed = changedAgo(at)
+  const changed = createLastChangedColumn(at)
   const summary = check.summary.map(([label, , counted]) => `${label}: ${counts[counted]}`).join(', ')
-  const nothing = verdict === 'unknown' && unknown.length === 0 ? 'There was nothing to judge.\n' : ''
+  const emptyNotice = verdict === 'unknown' && unknown.length === 0 ? 'There was nothing to judge.\n' : ''
   return [
-    `${summary}\n${nothing}`,
-    ...(failed.length > 0 ? [tableOf(check, failed, explained ? failingFor(explained, at) : changed)] : []),
-    ...(explained ? [whatChanged(explained, at)] : []),
-    ...(suppressed.length > 0 ? [`Suppressed:\n${tableOf(check, suppressed, suppressedBy)}`] : []),
-    ...(unknown.length > 0 ? [`Not judged:\n${tableOf(check, unknown, changed)}`] : []),
+    `${summary}\n${emptyNotice}`,
+    ...(failed.length > 0
+      ? [formatFindings(check, failed, explanation ? createFailingForColumn(explanation, at) : changed)]
+      : []),
+    ...(explanation ? [formatPrecedingChanges(explanation, at)] : []),
+    ...(suppressed.length > 0
+      ? [`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`]
+      : []),
+    ...(unknown.length > 0 ? [`Not judged:\n${formatFindings(check, unknown, changed)}`] : []),
     formatTable(
       ['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'],
-      tests.map(({ number, name, verdict: one, ...counted }) => [
-        ...[String(number), name, one],
+      tests.map(({ number, name, verdict: item, ...counted }) => [
+        ...[String(number), name, item],
         ...[counted.judged, counted.failed, counted.unknown].map(String),
       ]),
     ),
@@ -106,79 +120,95 @@ function screenOf({ check, result, explained, at }: Checked): string {
 }
 
 /** The last column of a table. */
-interface Last<One extends Found = Found> {
+interface LastColumn<F extends CheckFinding = CheckFinding> {
   readonly head: string
-  cell(found: One): string
+  cell(finding: F): string
 }
 
-const changedAgo = (at: number): Last => ({
+const createLastChangedColumn = (at: number): LastColumn => ({
   head: 'Last Changed',
   cell: ({ since }) => (since === undefined ? '-' : formatAge(at - since)),
 })
 
-const suppressedBy: Last<SuppressedFailure> = { head: 'Suppressed By', cell: ({ by }) => by }
+const SUPPRESSED_BY_COLUMN: LastColumn<SuppressedFailure> = {
+  head: 'Suppressed By',
+  cell: ({ suppressedBy }) => suppressedBy,
+}
 
-function failingFor({ begun, reach }: Explanation, at: number): Last {
-  const cell = (found: Found) => {
-    const beginning = begun.get(found)
-    return beginning ? formatAge(at - beginning.changed) : `over ${formatAge(at - reach)}`
+function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at: number): LastColumn {
+  const cell = (finding: CheckFinding) => {
+    const onset = onsets.get(finding)
+    return onset ? formatAge(at - onset.changed) : `over ${formatAge(at - searchedFrom)}`
   }
   return { head: 'Failing For', cell }
 }
 
-function whatChanged({ begun, changes }: Explanation, at: number): string {
-  if (begun.size === 0) return 'When that began is not known, and so neither what changed before.\n'
+function formatPrecedingChanges({ onsets, changes }: FailureExplanation, at: number): string {
+  if (onsets.size === 0) return 'When that began is not known, and so neither what changed before.\n'
   if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
   return `What changed on both ends in the minute before:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`
 }
 
-function tableOf<One extends Found>({ columns }: Check, found: readonly One[], last: Last<One>): string {
-  const told = columns.filter(([, key]) => found.some(({ about }) => about[key] !== undefined))
+function formatFindings<F extends CheckFinding>(
+  { columns }: CheckDefinition,
+  findings: readonly F[],
+  lastColumn: LastColumn<F>,
+): string {
+  const usedColumns = columns.filter(([, key]) => findings.some(({ about }) => about[key] !== undefined))
   return formatTable(
-    ['Hostname', ...told.map(([head]) => head), 'Reason', last.head],
-    found.map((one) => [
-      one.hostname,
-      ...told.map(([, key]) => one.about[key] ?? '-'),
-      one.reason,
-      last.cell(one),
+    ['Hostname', ...usedColumns.map(([head]) => head), 'Reason', lastColumn.head],
+    findings.map((item) => [
+      item.hostname,
+      ...usedColumns.map(([, key]) => item.about[key] ?? '-'),
+      item.reason,
+      lastColumn.cell(item),
     ]),
   )
 }
 
-function checkJson({ check, result, explained, compared }: Checked, notes: readonly Warning[]): object {
-  const failingSince = (found: Found) => {
-    const beginning = explained?.begun.get(found)
-    return explained ? { failingSince: beginning ? beginning.changed / 1000 : null } : {}
+function toReportJson(
+  { check, result, explanation, comparison }: CheckReport,
+  notes: readonly Warning[],
+): object {
+  const failingSince = (finding: CheckFinding) => {
+    const onset = explanation?.onsets.get(finding)
+    return explanation ? { failingSince: onset ? onset.changed / 1000 : null } : {}
   }
   return {
     ...warningsToJson(notes),
     ...{ verdict: result.verdict, judged: result.counts.things },
-    failedNodes: result.failed.map((found) => ({ ...foundRecord(check, found), ...failingSince(found) })),
-    ...(explained ? { changes: explained.changes.map(toChangeSummaryJson) } : {}),
-    ...(compared ? { against: compared.records } : {}),
+    failedNodes: result.failed.map((finding) => ({
+      ...toFindingRecord(check, finding),
+      ...failingSince(finding),
+    })),
+    ...(explanation ? { changes: explanation.changes.map(toChangeSummaryJson) } : {}),
+    ...(comparison ? { against: comparison.records } : {}),
     ...(result.suppressed.length > 0
       ? {
-          suppressedNodes: result.suppressed.map((one) => ({
-            ...foundRecord(check, one),
-            suppressedBy: one.by,
+          suppressedNodes: result.suppressed.map((item) => ({
+            ...toFindingRecord(check, item),
+            suppressedBy: item.suppressedBy,
           })),
         }
       : {}),
-    unknownNodes: result.unknown.map((found) => foundRecord(check, found)),
+    unknownNodes: result.unknown.map((finding) => toFindingRecord(check, finding)),
     summary: Object.fromEntries(check.summary.map(([, key, counted]) => [key, result.counts[counted]])),
     tests: result.tests,
     truncatedResult: false,
   }
 }
 
-function foundRecord({ columns }: Check, { hostname, about, reason, since, test }: Found): object {
-  const named = Object.fromEntries(columns.map(([, key]) => [key, about[key] ?? null]))
-  return { hostname, ...named, reason, test, lastChanged: since === undefined ? null : since / 1000 }
+function toFindingRecord(
+  { columns }: CheckDefinition,
+  { hostname, about, reason, since, test }: CheckFinding,
+): object {
+  const subject = Object.fromEntries(columns.map(([, key]) => [key, about[key] ?? null]))
+  return { hostname, ...subject, reason, test, lastChanged: since === undefined ? null : since / 1000 }
 }
 
-const verdict = createEnumSchema(...VERDICTS)
+const verdict = createEnumSchema(...CHECK_VERDICTS)
 
-function recordsOf(check: Check): ResultSchema {
+function describeRecords(check: CheckDefinition): ResultSchema {
   const about = Object.fromEntries(check.columns.map(([, key]) => [key, nullableStringSchema]))
   const fields = {
     hostname: stringSchema,
@@ -191,7 +221,7 @@ function recordsOf(check: Check): ResultSchema {
   const tests = {
     number: numberSchema,
     name: stringSchema,
-    verdict: createEnumSchema(...VERDICTS, 'skipped'),
+    verdict: createEnumSchema(...CHECK_VERDICTS, 'skipped'),
     ...counted,
   }
   const since = {
@@ -208,7 +238,7 @@ function recordsOf(check: Check): ResultSchema {
         items: { type: 'object', properties: changes },
         description: 'only with explain: on both ends, in the minute before',
       },
-      against: comparedSchema,
+      against: comparisonSchema,
       verdict,
       judged: { ...numberSchema, description: 'how many things, such as sessions' },
       suppressedNodes: {

@@ -1,43 +1,43 @@
-import { addresses } from './builtin/addresses.ts'
-import { agents } from './builtin/agents.ts'
-import { bfd } from './builtin/bfd.ts'
-import { bgp } from './builtin/bgp.ts'
-import { clag } from './builtin/clag.ts'
-import { cluster } from './builtin/cluster.ts'
-import { coverage } from './builtin/coverage.ts'
-import { evpn } from './builtin/evpn.ts'
-import { interfaces } from './builtin/interfaces.ts'
-import { license } from './builtin/license.ts'
-import { mtu } from './builtin/mtu.ts'
-import { ntp } from './builtin/ntp.ts'
-import { os } from './builtin/os.ts'
-import { ospf } from './builtin/ospf.ts'
-import { sensors } from './builtin/sensors.ts'
-import { topology } from './builtin/topology.ts'
-import { vlan } from './builtin/vlan.ts'
-import { vxlan } from './builtin/vxlan.ts'
-import { own } from './custom/check.ts'
-import type { Check } from './engine/types.ts'
+import { addressesCheck } from './builtin/addresses.ts'
+import { agentsCheck } from './builtin/agents.ts'
+import { bfdCheck } from './builtin/bfd.ts'
+import { bgpCheck } from './builtin/bgp.ts'
+import { clagCheck } from './builtin/clag.ts'
+import { clusterCheck } from './builtin/cluster.ts'
+import { coverageCheck } from './builtin/coverage.ts'
+import { evpnCheck } from './builtin/evpn.ts'
+import { interfacesCheck } from './builtin/interfaces.ts'
+import { licenseCheck } from './builtin/license.ts'
+import { mtuCheck } from './builtin/mtu.ts'
+import { ntpCheck } from './builtin/ntp.ts'
+import { osCheck } from './builtin/os.ts'
+import { ospfCheck } from './builtin/ospf.ts'
+import { sensorsCheck } from './builtin/sensors.ts'
+import { topologyCheck } from './builtin/topology.ts'
+import { vlanCheck } from './builtin/vlan.ts'
+import { vxlanCheck } from './builtin/vxlan.ts'
+import { customCheck } from './custom/check.ts'
+import type { CheckDefinition } from './engine/types.ts'
 
 /** Every check, in the order of the help. */
-export const checks: readonly Check[] = [
-  agents,
-  bgp,
-  ospf,
-  bfd,
-  evpn,
-  clag,
-  interfaces,
-  mtu,
-  vlan,
-  vxlan,
-  addresses,
-  ntp,
-  sensors,
-  topology,
-  os,
-  license,
-  own,
-  coverage,
-  cluster,
+export const ALL_CHECKS: readonly CheckDefinition[] = [
+  agentsCheck,
+  bgpCheck,
+  ospfCheck,
+  bfdCheck,
+  evpnCheck,
+  clagCheck,
+  interfacesCheck,
+  mtuCheck,
+  vlanCheck,
+  vxlanCheck,
+  addressesCheck,
+  ntpCheck,
+  sensorsCheck,
+  topologyCheck,
+  osCheck,
+  licenseCheck,
+  customCheck,
+  coverageCheck,
+  clusterCheck,
 ]

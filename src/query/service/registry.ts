@@ -8,9 +8,9 @@ import { addressHistoryHandler, macHistoryHandler } from '../changes/address-his
 import { changesHandler } from '../changes/changes.ts'
 import { diffHandler } from '../changes/diff.ts'
 import { eventsHandler } from '../changes/events.ts'
-import { allQuestion } from '../checks/all-handler.ts'
-import { questionOf } from '../checks/handler.ts'
-import { checks } from '../checks/index.ts'
+import { checkAllHandler } from '../checks/all-handler.ts'
+import { createCheckHandler } from '../checks/handler.ts'
+import { ALL_CHECKS } from '../checks/index.ts'
 import type { QueryHandler, QueryResponse, QuerySources } from '../core/handler.ts'
 import { agentsHandler } from '../show/agents.ts'
 import { completionHandler } from '../show/completion.ts'
@@ -22,7 +22,7 @@ import { createTableHandler } from '../show/table.ts'
 import { validationHandler, validationHistoryHandler } from '../show/validations.ts'
 import { sqlFieldsHandler, sqlTablesHandler } from '../sql/catalog.ts'
 import { sqlHandler } from '../sql/handler.ts'
-import { traceQuestion } from '../trace/handler.ts'
+import { traceHandler } from '../trace/handler.ts'
 
 /** Of the questions that are not about one table: the compiler finds one that has a line and no answer. */
 const own: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
@@ -38,7 +38,7 @@ const own: Readonly<Record<keyof typeof builtinQueries, QueryHandler>> = {
   diff: diffHandler,
   past: storageHandler,
   retention: retentionHandler,
-  trace: traceQuestion,
+  trace: traceHandler,
   resolve: resolveHandler,
   query: sqlHandler,
   'query-tables': sqlTablesHandler,
@@ -50,8 +50,8 @@ export const queryHandlers: ReadonlyMap<string, QueryHandler> = new Map(
   [
     ...tables.flatMap((table) => table.shows.map((show) => createTableHandler(table, show))),
     ...Object.values(own),
-    ...checks.map(questionOf),
-    allQuestion,
+    ...ALL_CHECKS.map(createCheckHandler),
+    checkAllHandler,
     completionHandler,
   ].map((question) => [question.name, question]),
 )

@@ -15,7 +15,7 @@ import {
   MAX_CHANGES_PER_RESULT,
   toRangeDetails,
 } from '../changes/range.ts'
-import { VERDICTS } from '../checks/handler.ts'
+import { CHECK_VERDICTS } from '../checks/handler.ts'
 import { type QueryHandler, renderResultTable } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -34,7 +34,7 @@ const heads = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown',
 
 const fields = {
   ...{ name: stringSchema, check: stringSchema, every: { ...numberSchema, description: 'seconds' } },
-  verdict: createEnumSchema(...VERDICTS),
+  verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
   ...{
     judged: numberSchema,

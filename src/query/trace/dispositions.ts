@@ -7,23 +7,23 @@ import {
   safeText,
   template,
 } from '../../model/messages/catalog.ts'
-import { type Path, type Trail, warned } from './path.ts'
+import { appendWarning, type PartialPath, type TracePath } from './path.ts'
 
 /** Who looks into what: `leaf01`, or `leaf01 in VRF red`. */
 const router = { hostname: safeName, vrf: safeName }
-const at = (f: { readonly hostname: string; readonly vrf: string }) =>
+const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
 const port = { hostname: safeName, interface: safeName }
 
 /** Why a packet gets no further. Words without a full stop. */
-export const drops = defineCatalog({
-  'no-route': template({ ...router, ip: safeName }, (f) => `${at(f)} has no route to ${f.ip}`),
+export const dropReasons = defineCatalog({
+  'no-route': template({ ...router, ip: safeName }, (f) => `${formatRouter(f)} has no route to ${f.ip}`),
   'route-to-nowhere': template(
     { ...router, prefix: safeName, type: safeName },
-    (f) => `${at(f)} has a route to ${f.prefix} that leads nowhere: ${f.type}`,
+    (f) => `${formatRouter(f)} has a route to ${f.prefix} that leads nowhere: ${f.type}`,
   ),
   'interface-down': template(port, (f) => `${f.interface} of ${f.hostname} is down`),
-  'routing-loop': template(router, (f) => `routing loop: it comes to ${at(f)} a second time`),
+  'routing-loop': template(router, (f) => `routing loop: it comes to ${formatRouter(f)} a second time`),
   'bridging-loop': template(
     { hostname: safeName, bridge: safeName },
     (f) => `bridging loop: it comes to ${f.bridge} of ${f.hostname} a second time`,
@@ -53,7 +53,7 @@ export const drops = defineCatalog({
 })
 
 /** Why it is not known what becomes of a packet, and where it would go on. Words without a full stop. */
-export const gaps = defineCatalog({
+export const unknownReasons = defineCatalog({
   'no-agent': template({ hostname: safeName }, (f) => `${f.hostname} has no agent`),
   'not-current': template(
     { hostname: safeName, why: safeText },
@@ -97,7 +97,7 @@ export const gaps = defineCatalog({
 })
 
 /** What to know of a way that is no reason for it to end. Words without a full stop. */
-export const remarks = defineCatalog({
+export const pathWarnings = defineCatalog({
   'mtu-differs': template(
     { ...port, mtu: numberFact, peerHostname: safeName, peerInterface: safeName, peerMtu: numberFact },
     (f) =>
@@ -142,19 +142,20 @@ export const remarks = defineCatalog({
   ),
 })
 
-export type Gap = CatalogValue<typeof gaps>
-export type Remark = CatalogValue<typeof remarks>
+export type UnknownReason = CatalogValue<typeof unknownReasons>
+export type PathWarning = CatalogValue<typeof pathWarnings>
 
-export const delivered = (trail: Trail, name: string): Path => ({
-  ...trail,
+export const markDelivered = (path: PartialPath, name: string): TracePath => ({
+  ...path,
   end: { verdict: 'delivered', interface: name },
 })
-export const dropped = (trail: Trail, drop: CatalogValue<typeof drops>): Path => ({
-  ...trail,
-  end: { verdict: 'dropped', why: drops.toMessage(drop) },
+export const markDropped = (path: PartialPath, reason: CatalogValue<typeof dropReasons>): TracePath => ({
+  ...path,
+  end: { verdict: 'dropped', reason: dropReasons.toMessage(reason) },
 })
-export const open = (trail: Trail, why: Gap): Path => ({
-  ...trail,
-  end: { verdict: 'unknown', why: gaps.toMessage(why) },
+export const markUnknown = (path: PartialPath, reason: UnknownReason): TracePath => ({
+  ...path,
+  end: { verdict: 'unknown', reason: unknownReasons.toMessage(reason) },
 })
-export const remarked = (trail: Trail, remark: Remark): Trail => warned(trail, remarks.toMessage(remark))
+export const addPathWarning = (path: PartialPath, warning: PathWarning): PartialPath =>
+  appendWarning(path, pathWarnings.toMessage(warning))

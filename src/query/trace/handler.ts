@@ -5,7 +5,7 @@ import { builtinQueries } from '../../model/queries/specs.ts'
 import { buildReplicaWarnings } from '../../store/read/staleness.ts'
 import { parseMacArgument, parseVlanArgument, stringArgument } from '../../tables/core/filters.ts'
 import { isRoutable, normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { Evidence } from '../checks/engine/snapshot.ts'
+import { CheckSnapshot } from '../checks/engine/snapshot.ts'
 import { buildHostWarnings, createHostFilter, type QueryHandler, type QueryParams } from '../core/handler.ts'
 import {
   createEnumSchema,
@@ -18,48 +18,55 @@ import {
   stringSchema,
   timestampSchema,
 } from '../core/json-schema.ts'
-import { mtuOf, type Path } from './path.ts'
-import { screenOf, summaryOf } from './render.ts'
-import { Gathering } from './snapshot-loader.ts'
-import { type Traced, trace, traceBack, type Way } from './trace.ts'
+import { getPathMtu, type TracePath } from './path.ts'
+import { formatTrace, summarizeTrace } from './render.ts'
+import { SnapshotLoader } from './snapshot-loader.ts'
+import { type TraceRequest, type TraceResult, traceForward, traceReturn } from './trace.ts'
 
-type Verdict = Path['end']['verdict']
+type Verdict = TracePath['end']['verdict']
 const VERDICTS: readonly Verdict[] = ['delivered', 'dropped', 'unknown']
-const EXIT_OF: Readonly<Record<Verdict, number>> = {
+const EXIT_BY_VERDICT: Readonly<Record<Verdict, number>> = {
   delivered: EXIT.success,
   dropped: EXIT.negative,
   unknown: EXIT.indeterminate,
 }
 
 /** Where packets go, and where they end. A host before `trace` asks for the ways by it alone. */
-export const traceQuestion: QueryHandler = {
+export const traceHandler: QueryHandler = {
   name: builtinQueries.trace.name,
-  command: { line: builtinQueries.trace, records: records() },
+  command: { line: builtinQueries.trace, records: describeRecords() },
   hasVerdict: true,
-  async execute(asked, { store }, at) {
+  async execute(params, { store }, at) {
     const [agents, health] = await Promise.all([store.agents(), store.health()])
-    const gathering = new Gathering(await Evidence.read([], store, agents, health, at), store)
-    const fits = createHostFilter(asked.hostname)
-    const by = (traced: Traced): Traced => ({
-      ...traced,
-      paths: traced.paths.filter(({ hops }) => hops.some(({ hostname }) => fits(hostname))),
+    const loader = new SnapshotLoader(await CheckSnapshot.load([], store, agents, health, at), store)
+    const matches = createHostFilter(params.hostname)
+    const filterByHost = (result: TraceResult): TraceResult => ({
+      ...result,
+      paths: result.paths.filter(({ hops }) => hops.some(({ hostname }) => matches(hostname))),
     })
-    const way = wayOf(asked)
-    const both = await gathering.through(async (network) => {
-      const there = await trace(network, way)
-      return asked.args.bidir === true ? [there, await traceBack(network, there)].map(by) : [by(there)]
+    const request = parseTraceRequest(params)
+    const results = await loader.run(async (network) => {
+      const forward = await traceForward(network, request)
+      return params.args.bidir === true
+        ? [forward, await traceReturn(network, forward)].map(filterByHost)
+        : [filterByHost(forward)]
     })
-    const named = agents.filter(({ hostname }) => fits(hostname))
-    const notes = [...buildReplicaWarnings(health, at), ...buildHostWarnings(named, asked.hostname, health)]
+    const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
+    const notes = [
+      ...buildReplicaWarnings(health, at),
+      ...buildHostWarnings(matchingAgents, params.hostname, health),
+    ]
     return {
-      ...(asked.args.json === true ? { json: traceJson(both, notes, at) } : { text: screensOf(both, asked) }),
+      ...(params.args.json === true
+        ? { json: toTraceJson(results, notes, at) }
+        : { text: formatResults(results, params) }),
       notes,
-      exit: EXIT_OF[verdictOf(both)],
+      exit: EXIT_BY_VERDICT[toVerdict(results)],
     }
   },
 }
 
-function wayOf({ args }: QueryParams): Way {
+function parseTraceRequest({ args }: QueryParams): TraceRequest {
   const [from, vrf, mac] = [
     stringArgument(args, 'source') ?? '',
     stringArgument(args, 'vrf'),
@@ -74,55 +81,56 @@ function wayOf({ args }: QueryParams): Way {
 }
 
 /** A way that was not looked at to its end is no way on which all is well. */
-function verdictOf(traced: readonly Traced[]): Verdict {
-  const ends = new Set(traced.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
+function toVerdict(results: readonly TraceResult[]): Verdict {
+  const ends = new Set(results.flatMap(({ paths }) => paths.map(({ end }) => end.verdict)))
   if (ends.has('dropped')) return 'dropped'
-  const isOpen = ends.has('unknown') || traced.some(({ paths, isCut }) => paths.length === 0 || isCut)
-  return isOpen ? 'unknown' : 'delivered'
+  const isIncomplete =
+    ends.has('unknown') || results.some(({ paths, isTruncated }) => paths.length === 0 || isTruncated)
+  return isIncomplete ? 'unknown' : 'delivered'
 }
 
-function screensOf([there, back]: readonly Traced[], { args }: QueryParams): string {
+function formatResults([forward, back]: readonly TraceResult[], { args }: QueryParams): string {
   const form = args.detail === true ? 'detail' : args.pretty === true ? 'pretty' : 'plain'
-  if (!back) return screenOf(there!, form)
-  return `${screenOf(there!, form)}\nAnd back to ${toOf(back)}:\n${screenOf(back, form)}`
+  if (!back) return formatTrace(forward!, form)
+  return `${formatTrace(forward!, form)}\nAnd back to ${formatDestination(back)}:\n${formatTrace(back, form)}`
 }
 
-const toOf = ({ to }: Traced) => ('ip' in to ? to.ip : to.mac)
+const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
 
-function traceJson(both: readonly Traced[], notes: readonly Warning[], at: number): object {
-  const [there, back] = both.map(wayRecord)
+function toTraceJson(results: readonly TraceResult[], notes: readonly Warning[], at: number): object {
+  const [forward, back] = results.map(toTraceRecord)
   return {
     ...warningsToJson(notes),
-    verdict: verdictOf(both),
+    verdict: toVerdict(results),
     asOf: Math.floor(at / 1000),
-    ...there,
+    ...forward,
     ...(back ? { back } : {}),
-    truncatedResult: both.some(({ isCut }) => isCut),
+    truncatedResult: results.some(({ isTruncated }) => isTruncated),
   }
 }
 
-function wayRecord(traced: Traced) {
-  const { from, to, vrf = null, paths } = traced
+function toTraceRecord(result: TraceResult) {
+  const { from, to, vrf = null, paths } = result
   return {
     from,
-    to: toOf(traced),
+    to: formatDestination(result),
     vrf,
     vlan: 'ip' in to ? null : to.vlan,
-    ...summaryOf(traced),
+    ...summarizeTrace(result),
     paths: paths.map((path, i) => ({
       id: i + 1,
       verdict: path.end.verdict,
-      mtu: mtuOf(path),
+      mtu: getPathMtu(path),
       interface: path.end.verdict === 'delivered' ? path.end.interface : null,
-      errors: path.end.verdict === 'dropped' ? [path.end.why] : [],
-      unknown: path.end.verdict === 'unknown' ? [path.end.why] : [],
+      errors: path.end.verdict === 'dropped' ? [path.end.reason] : [],
+      unknown: path.end.verdict === 'unknown' ? [path.end.reason] : [],
       warnings: path.warnings,
       hops: path.hops,
     })),
   }
 }
 
-function records(): ResultSchema {
+function describeRecords(): ResultSchema {
   const reasons: JsonSchema = { type: 'array', items: messageJsonSchema }
   const hop = {
     ...{

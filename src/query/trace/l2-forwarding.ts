@@ -2,13 +2,29 @@ import { macTable } from '../../tables/l2/mac.ts'
 import { vxlanTable } from '../../tables/l2/vxlan.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { isInRanges } from '../../text/parse/ranges.ts'
-import { dropped, drops, gaps, open, remarked, remarks } from './dispositions.ts'
-import { entering, here, noted, type Path, seenAt, type Trail, through, type Ways } from './path.ts'
-import type { Link, Network, Port } from './snapshot.ts'
-import { tunnelled, vniOf } from './tunnel.ts'
+import {
+  addPathWarning,
+  dropReasons,
+  markDropped,
+  markUnknown,
+  pathWarnings,
+  unknownReasons,
+} from './dispositions.ts'
+import {
+  appendHop,
+  getLastHop,
+  limitMtu,
+  markVisited,
+  type PartialPath,
+  type PathStream,
+  type TracePath,
+  updateLastHop,
+} from './path.ts'
+import type { NetworkSnapshot, PortRef, TraceInterface } from './snapshot.ts'
+import { applyTunnelMtu, findVni } from './tunnel.ts'
 
 /** What a frame is sent to. */
-export interface Frame {
+export interface EthernetFrame {
   readonly mac: string
   /**
    * Where it has been flooded, as one flood. It comes to each bridge once: all ways through a flooded network
@@ -18,22 +34,22 @@ export interface Frame {
 }
 
 /** The way of a frame that has come to the interface of that MAC address, at the last node. */
-export interface Reached extends Trail {
+export interface ArrivedPath extends PartialPath {
   readonly interface: string
 }
 
 /** Ways by which a packet of a VTEP gets to another, through the network below. */
-type Underlay = (vtep: string, trail: Trail) => Ways
+type Underlay = (vtep: string, partial: PartialPath) => PathStream
 
 /**
  * A frame's way from the interface by which a node sends it to the one that has its MAC address: over cables,
  * through bridges, VLANs, bonds and VXLAN tunnels, by what each switch has learned.
  */
-export class Bridging {
-  private readonly network: Network
+export class L2Forwarder {
+  private readonly network: NetworkSnapshot
   private readonly underlay: Underlay
 
-  constructor(network: Network, underlay: Underlay) {
+  constructor(network: NetworkSnapshot, underlay: Underlay) {
     this.network = network
     this.underlay = underlay
   }
@@ -42,249 +58,309 @@ export class Bridging {
    * Out of an interface of the node where it is; from virtual ones down to the port.
    * @param vlan its tag; null: none
    */
-  *leave(name: string, vlan: number | null, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const { hostname } = here(trail)
-    const own = this.network.links(hostname).get(name)
-    if (!own) {
-      yield open(trail, gaps.create('no-interface', { hostname, interface: name }))
+  *transmit(
+    name: string,
+    vlan: number | null,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
+    const device = this.network.links(hostname).get(name)
+    if (!device) {
+      yield markUnknown(partial, unknownReasons.create('no-interface', { hostname, interface: name }))
       return
     }
-    if (!own.isUp) {
-      yield dropped(trail, drops.create('interface-down', { hostname, interface: name }))
+    if (!device.isUp) {
+      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: name }))
       return
     }
-    const next = through(trail, own.mtu)
-    if (own.type === 'vlan' && own.parent !== null)
-      yield* this.leave(own.parent, Number(own.vlans[0]), frame, next)
-    else if (own.type === 'macvlan' && own.parent !== null) yield* this.leave(own.parent, vlan, frame, next)
-    else if (own.type === 'bridge') yield* this.bridged(own, vlan ?? own.pvid, undefined, frame, next)
-    else if (own.type === 'bond') yield* this.bonded(own, vlan, frame, next)
-    else yield* this.cable(own, vlan, frame, next)
+    const next = limitMtu(partial, device.mtu)
+    if (device.type === 'vlan' && device.parent !== null)
+      yield* this.transmit(device.parent, Number(device.vlans[0]), frame, next)
+    else if (device.type === 'macvlan' && device.parent !== null)
+      yield* this.transmit(device.parent, vlan, frame, next)
+    else if (device.type === 'bridge')
+      yield* this.switchFrame(device, vlan ?? device.pvid, undefined, frame, next)
+    else if (device.type === 'bond') yield* this.transmitOnBond(device, vlan, frame, next)
+    else yield* this.transmitOnCable(device, vlan, frame, next)
   }
 
   /** Through a bridge of the node where it is. */
-  private *bridged(
-    bridge: Link,
+  private *switchFrame(
+    bridge: TraceInterface,
     vlan: number | null,
     from: string | undefined,
-    frame: Frame,
-    trail: Trail,
-  ): Ways<Path | Reached> {
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
     yield undefined
-    const { hostname } = here(trail)
-    const place = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
-    if (frame.flooded?.has(place)) return
-    frame.flooded?.add(place)
-    const next = seenAt(trail, place)
-    const gap = this.network.gap(hostname, linkTable, macTable)
-    if (!next) yield dropped(trail, drops.create('bridging-loop', { hostname, bridge: bridge.name }))
-    else if (gap) yield open(next, gap)
+    const { hostname } = getLastHop(partial)
+    const visitKey = `${hostname} ${bridge.name} ${vlan} ${frame.mac}`
+    if (frame.flooded?.has(visitKey)) return
+    frame.flooded?.add(visitKey)
+    const next = markVisited(partial, visitKey)
+    const blocker = this.network.findBlocker(hostname, linkTable, macTable)
+    if (!next)
+      yield markDropped(partial, dropReasons.create('bridging-loop', { hostname, bridge: bridge.name }))
+    else if (blocker) yield markUnknown(next, blocker)
     else {
-      const own = this.network.ownerOn(bridge, vlan, frame.mac, hostname)
-      const learned = this.network.entryOf(hostname, bridge, vlan, frame.mac)
+      const localInterface = this.network.findMacOwner(bridge, vlan, frame.mac, hostname)
+      const learned = this.network.findFdbEntry(hostname, bridge, vlan, frame.mac)
       const port = String(learned?.egressPort)
-      if (own !== undefined) yield { ...next, interface: own }
-      else if (learned?.origin) yield this.taken(bridge, vlan, next)
+      if (localInterface !== undefined) yield { ...next, interface: localInterface }
+      else if (learned?.origin) yield this.deliverToBridge(bridge, vlan, next)
       else if (typeof learned?.vtep === 'string')
-        for (const vtep of learned.vtep.split(' ')) yield* this.tunnel(port, vlan, vtep, frame, next)
+        for (const vtep of learned.vtep.split(' ')) yield* this.encapsulate(port, vlan, vtep, frame, next)
       else if (!learned || learned.remote) yield* this.flood(bridge, vlan, from, frame, next)
-      else if (port === from) yield dropped(next, drops.create('sent-back', { hostname, interface: port }))
-      else yield* this.outOf(port, vlan, frame, next)
+      else if (port === from)
+        yield markDropped(next, dropReasons.create('sent-back', { hostname, interface: port }))
+      else yield* this.egressPort(port, vlan, frame, next)
     }
   }
 
   /** What a bridge takes for its own node goes to the interface of its VLAN. */
-  private taken(bridge: Link, vlan: number | null, trail: Trail): Path | Reached {
-    if (vlan === null || vlan === bridge.pvid) return { ...trail, interface: bridge.name }
-    const { hostname } = here(trail)
-    const [own] = this.network.vlansOn(hostname, bridge.name, vlan)
-    if (own?.isUp) return { ...trail, interface: own.name }
-    const place = { hostname, interface: (own ?? bridge).name }
-    return dropped(
-      trail,
-      own ? drops.create('interface-down', place) : drops.create('vlan-missing', { ...place, vlan }),
+  private deliverToBridge(
+    bridge: TraceInterface,
+    vlan: number | null,
+    partial: PartialPath,
+  ): TracePath | ArrivedPath {
+    if (vlan === null || vlan === bridge.pvid) return { ...partial, interface: bridge.name }
+    const { hostname } = getLastHop(partial)
+    const [svi] = this.network.findVlanInterfaces(hostname, bridge.name, vlan)
+    if (svi?.isUp) return { ...partial, interface: svi.name }
+    const location = { hostname, interface: (svi ?? bridge).name }
+    return markDropped(
+      partial,
+      svi
+        ? dropReasons.create('interface-down', location)
+        : dropReasons.create('vlan-missing', { ...location, vlan }),
     )
   }
 
   /** Out of a port of a bridge, if that is in the VLAN. */
-  private *outOf(name: string, vlan: number | null, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const { hostname } = here(trail)
+  private *egressPort(
+    name: string,
+    vlan: number | null,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
     const port = this.network.links(hostname).get(name)
-    const isAware = this.network.isAware(hostname, port?.master)
-    if (port && vlan !== null && isAware && !isInRanges(port.vlans, vlan))
-      yield dropped(trail, drops.create('vlan-missing', { hostname, interface: name, vlan }))
+    const isVlanAware = this.network.isVlanAware(hostname, port?.master)
+    if (port && vlan !== null && isVlanAware && !isInRanges(port.vlans, vlan))
+      yield markDropped(partial, dropReasons.create('vlan-missing', { hostname, interface: name, vlan }))
     // The VLAN of untagged frames is untagged on its way out, too.
-    else yield* this.leave(name, vlan === port?.pvid ? null : vlan, frame, trail)
+    else yield* this.transmit(name, vlan === port?.pvid ? null : vlan, frame, partial)
   }
 
   /** To every port of the VLAN; what comes to nobody who has the address is of no interest. */
   private *flood(
-    bridge: Link,
+    bridge: TraceInterface,
     vlan: number | null,
     from: string | undefined,
-    { mac: address, flooded }: Frame,
-    trail: Trail,
-  ): Ways<Path | Reached> {
-    const { hostname } = here(trail)
+    { mac: address, flooded }: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
     const facts = { hostname, bridge: bridge.name, mac: address }
-    const place = `${hostname} ${bridge.name} ${vlan} ${address}`
-    const frame = { mac: address, flooded: flooded ?? new Set([place]) }
+    const visitKey = `${hostname} ${bridge.name} ${vlan} ${address}`
+    const frame = { mac: address, flooded: flooded ?? new Set([visitKey]) }
     const links = this.network.links(hostname)
-    const isAware = this.network.isAware(hostname, bridge.name)
+    const isVlanAware = this.network.isVlanAware(hostname, bridge.name)
     const ports = [...links.values()].filter(
       (port) =>
         port.master === bridge.name &&
         port.name !== from &&
         port.isUp &&
         !this.network.isBlocked(hostname, port.name) &&
-        (vlan === null || !isAware || isInRanges(port.vlans, vlan)),
+        (vlan === null || !isVlanAware || isInRanges(port.vlans, vlan)),
     )
-    const next = remarked(trail, remarks.create('flooded', facts))
-    const reached: Reached[] = []
-    let unknown: Path | undefined
-    for (const one of this.floodedTo(ports, from, vlan, frame, next))
-      if (!one) yield undefined
-      else if ('interface' in one) reached.push(one)
-      else if (one.end.verdict === 'unknown') unknown ??= one
+    const next = addPathWarning(partial, pathWarnings.create('flooded', facts))
+    const reached: ArrivedPath[] = []
+    let unknown: TracePath | undefined
+    for (const result of this.floodPorts(ports, from, vlan, frame, next))
+      if (!result) yield undefined
+      else if ('interface' in result) reached.push(result)
+      else if (result.end.verdict === 'unknown') unknown ??= result
     if (reached.length > 0) yield* reached
     else if (unknown) yield unknown
-    else if (!flooded) yield dropped(trail, drops.create('mac-nowhere', facts))
+    else if (!flooded) yield markDropped(partial, dropReasons.create('mac-nowhere', facts))
   }
 
-  private *floodedTo(
-    ports: readonly Link[],
+  private *floodPorts(
+    ports: readonly TraceInterface[],
     from: string | undefined,
     vlan: number | null,
-    frame: Frame,
-    trail: Trail,
-  ): Ways<Path | Reached> {
-    const { hostname } = here(trail)
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
     const fromTunnel = from !== undefined && this.network.links(hostname).get(from)?.type === 'vxlan'
-    const gap = this.network.gap(hostname, vxlanTable)
+    const blocker = this.network.findBlocker(hostname, vxlanTable)
     for (const port of ports) {
-      if (port.type !== 'vxlan') yield* this.outOf(port.name, vlan, frame, trail)
+      if (port.type !== 'vxlan') yield* this.egressPort(port.name, vlan, frame, partial)
       // What came by a tunnel goes into no other: each VTEP floods to all others itself.
       else if (fromTunnel) continue
-      else if (gap) yield open(trail, gap)
+      else if (blocker) yield markUnknown(partial, blocker)
       else
-        for (const vtep of vniOf(this.network, hostname, port.name, vlan)?.flooding ?? [])
-          yield* this.tunnel(port.name, vlan, vtep, frame, trail)
+        for (const vtep of findVni(this.network, hostname, port.name, vlan)?.floodList ?? [])
+          yield* this.encapsulate(port.name, vlan, vtep, frame, partial)
     }
   }
 
   /** One way for each node to which the members of a bond lead: of an MLAG pair, two. */
-  private *bonded(bond: Link, vlan: number | null, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const { hostname } = here(trail)
+  private *transmitOnBond(
+    bond: TraceInterface,
+    vlan: number | null,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
     const links = this.network.links(hostname)
     const members = bond.active.flatMap((name) => links.get(name) ?? [])
     const peers = new Map(
-      members.map((own) => [this.network.peerOf({ hostname, interface: own.name })?.hostname, own]),
+      members.map((member) => [
+        this.network.findLldpPeer({ hostname, interface: member.name })?.hostname,
+        member,
+      ]),
     )
     if (peers.size === 0)
-      yield dropped(trail, drops.create('interface-down', { hostname, interface: bond.name }))
-    const next = this.network.lacking(hostname, bond).reduce(remarked, trail)
-    for (const own of peers.values()) yield* this.cable(own, vlan, frame, next)
+      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: bond.name }))
+    const next = this.network.listBondWarnings(hostname, bond).reduce(addPathWarning, partial)
+    for (const member of peers.values()) yield* this.transmitOnCable(member, vlan, frame, next)
   }
 
   /** Over the cable at a port. */
-  private *cable(port: Link, vlan: number | null, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const own = { hostname: here(trail).hostname, interface: port.name }
-    const gone = noted(through(trail, port.mtu), { outPort: port.name, outVlan: vlan })
-    const heard = this.network.peerOf(own)
-    const ends = heard ? [heard] : this.network.likelyPeers(own, frame.flooded ? undefined : frame.mac)
-    if (ends.length === 0) yield open(gone, gaps.create('no-cable', { ...own, mac: frame.mac }))
-    const next = heard ? gone : remarked(gone, remarks.create('no-lldp', own))
+  private *transmitOnCable(
+    port: TraceInterface,
+    vlan: number | null,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const localPort = { hostname: getLastHop(partial).hostname, interface: port.name }
+    const sent = updateLastHop(limitMtu(partial, port.mtu), { outPort: port.name, outVlan: vlan })
+    const lldpPeer = this.network.findLldpPeer(localPort)
+    const ends = lldpPeer
+      ? [lldpPeer]
+      : this.network.inferPeers(localPort, frame.flooded ? undefined : frame.mac)
+    if (ends.length === 0)
+      yield markUnknown(sent, unknownReasons.create('no-cable', { ...localPort, mac: frame.mac }))
+    const next = lldpPeer ? sent : addPathWarning(sent, pathWarnings.create('no-lldp', localPort))
     for (const end of ends) yield* this.arrive(port, end, vlan, frame, next)
   }
 
   /** At the other end of the cable of `port`. */
   private *arrive(
-    port: Link,
-    end: Port,
+    port: TraceInterface,
+    end: PortRef,
     vlan: number | null,
-    frame: Frame,
-    trail: Trail,
-  ): Ways<Path | Reached> {
-    const gap = this.network.gap(end.hostname, linkTable)
-    const peer = gap ? undefined : this.network.portCalled(end)
-    const there = { hostname: end.hostname, interface: peer?.name ?? end.interface }
-    if (gap) yield open(trail, gap)
-    else if (!peer) yield open(trail, gaps.create('no-interface', there))
-    else if (!peer.isUp) yield dropped(trail, drops.create('interface-down', there))
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const blocker = this.network.findBlocker(end.hostname, linkTable)
+    const peer = blocker ? undefined : this.network.resolvePort(end)
+    const remotePort = { hostname: end.hostname, interface: peer?.name ?? end.interface }
+    if (blocker) yield markUnknown(partial, blocker)
+    else if (!peer) yield markUnknown(partial, unknownReasons.create('no-interface', remotePort))
+    else if (!peer.isUp) yield markDropped(partial, dropReasons.create('interface-down', remotePort))
     else {
       const [mtu, peerMtu] = [port.mtu ?? 0, peer.mtu ?? 0]
-      const own = { hostname: here(trail).hostname, interface: port.name }
-      const facts = { ...own, mtu, peerHostname: there.hostname, peerInterface: there.interface, peerMtu }
-      const next = mtu === peerMtu ? trail : remarked(trail, remarks.create('mtu-differs', facts))
-      const hop = { hostname: there.hostname, inPort: there.interface, inVlan: vlan }
-      yield* this.enter(peer, vlan, frame, through(entering(next, hop), peer.mtu))
+      const localPort = { hostname: getLastHop(partial).hostname, interface: port.name }
+      const facts = {
+        ...localPort,
+        mtu,
+        peerHostname: remotePort.hostname,
+        peerInterface: remotePort.interface,
+        peerMtu,
+      }
+      const next =
+        mtu === peerMtu ? partial : addPathWarning(partial, pathWarnings.create('mtu-differs', facts))
+      const hop = { hostname: remotePort.hostname, inPort: remotePort.interface, inVlan: vlan }
+      yield* this.receive(peer, vlan, frame, limitMtu(appendHop(next, hop), peer.mtu))
     }
   }
 
   /** Into a port, or what it belongs to: a bond, a bridge; or into the interface of a VLAN on it. */
-  private *enter(port: Link, tag: number | null, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const { hostname } = here(trail)
+  private *receive(
+    port: TraceInterface,
+    tag: number | null,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
     const links = this.network.links(hostname)
     const master = port.master === null ? undefined : links.get(port.master)
-    const place = { hostname, interface: port.name }
+    const location = { hostname, interface: port.name }
     // Linux asks for it before the bridge: so `peerlink.4094` is beside the bridge that `peerlink` is in.
-    const [ofVlan] = tag === null ? [] : this.network.vlansOn(hostname, port.name, tag)
-    if (ofVlan) yield* this.enter(ofVlan, null, frame, trail)
-    else if (master?.type === 'bond') yield* this.enter(master, tag, frame, trail)
-    else if (this.network.isBlocked(hostname, port.name)) yield dropped(trail, drops.create('blocked', place))
+    const [subinterface] = tag === null ? [] : this.network.findVlanInterfaces(hostname, port.name, tag)
+    if (subinterface) yield* this.receive(subinterface, null, frame, partial)
+    else if (master?.type === 'bond') yield* this.receive(master, tag, frame, partial)
+    else if (this.network.isBlocked(hostname, port.name))
+      yield markDropped(partial, dropReasons.create('blocked', location))
     else if (master?.type === 'bridge') {
-      const isAware = this.network.isAware(hostname, master.name)
-      const vlan = isAware ? (tag ?? port.pvid) : tag
-      if (isAware && (vlan === null || !isInRanges(port.vlans, vlan)))
-        yield dropped(trail, drops.create('vlan-missing', { ...place, ...(vlan === null ? {} : { vlan }) }))
-      else yield* this.bridged(master, vlan, port.name, frame, trail)
-    } else if (tag !== null) yield dropped(trail, drops.create('vlan-missing', { ...place, vlan: tag }))
+      const isVlanAware = this.network.isVlanAware(hostname, master.name)
+      const vlan = isVlanAware ? (tag ?? port.pvid) : tag
+      if (isVlanAware && (vlan === null || !isInRanges(port.vlans, vlan)))
+        yield markDropped(
+          partial,
+          dropReasons.create('vlan-missing', { ...location, ...(vlan === null ? {} : { vlan }) }),
+        )
+      else yield* this.switchFrame(master, vlan, port.name, frame, partial)
+    } else if (tag !== null)
+      yield markDropped(partial, dropReasons.create('vlan-missing', { ...location, vlan: tag }))
     else {
-      const own = this.network.ownerOn(port, null, frame.mac, hostname)
-      if (own !== undefined) yield { ...trail, interface: own }
-      else yield dropped(trail, drops.create('mac-elsewhere', { ...place, mac: frame.mac }))
+      const localInterface = this.network.findMacOwner(port, null, frame.mac, hostname)
+      if (localInterface !== undefined) yield { ...partial, interface: localInterface }
+      else yield markDropped(partial, dropReasons.create('mac-elsewhere', { ...location, mac: frame.mac }))
     }
   }
 
   /** Through a tunnel to another VTEP, and there into the bridge. */
-  private *tunnel(
+  private *encapsulate(
     name: string,
     vlan: number | null,
     vtep: string,
-    frame: Frame,
-    trail: Trail,
-  ): Ways<Path | Reached> {
-    const { hostname } = here(trail)
-    const gap = this.network.gap(hostname, vxlanTable)
-    const own = gap ? undefined : vniOf(this.network, hostname, name, vlan)
-    if (gap || !own) {
-      yield open(trail, gap ?? gaps.create('no-interface', { hostname, interface: name }))
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
+    const blocker = this.network.findBlocker(hostname, vxlanTable)
+    const vni = blocker ? undefined : findVni(this.network, hostname, name, vlan)
+    if (blocker || !vni) {
+      yield markUnknown(
+        partial,
+        blocker ?? unknownReasons.create('no-interface', { hostname, interface: name }),
+      )
       return
     }
-    const begun = noted(trail, { outTunnel: own.vni })
-    for (const path of this.underlay(vtep, begun)) {
+    const encapsulated = updateLastHop(partial, { outTunnel: vni.vni })
+    for (const path of this.underlay(vtep, encapsulated)) {
       if (!path) yield undefined
       else if (path.end.verdict === 'delivered')
-        yield* this.emerge(own.vni, frame, tunnelled(this.network, own, vtep, trail, path))
+        yield* this.decapsulate(vni.vni, frame, applyTunnelMtu(this.network, vni, vtep, partial, path))
       else yield path
       if (frame.flooded && path?.end.verdict === 'delivered') return
     }
   }
 
   /** Out of a tunnel, at the node where it is. */
-  private *emerge(vni: number, frame: Frame, trail: Trail): Ways<Path | Reached> {
-    const { hostname } = here(trail)
-    const gap = this.network.gap(hostname, linkTable, vxlanTable)
-    if (gap) {
-      yield open(trail, gap)
+  private *decapsulate(
+    vni: number,
+    frame: EthernetFrame,
+    partial: PartialPath,
+  ): PathStream<TracePath | ArrivedPath> {
+    const { hostname } = getLastHop(partial)
+    const blocker = this.network.findBlocker(hostname, linkTable, vxlanTable)
+    if (blocker) {
+      yield markUnknown(partial, blocker)
       return
     }
-    const own = this.network.vnis(hostname).find((one) => one.vni === vni)
+    const mapping = this.network.vnis(hostname).find((result) => result.vni === vni)
     const links = this.network.links(hostname)
-    const port = own && links.get(own.interface)
-    if (!port) yield dropped(trail, drops.create('vni-missing', { hostname, vni }))
+    const port = mapping && links.get(mapping.interface)
+    if (!port) yield markDropped(partial, dropReasons.create('vni-missing', { hostname, vni }))
     else if (!port.isUp)
-      yield dropped(trail, drops.create('interface-down', { hostname, interface: port.name }))
-    else yield* this.enter(port, own.vlan === port.pvid ? null : own.vlan, frame, trail)
+      yield markDropped(partial, dropReasons.create('interface-down', { hostname, interface: port.name }))
+    else yield* this.receive(port, mapping.vlan === port.pvid ? null : mapping.vlan, frame, partial)
   }
 }

@@ -3,58 +3,66 @@ import { type Nexthop, routeTable } from '../../tables/l3/route.ts'
 import { isDefaultRule, ruleTable } from '../../tables/l3/rule.ts'
 import { linkTable } from '../../tables/link/link.ts'
 import { parsePrefix } from '../../text/net/ip.ts'
-import { delivered, dropped, drops, gaps, open, remarked, remarks } from './dispositions.ts'
-import { Bridging, type Frame, type Reached } from './l2-forwarding.ts'
-import { here, noted, seenAt, type Trail, type Ways } from './path.ts'
-import { type Route, routeTo } from './route-lookup.ts'
-import type { Link, Network } from './snapshot.ts'
+import {
+  addPathWarning,
+  dropReasons,
+  markDelivered,
+  markDropped,
+  markUnknown,
+  pathWarnings,
+  unknownReasons,
+} from './dispositions.ts'
+import { type ArrivedPath, type EthernetFrame, L2Forwarder } from './l2-forwarding.ts'
+import { getLastHop, markVisited, type PartialPath, type PathStream, updateLastHop } from './path.ts'
+import { lookUpRoute, type ResolvedRoute } from './route-lookup.ts'
+import type { NetworkSnapshot, TraceInterface } from './snapshot.ts'
 
 /**
  * The ways of a packet through the network, found one after the other: from a node by its route to the next
  * hop's MAC address, by that to whoever has it, and so on. Nodes are asked for nothing: what their agents
  * told decides. A way that comes to where it was ends there, so each ends.
  */
-export class Walk {
-  private readonly network: Network
-  private readonly bridging: Bridging
+export class L3Forwarder {
+  private readonly network: NetworkSnapshot
+  private readonly l2: L2Forwarder
   /** What was found already, by node, VRF and address: many ways come to the same. */
-  private readonly routes = new Map<string, Route | undefined>()
+  private readonly routeCache = new Map<string, ResolvedRoute | undefined>()
 
-  constructor(network: Network) {
+  constructor(network: NetworkSnapshot) {
     this.network = network
-    this.bridging = new Bridging(network, (vtep, trail) => this.routed('default', vtep, trail))
+    this.l2 = new L2Forwarder(network, (vtep, path) => this.route('default', vtep, path))
   }
 
   /**
    * From the last node of a way to an address.
    * @param ip as programs write it
    */
-  *routed(vrf: string, ip: string, trail: Trail): Ways {
+  *route(vrf: string, ip: string, path: PartialPath): PathStream {
     yield undefined
-    const { hostname } = here(trail)
-    const next = seenAt(trail, `${hostname} ${vrf} ${ip}`)
-    const gap = this.network.gapTo(ip, hostname)
+    const { hostname } = getLastHop(path)
+    const next = markVisited(path, `${hostname} ${vrf} ${ip}`)
+    const unknown = this.network.findRoutingBlocker(ip, hostname)
     if (!next) {
-      yield dropped(trail, drops.create('routing-loop', { hostname, vrf }))
+      yield markDropped(path, dropReasons.create('routing-loop', { hostname, vrf }))
       return
     }
-    if (gap) {
-      yield open(next, gap)
+    if (unknown) {
+      yield markUnknown(next, unknown)
       return
     }
-    const best = this.routeTo(hostname, vrf, ip)
-    if (!best) yield dropped(next, drops.create('no-route', { hostname, vrf, ip }))
-    else if (best.type === 'local') yield delivered(next, best.ways[0]?.interface ?? 'lo')
+    const best = this.findRoute(hostname, vrf, ip)
+    if (!best) yield markDropped(next, dropReasons.create('no-route', { hostname, vrf, ip }))
+    else if (best.type === 'local') yield markDelivered(next, best.nextHops[0]?.interface ?? 'lo')
     else if (best.type !== 'unicast')
-      yield dropped(
+      yield markDropped(
         next,
-        drops.create('route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type }),
+        dropReasons.create('route-to-nowhere', { hostname, vrf, prefix: best.prefix, type: best.type }),
       )
     else {
-      const ruled = this.hasRules(hostname)
-        ? remarked(next, remarks.create('rules-not-followed', { hostname }))
+      const annotated = this.hasPolicyRules(hostname)
+        ? addPathWarning(next, pathWarnings.create('rules-not-followed', { hostname }))
         : next
-      for (const way of best.ways) yield* this.forwarded(best.prefix, way, ip, ruled)
+      for (const nextHop of best.nextHops) yield* this.forwardToNextHop(best.prefix, nextHop, ip, annotated)
     }
   }
 
@@ -62,90 +70,96 @@ export class Walk {
    * From the last node of a way to a MAC address.
    * @param tag the VLAN with which it leaves by that interface; null: none
    */
-  *bridged(out: Link, tag: number | null, address: string, trail: Trail): Ways {
-    for (const one of this.bridging.leave(out.name, tag, { mac: address }, trail))
-      yield !one || 'end' in one ? one : delivered(one, one.interface)
+  *bridge(out: TraceInterface, tag: number | null, address: string, path: PartialPath): PathStream {
+    for (const candidate of this.l2.transmit(out.name, tag, { mac: address }, path))
+      yield !candidate || 'end' in candidate ? candidate : markDelivered(candidate, candidate.interface)
   }
 
   /** One way of a route. */
-  private *forwarded(prefix: string, way: Nexthop | undefined, ip: string, trail: Trail): Ways {
-    const { hostname, outTunnel } = here(trail)
-    const out = way && this.network.links(hostname).get(way.interface)
-    if (!way || !out || way.encap !== undefined) {
-      const unsaid = way
-        ? [way.interface, way.encap ?? ''].join(' ').trim()
+  private *forwardToNextHop(
+    prefix: string,
+    nextHop: Nexthop | undefined,
+    ip: string,
+    path: PartialPath,
+  ): PathStream {
+    const { hostname, outTunnel } = getLastHop(path)
+    const out = nextHop && this.network.links(hostname).get(nextHop.interface)
+    if (!nextHop || !out || nextHop.encap !== undefined) {
+      const egress = nextHop
+        ? [nextHop.interface, nextHop.encap ?? ''].join(' ').trim()
         : 'a next hop without an interface'
-      yield open(trail, gaps.create('not-followed', { hostname, way: unsaid }))
+      yield markUnknown(path, unknownReasons.create('not-followed', { hostname, way: egress }))
       return
     }
-    const known = { route: prefix, via: way.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
+    const routing = { route: prefix, via: nextHop.gateway ?? null, outRouterIf: out.name, outVrf: out.vrf }
     // Of a node where a tunnel begins, the way of the packet within is told.
-    const next = outTunnel === null ? noted(trail, known) : trail
+    const next = outTunnel === null ? updateLastHop(path, routing) : path
     if (out.type === 'vrf') {
-      yield* this.routed(out.name, ip, next)
+      yield* this.route(out.name, ip, next)
       return
     }
     if (!out.isUp) {
-      yield dropped(next, drops.create('interface-down', { hostname, interface: out.name }))
+      yield markDropped(next, dropReasons.create('interface-down', { hostname, interface: out.name }))
       return
     }
     if (out.macAddress === null || out.type === 'loopback') {
-      yield open(next, gaps.create('not-followed', { hostname, way: out.name }))
+      yield markUnknown(next, unknownReasons.create('not-followed', { hostname, way: out.name }))
       return
     }
-    const asked = { hostname, interface: out.name, ip: way.gateway ?? ip }
-    const heard = this.neighbourOf(asked)
-    const address = heard ?? this.ownerOf(asked.ip, hostname)
+    const lookup = { hostname, interface: out.name, ip: nextHop.gateway ?? ip }
+    const resolved = this.findNeighborMac(lookup)
+    const address = resolved ?? this.findOwnerMac(lookup.ip, hostname)
     if (address === undefined) {
-      yield open(next, gaps.create('no-neighbor', asked))
+      yield markUnknown(next, unknownReasons.create('no-neighbor', lookup))
       return
     }
-    const sent = heard === undefined ? remarked(next, remarks.create('not-asked', asked)) : next
-    yield* this.sent(out, { mac: address }, ip, sent)
+    const sent =
+      resolved === undefined ? addPathWarning(next, pathWarnings.create('not-asked', lookup)) : next
+    yield* this.send(out, { mac: address }, ip, sent)
   }
 
-  private *sent(out: Link, frame: Frame, ip: string, trail: Trail): Ways {
-    for (const one of this.bridging.leave(out.name, null, frame, trail))
-      if (!one || 'end' in one) yield one
-      else yield* this.received(one, ip)
+  private *send(out: TraceInterface, frame: EthernetFrame, ip: string, path: PartialPath): PathStream {
+    for (const candidate of this.l2.transmit(out.name, null, frame, path))
+      if (!candidate || 'end' in candidate) yield candidate
+      else yield* this.receive(candidate, ip)
   }
 
-  private received({ interface: name, ...trail }: Reached, ip: string): Ways {
-    const { vrf } = this.network.links(here(trail).hostname).get(name)!
-    return this.routed(vrf, ip, noted(trail, { inRouterIf: name, inVrf: vrf }))
+  private receive({ interface: name, ...path }: ArrivedPath, ip: string): PathStream {
+    const { vrf } = this.network.links(getLastHop(path).hostname).get(name)!
+    return this.route(vrf, ip, updateLastHop(path, { inRouterIf: name, inVrf: vrf }))
   }
 
-  private routeTo(hostname: string, vrf: string, ip: string): Route | undefined {
+  private findRoute(hostname: string, vrf: string, ip: string): ResolvedRoute | undefined {
     const key = `${hostname} ${vrf} ${ip}`
     // An agent may have called anything a VTEP.
     const prefix = parsePrefix(ip)
-    if (prefix && !this.routes.has(key))
-      this.routes.set(key, routeTo(this.network.rows(routeTable, hostname), vrf, prefix))
-    return this.routes.get(key)
+    if (prefix && !this.routeCache.has(key))
+      this.routeCache.set(key, lookUpRoute(this.network.rows(routeTable, hostname), vrf, prefix))
+    return this.routeCache.get(key)
   }
 
-  private neighbourOf(asked: { hostname: string; interface: string; ip: string }): string | undefined {
+  private findNeighborMac(lookup: { hostname: string; interface: string; ip: string }): string | undefined {
     const row = this.network
-      .rows(neighborTable, asked.hostname)
-      .find((one) => one.ipAddress === asked.ip && one.interface === asked.interface)
+      .rows(neighborTable, lookup.hostname)
+      .find((candidate) => candidate.ipAddress === lookup.ip && candidate.interface === lookup.interface)
     return row && String(row.macAddress)
   }
 
   /** The MAC address of the one other interface that has an address. */
-  private ownerOf(ip: string, hostname: string): string | undefined {
-    const owners = this.network.withAddress(ip).filter((one) => one.hostname !== hostname)
+  private findOwnerMac(ip: string, hostname: string): string | undefined {
+    const owners = this.network.findPortsByIp(ip).filter((candidate) => candidate.hostname !== hostname)
     const addresses = owners.map(
-      (one) =>
-        !this.network.gap(one.hostname, linkTable) &&
-        this.network.links(one.hostname).get(one.interface)?.macAddress,
+      (candidate) =>
+        !this.network.findBlocker(candidate.hostname, linkTable) &&
+        this.network.links(candidate.hostname).get(candidate.interface)?.macAddress,
     )
     const [first, ...others] = new Set(addresses)
     return first && others.length === 0 ? first : undefined
   }
 
   /** Whether a node chooses routes by more than the kernel's own rules do. */
-  private hasRules(hostname: string): boolean {
-    if (this.network.gap(hostname, ruleTable)) return false
+  private hasPolicyRules(hostname: string): boolean {
+    if (this.network.findBlocker(hostname, ruleTable)) return false
     return this.network.rows(ruleTable, hostname).some((row) => !isDefaultRule(row))
   }
 }

@@ -1,7 +1,7 @@
 import type { Message } from '../../model/messages/catalog.ts'
 
 /** A node on the way of a packet, with how it comes in and goes out. What does not apply is null. */
-export interface Hop {
+export interface TraceHop {
   readonly hostname: string
   readonly inPort: string | null
   readonly inVlan: number | null
@@ -22,67 +22,70 @@ export interface Hop {
 }
 
 /** The way until now. Ways that part have their beginning in common, so nothing in one is ever changed. */
-export interface Trail {
-  readonly hops: readonly Hop[]
+export interface PartialPath {
+  readonly hops: readonly TraceHop[]
   readonly warnings: readonly Message[]
   /** Where the packet was looked at already, and as what: a second time is a loop. */
-  readonly seen: ReadonlySet<string>
+  readonly visited: ReadonlySet<string>
 }
 
 /** How a way ends. Only who has the destination itself, and says so now, has got the packet. */
-type End =
+type PathEnd =
   | { readonly verdict: 'delivered'; readonly interface: string }
-  | { readonly verdict: 'dropped' | 'unknown'; readonly why: Message }
+  | { readonly verdict: 'dropped' | 'unknown'; readonly reason: Message }
 
-export interface Path extends Trail {
-  readonly end: End
+export interface TracePath extends PartialPath {
+  readonly end: PathEnd
 }
 
 /**
  * Ways as they are found. At each place comes `undefined` first: there may be more ways than anybody can
  * wait for, and whoever takes them can let others have a turn, or give up.
  */
-export type Ways<T = Path> = Generator<T | undefined>
+export type PathStream<T = TracePath> = Generator<T | undefined>
 
-const NOTHING: Omit<Hop, 'hostname'> = {
+const EMPTY_HOP: Omit<TraceHop, 'hostname'> = {
   ...{ inPort: null, inVlan: null, inTunnel: null, outTunnel: null, inRouterIf: null, inVrf: null },
   ...{ route: null, via: null, outRouterIf: null, outVrf: null, outPort: null, outVlan: null, mtu: null },
 }
 
-export function startAt(hostname: string): Trail {
-  return { hops: [{ ...NOTHING, hostname }], warnings: [], seen: new Set() }
+export function startPath(hostname: string): PartialPath {
+  return { hops: [{ ...EMPTY_HOP, hostname }], warnings: [], visited: new Set() }
 }
 
-export const here = ({ hops }: Trail) => hops.at(-1)!
+export const getLastHop = ({ hops }: PartialPath) => hops.at(-1)!
 
 /** The way with the next node, into which the packet comes by a port. */
-export function entering(trail: Trail, hop: Pick<Hop, 'hostname' | 'inPort' | 'inVlan'>): Trail {
-  return { ...trail, hops: [...trail.hops, { ...NOTHING, ...hop }] }
+export function appendHop(
+  path: PartialPath,
+  hop: Pick<TraceHop, 'hostname' | 'inPort' | 'inVlan'>,
+): PartialPath {
+  return { ...path, hops: [...path.hops, { ...EMPTY_HOP, ...hop }] }
 }
 
 /** The way with more known of the node where it is. */
-export function noted(trail: Trail, known: Partial<Hop>): Trail {
-  return { ...trail, hops: [...trail.hops.slice(0, -1), { ...here(trail), ...known }] }
+export function updateLastHop(path: PartialPath, fields: Partial<TraceHop>): PartialPath {
+  return { ...path, hops: [...path.hops.slice(0, -1), { ...getLastHop(path), ...fields }] }
 }
 
 /** The way through an interface of the node where it is. */
-export function through(trail: Trail, mtu: number | null): Trail {
-  const before = here(trail).mtu
-  return mtu === null || (before !== null && before <= mtu) ? trail : noted(trail, { mtu })
+export function limitMtu(path: PartialPath, mtu: number | null): PartialPath {
+  const current = getLastHop(path).mtu
+  return mtu === null || (current !== null && current <= mtu) ? path : updateLastHop(path, { mtu })
 }
 
-export function warned(trail: Trail, warning: Message): Trail {
-  const isKnown = trail.warnings.some(({ sentence }) => sentence === warning.sentence)
-  return isKnown ? trail : { ...trail, warnings: [...trail.warnings, warning] }
+export function appendWarning(path: PartialPath, warning: Message): PartialPath {
+  const isDuplicate = path.warnings.some(({ sentence }) => sentence === warning.sentence)
+  return isDuplicate ? path : { ...path, warnings: [...path.warnings, warning] }
 }
 
 /** The way with one more place where the packet was looked at; undefined: it was there before. */
-export function seenAt(trail: Trail, place: string): Trail | undefined {
-  return trail.seen.has(place) ? undefined : { ...trail, seen: new Set([...trail.seen, place]) }
+export function markVisited(path: PartialPath, key: string): PartialPath | undefined {
+  return path.visited.has(key) ? undefined : { ...path, visited: new Set([...path.visited, key]) }
 }
 
 /** The largest packet that passes whole, in bytes; null: no MTU is known. */
-export function mtuOf({ hops }: Pick<Trail, 'hops'>): number | null {
-  const known = hops.flatMap(({ mtu }) => mtu ?? [])
-  return known.length > 0 ? Math.min(...known) : null
+export function getPathMtu({ hops }: Pick<PartialPath, 'hops'>): number | null {
+  const mtus = hops.flatMap(({ mtu }) => mtu ?? [])
+  return mtus.length > 0 ? Math.min(...mtus) : null
 }

@@ -1,8 +1,8 @@
 import { formatTable } from '../../text/format/table.ts'
-import { type Hop, here, mtuOf, type Path } from './path.ts'
-import type { Traced } from './trace.ts'
+import { getLastHop, getPathMtu, type TraceHop, type TracePath } from './path.ts'
+import type { TraceResult } from './trace.ts'
 
-const COLUMNS: readonly (readonly [head: string, field: keyof Hop])[] = [
+const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [
   ['Hostname', 'hostname'],
   ['InPort', 'inPort'],
   ['InVlan', 'inVlan'],
@@ -17,51 +17,51 @@ const COLUMNS: readonly (readonly [head: string, field: keyof Hop])[] = [
 ]
 
 /** How a way reads that has not come to its end, by its verdict. */
-const WORDS = { dropped: 'dropped', unknown: 'not known further' } as const
+const END_LABELS = { dropped: 'dropped', unknown: 'not known further' } as const
 
 /** The words of NetQ for the first lines, and what is counted. */
-export function summaryOf({ paths }: Traced) {
-  const known = paths.flatMap((path) => mtuOf(path) ?? [])
+export function summarizeTrace({ paths }: TraceResult) {
+  const mtus = paths.flatMap((path) => getPathMtu(path) ?? [])
   return {
     pathCount: paths.length,
     errorCount: paths.filter(({ end }) => end.verdict === 'dropped').length,
     unknownCount: paths.filter(({ end }) => end.verdict === 'unknown').length,
     warningCount: paths.filter(({ warnings }) => warnings.length > 0).length,
-    pathMtu: known.length > 0 ? Math.min(...known) : null,
+    pathMtu: mtus.length > 0 ? Math.min(...mtus) : null,
   }
 }
 
 /** The ways as text: as lines, one a path, or with `detail` as a table of all that is known of each node. */
-export function screenOf(traced: Traced, form: 'plain' | 'pretty' | 'detail'): string {
-  const { pathCount, errorCount, unknownCount, warningCount, pathMtu } = summaryOf(traced)
-  const warnings = new Set(traced.paths.flatMap((path) => path.warnings.map(({ sentence }) => sentence)))
+export function formatTrace(result: TraceResult, form: 'plain' | 'pretty' | 'detail'): string {
+  const { pathCount, errorCount, unknownCount, warningCount, pathMtu } = summarizeTrace(result)
+  const warnings = new Set(result.paths.flatMap((path) => path.warnings.map(({ sentence }) => sentence)))
   return [
-    `Number of Paths: ${pathCount}${traced.isCut ? ' or more' : ''}\n`,
+    `Number of Paths: ${pathCount}${result.isTruncated ? ' or more' : ''}\n`,
     `Number of Paths with Errors: ${errorCount}\n`,
     `Number of Paths with Warnings: ${warningCount}\n`,
     `Number of Paths Not Known: ${unknownCount}\n`,
     `Path MTU: ${pathMtu ?? '-'}\n`,
     '\n',
     ...(form === 'detail'
-      ? [detailed(traced.paths)]
-      : traced.paths.map((path, i) => pathLine(path, i + 1, form))),
+      ? [formatDetailTable(result.paths)]
+      : result.paths.map((path, i) => formatPath(path, i + 1, form))),
     ...(warnings.size > 0 ? ['\nWarnings:\n', ...[...warnings].map((warning) => `  ${warning}\n`)] : []),
   ].join('')
 }
 
 /** Its number, and the way; below that why it ends before its end. */
-function pathLine(path: Path, id: number, form: 'plain' | 'pretty'): string {
+function formatPath(path: TracePath, id: number, form: 'plain' | 'pretty'): string {
   const { end } = path
-  const lead = `${id}  `
-  const why =
+  const prefix = `${id}  `
+  const reason =
     end.verdict === 'delivered'
       ? ''
-      : `${' '.repeat(lead.length)}${WORDS[end.verdict]}: ${end.why.sentence}\n`
-  return `${lead}${(form === 'plain' ? plainWay : prettyWay)(path)}\n${why}`
+      : `${' '.repeat(prefix.length)}${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`
+  return `${prefix}${(form === 'plain' ? formatPlainPath : formatPrettyPath)(path)}\n${reason}`
 }
 
 /** `server01 -- server01:eth1 -- leaf01:swp51 -- spine01:lo` */
-function plainWay({ hops, end }: Path): string {
+function formatPlainPath({ hops, end }: TracePath): string {
   const ports = hops.flatMap(({ hostname, outPort }) => (outPort === null ? [] : [`${hostname}:${outPort}`]))
   const { hostname } = hops.at(-1)!
   const last = end.verdict === 'delivered' ? [`${hostname}:${end.interface}`] : []
@@ -71,15 +71,15 @@ function plainWay({ hops, end }: Path): string {
 }
 
 /** `server01 eth1 -- swp1 leaf01 <vlan10> vni: 10 swp51 -- swp1 spine01 <lo>` */
-function prettyWay(path: Path): string {
+function formatPrettyPath(path: TracePath): string {
   const nodes = path.hops.map((hop) => {
-    const isLast = hop === here(path)
+    const isLast = hop === getLastHop(path)
     const end = isLast && path.end.verdict === 'delivered' ? path.end.interface : null
     const routers = [hop.inRouterIf, hop.outRouterIf, end].filter(
       (name, i, all) =>
         name !== null && name !== hop.inPort && name !== hop.outPort && all.indexOf(name) === i,
     )
-    const parts = [
+    const tokens = [
       hop.inPort,
       hop.inTunnel === null ? null : `vni: ${hop.inTunnel}`,
       hop.hostname,
@@ -87,24 +87,30 @@ function prettyWay(path: Path): string {
       hop.outTunnel === null ? null : `vni: ${hop.outTunnel}`,
       hop.outPort,
     ]
-    return parts.filter((part) => part !== null).join(' ')
+    return tokens.filter((token) => token !== null).join(' ')
   })
   return nodes.join(' -- ')
 }
 
-function detailed(paths: readonly Path[]): string {
+function formatDetailTable(paths: readonly TracePath[]): string {
   // Where nothing is in a VLAN, a tunnel or a VRF, there is no column for it.
-  const told = COLUMNS.filter(([, field]) =>
+  const usedColumns = COLUMNS.filter(([, field]) =>
     paths.some(({ hops }) => hops.some((hop) => hop[field] !== null && hop[field] !== 'default')),
   )
   const rows = paths.flatMap(({ hops }, i) =>
-    hops.map((hop, j) => [`${i + 1}`, `${j + 1}`, ...told.map(([, field]) => String(hop[field] ?? '-'))]),
+    hops.map((hop, j) => [
+      `${i + 1}`,
+      `${j + 1}`,
+      ...usedColumns.map(([, field]) => String(hop[field] ?? '-')),
+    ]),
   )
   const ends = paths.flatMap(({ end }, i) =>
-    end.verdict === 'delivered' ? [] : [`Path ${i + 1} is ${WORDS[end.verdict]}: ${end.why.sentence}\n`],
+    end.verdict === 'delivered'
+      ? []
+      : [`Path ${i + 1} is ${END_LABELS[end.verdict]}: ${end.reason.sentence}\n`],
   )
   return [
-    formatTable(['Id', 'Hop', ...told.map(([head]) => head)], rows),
+    formatTable(['Id', 'Hop', ...usedColumns.map(([head]) => head)], rows),
     ...(ends.length > 0 ? ['\n', ...ends] : []),
   ].join('')
 }

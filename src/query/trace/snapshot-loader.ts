@@ -1,10 +1,10 @@
 import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { routeTable } from '../../tables/l3/route.ts'
-import type { Evidence } from '../checks/engine/snapshot.ts'
-import { LONGEST_MS, MOST_MS, workedMs } from './budget.ts'
-import { leadingTo } from './route-lookup.ts'
-import { Network, type Reading, TABLES } from './snapshot.ts'
+import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
+import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './budget.ts'
+import { createRouteFilter } from './route-lookup.ts'
+import { type LoadState, NetworkSnapshot, PER_NODE_TABLES } from './snapshot.ts'
 
 /** What was missing on the ways. */
 interface Missing {
@@ -21,18 +21,18 @@ interface Missing {
  * nodes are more than there is room for. So it is traced, what was missing on the way is read, and it is
  * traced again. That is once for each node on the longest way, and takes less than to read them all.
  */
-export class Gathering {
+export class SnapshotLoader {
   private readonly store: StoreReader
-  private evidence: Evidence
+  private snapshot: CheckSnapshot
   private readonly nodes = new Set<string>()
-  private readonly whole = new Set<Table>()
+  private readonly fullTables = new Set<Table>()
   /** All addresses to which packets were sent, and those to which the routes of a node are there. */
   private ips: ReadonlySet<string> = new Set()
   private readonly routes = new Map<string, ReadonlySet<string>>()
 
-  /** @param evidence the agents; no table has to be there */
-  constructor(evidence: Evidence, store: StoreReader) {
-    this.evidence = evidence
+  /** @param snapshot the agents; no table has to be there */
+  constructor(snapshot: CheckSnapshot, store: StoreReader) {
+    this.snapshot = snapshot
     this.store = store
   }
 
@@ -40,50 +40,56 @@ export class Gathering {
    * Resolves to what `walk` finds in a network in which nothing was missing, or once that took too much: any
    * host may tell of ways to ever more others. What it takes to read the store does not count.
    */
-  async through<Found>(walk: (network: Network) => Promise<Found>): Promise<Found> {
-    const first = performance.now()
-    for (let traced = 0; ; ) {
-      const begun = workedMs()
+  async run<T>(walk: (network: NetworkSnapshot) => Promise<T>): Promise<T> {
+    const startedMs = performance.now()
+    for (let cpuMs = 0; ; ) {
+      const cpuStartMs = readThreadCpuMs()
       const missing: Missing = { nodes: new Set(), tables: new Set(), routers: new Set(), ips: new Set() }
-      const found = await walk(new Network(this.evidence, this.reading(missing)))
-      traced += workedMs() - begun
-      const isWhole = Object.values(missing).every(({ size }) => size === 0)
-      if (isWhole || traced > MOST_MS || performance.now() - first > LONGEST_MS) return found
-      await this.read(missing)
+      const result = await walk(new NetworkSnapshot(this.snapshot, this.trackMissing(missing)))
+      cpuMs += readThreadCpuMs() - cpuStartMs
+      const isComplete = Object.values(missing).every(({ size }) => size === 0)
+      if (isComplete || cpuMs > MAX_TRACE_CPU_MS || performance.now() - startedMs > MAX_TRACE_WALL_MS)
+        return result
+      await this.load(missing)
     }
   }
 
   /** What is there; what is asked for and is not, is missing from then on. */
-  private reading(missing: Missing): Reading {
+  private trackMissing(missing: Missing): LoadState {
     return {
-      has: (hostname) => {
-        const isThere = this.nodes.has(hostname)
-        if (!isThere) missing.nodes.add(hostname)
-        return isThere
+      hasNode: (hostname) => {
+        const isLoaded = this.nodes.has(hostname)
+        if (!isLoaded) missing.nodes.add(hostname)
+        return isLoaded
       },
       hasRoutes: (hostname, ip) => {
-        const isThere = this.routes.get(hostname)?.has(ip) === true
-        if (!isThere) missing.routers.add(hostname)
-        if (!isThere) missing.ips.add(ip)
-        return isThere
+        const isLoaded = this.routes.get(hostname)?.has(ip) === true
+        if (!isLoaded) missing.routers.add(hostname)
+        if (!isLoaded) missing.ips.add(ip)
+        return isLoaded
       },
-      hasAll: (...tables) => {
-        const others = tables.filter((table) => !this.whole.has(table))
-        for (const table of others) missing.tables.add(table)
-        return others.length === 0
+      hasTables: (...tables) => {
+        const unloaded = tables.filter((table) => !this.fullTables.has(table))
+        for (const table of unloaded) missing.tables.add(table)
+        return unloaded.length === 0
       },
     }
   }
 
-  private async read({ nodes, tables, routers, ips }: Missing): Promise<void> {
+  private async load({ nodes, tables, routers, ips }: Missing): Promise<void> {
     this.ips = new Set([...this.ips, ...ips])
-    if (nodes.size > 0) this.evidence = await this.evidence.and(TABLES, [...nodes], this.store)
+    if (nodes.size > 0) this.snapshot = await this.snapshot.loadMore(PER_NODE_TABLES, [...nodes], this.store)
     if (routers.size > 0)
-      this.evidence = await this.evidence.and([routeTable], [...routers], this.store, leadingTo(this.ips))
+      this.snapshot = await this.snapshot.loadMore(
+        [routeTable],
+        [...routers],
+        this.store,
+        createRouteFilter(this.ips),
+      )
     if (tables.size > 0)
-      this.evidence = await this.evidence.and([...tables], this.evidence.hostnames, this.store)
+      this.snapshot = await this.snapshot.loadMore([...tables], this.snapshot.hostnames, this.store)
     for (const hostname of nodes) this.nodes.add(hostname)
     for (const hostname of routers) this.routes.set(hostname, this.ips)
-    for (const table of tables) this.whole.add(table)
+    for (const table of tables) this.fullTables.add(table)
   }
 }

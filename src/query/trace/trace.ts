@@ -1,17 +1,23 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { LONGEST_MS, MOST_MS, workedMs } from './budget.ts'
-import { gaps, open, remarked, remarks } from './dispositions.ts'
-import { Walk } from './l3-forwarding.ts'
-import { here, type Path, startAt, type Ways } from './path.ts'
-import type { Network } from './snapshot.ts'
-import { addressOf, interfacesIn, type Start, senderOf, startsFrom } from './source.ts'
+import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './budget.ts'
+import { addPathWarning, markUnknown, pathWarnings, unknownReasons } from './dispositions.ts'
+import { L3Forwarder } from './l3-forwarding.ts'
+import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
+import type { NetworkSnapshot } from './snapshot.ts'
+import {
+  findStarts,
+  findVlanEgresses,
+  resolveSender,
+  selectSourceAddress,
+  type TraceStart,
+} from './source.ts'
 
 /** What packets are sent to: an IP address, or a MAC address in a VLAN. */
 type Destination = { readonly ip: string } | { readonly mac: string; readonly vlan: number }
 
 /** What is to be traced. */
-export interface Way {
+export interface TraceRequest {
   /** A host, or an IP address; as it is asked for, also a MAC address. */
   readonly from: string
   readonly to: Destination
@@ -22,111 +28,120 @@ export interface Way {
 }
 
 /** All ways from one place to another; those that do not come to their end first. */
-export interface Traced extends Way {
-  readonly paths: readonly Path[]
+export interface TraceResult extends TraceRequest {
+  readonly paths: readonly TracePath[]
   /** Whether there are more. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
 }
 
 /** Ways that are followed at most: who has more does not read them all either. */
-const MOST = 1000
+const MAX_PATHS = 1000
 /** For so long they are looked for at once, in milliseconds: others are answered in between. */
-const AT_ONCE_MS = 10
-const ORDER: readonly Path['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
+const TIME_SLICE_MS = 10
+const VERDICT_ORDER: readonly TracePath['end']['verdict'][] = ['dropped', 'unknown', 'delivered']
 
 /** The ways by which packets go now, as far as their nodes tell, and as far as there is time. */
-export async function trace(network: Network, asked: Way): Promise<Traced> {
-  const from = senderOf(network, asked.from, 'ip' in asked.to ? parsePrefix(asked.to.ip)?.version : undefined)
-  if (typeof from !== 'string') return { ...asked, paths: [from], isCut: false }
-  const way = { ...asked, from }
-  const paths: Path[] = []
-  let isCut = false
-  const [begun, worked] = [performance.now(), workedMs()]
-  let since = begun
-  for (const path of pathsOf(network, way)) {
-    isCut = path !== undefined && paths.length === MOST
-    if (isCut) break
+export async function traceForward(network: NetworkSnapshot, request: TraceRequest): Promise<TraceResult> {
+  const from = resolveSender(
+    network,
+    request.from,
+    'ip' in request.to ? parsePrefix(request.to.ip)?.version : undefined,
+  )
+  if (typeof from !== 'string') return { ...request, paths: [from], isTruncated: false }
+  const resolved = { ...request, from }
+  const paths: TracePath[] = []
+  let isTruncated = false
+  const [startedMs, cpuStartMs] = [performance.now(), readThreadCpuMs()]
+  let lastYieldMs = startedMs
+  for (const path of generatePaths(network, resolved)) {
+    isTruncated = path !== undefined && paths.length === MAX_PATHS
+    if (isTruncated) break
     if (path) paths.push(path)
     const now = performance.now()
-    if (now - since < AT_ONCE_MS) continue
-    isCut = workedMs() - worked > MOST_MS || now - begun > LONGEST_MS
-    if (isCut) break
+    if (now - lastYieldMs < TIME_SLICE_MS) continue
+    isTruncated = readThreadCpuMs() - cpuStartMs > MAX_TRACE_CPU_MS || now - startedMs > MAX_TRACE_WALL_MS
+    if (isTruncated) break
     await turnOfLoop()
-    since = performance.now()
+    lastYieldMs = performance.now()
   }
-  const rank = ({ end }: Path) => ORDER.indexOf(end.verdict)
-  return { ...way, paths: compared(paths).sort((a, b) => rank(a) - rank(b)), isCut }
+  const rank = ({ end }: TracePath) => VERDICT_ORDER.indexOf(end.verdict)
+  return { ...resolved, paths: warnOfUnequalLengths(paths).sort((a, b) => rank(a) - rank(b)), isTruncated }
 }
 
 /**
  * The ways, those with a warning that are longer than another from the same node: what is sent by them comes
  * later, and has more that may fail.
  */
-function compared(paths: readonly Path[]): Path[] {
+function warnOfUnequalLengths(paths: readonly TracePath[]): TracePath[] {
   const fewest = new Map<string, number>()
-  const isWhole = ({ end }: Path) => end.verdict === 'delivered'
-  for (const { hops } of paths.filter(isWhole)) {
+  const isDelivered = ({ end }: TracePath) => end.verdict === 'delivered'
+  for (const { hops } of paths.filter(isDelivered)) {
     const { hostname } = hops[0]!
     fewest.set(hostname, Math.min(hops.length, fewest.get(hostname) ?? Infinity))
   }
   return paths.map((path) => {
-    const [nodes, least] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
-    const isLonger = isWhole(path) && nodes > least
+    const [nodes, shortest] = [path.hops.length, fewest.get(path.hops[0]!.hostname)!]
+    const isLonger = isDelivered(path) && nodes > shortest
     return isLonger
-      ? { ...path, ...remarked(path, remarks.create('longer', { nodes, fewest: least })) }
+      ? { ...path, ...addPathWarning(path, pathWarnings.create('longer', { nodes, fewest: shortest })) }
       : path
   })
 }
 
-function* pathsOf(network: Network, { from, to, vrf, hostnames }: Way): Ways {
-  const starts = startsFrom(network, from, vrf)
+function* generatePaths(network: NetworkSnapshot, { from, to, vrf, hostnames }: TraceRequest): PathStream {
+  const starts = findStarts(network, from, vrf)
   if ('end' in starts) {
     yield starts
     return
   }
-  const walk = new Walk(network)
+  const forwarder = new L3Forwarder(network)
   for (const start of starts) {
     if (hostnames && !hostnames.includes(start.hostname)) continue
-    if ('ip' in to) yield* walk.routed(start.vrf, normalizeIp(to.ip), start.trail)
-    else yield* bridgedFrom(network, walk, start, to)
+    if ('ip' in to) yield* forwarder.route(start.vrf, normalizeIp(to.ip), start.path)
+    else yield* generateL2Paths(network, forwarder, start, to)
   }
 }
 
-function* bridgedFrom(
-  network: Network,
-  walk: Walk,
-  { trail, hostname }: Start,
+function* generateL2Paths(
+  network: NetworkSnapshot,
+  forwarder: L3Forwarder,
+  { path, hostname }: TraceStart,
   { mac, vlan }: Exclude<Destination, { ip: string }>,
-): Ways {
-  const ways = interfacesIn(network, hostname, vlan, mac)
-  if (ways.length === 0) yield open(trail, gaps.create('not-in-vlan', { hostname, vlan }))
-  for (const { out, tag } of ways) yield* walk.bridged(out, tag, mac, trail)
+): PathStream {
+  const egresses = findVlanEgresses(network, hostname, vlan, mac)
+  if (egresses.length === 0) yield markUnknown(path, unknownReasons.create('not-in-vlan', { hostname, vlan }))
+  for (const { out, tag } of egresses) yield* forwarder.bridge(out, tag, mac, path)
 }
 
 /** The ways of the answers: from where the packets come to their end, to who sent them. */
-export async function traceBack(network: Network, { from, to, vrf, paths }: Traced): Promise<Traced> {
-  const starts = startsFrom(network, from, vrf)
+export async function traceReturn(
+  network: NetworkSnapshot,
+  { from, to, vrf, paths }: TraceResult,
+): Promise<TraceResult> {
+  const starts = findStarts(network, from, vrf)
   const [start] = 'end' in starts ? [] : starts
   const first = paths[0]?.hops[0]
-  const ends = paths.filter(({ end }) => end.verdict === 'delivered').map((path) => here(path).hostname)
+  const ends = paths.filter(({ end }) => end.verdict === 'delivered').map((path) => getLastHop(path).hostname)
   const hostnames = [...new Set(ends)]
-  const unknown = (name: string): Traced => ({
+  const toUnknownResult = (name: string): TraceResult => ({
     from: name,
     to: { ip: from },
-    paths: [open(startAt(name), gaps.create('no-way-back', { name: from }))],
-    isCut: false,
+    paths: [markUnknown(startPath(name), unknownReasons.create('no-way-back', { name: from }))],
+    isTruncated: false,
   })
   if ('ip' in to) {
     const { version } = parsePrefix(to.ip)!
     // Who sends to an address of its own does it by that address.
-    const isOwn = first?.outRouterIf === null && hostnames.length > 0
-    const sender = isOwn ? to.ip : start && addressOf(network, start, first?.outRouterIf ?? null, version)
+    const isLocal = first?.outRouterIf === null && hostnames.length > 0
+    const sender = isLocal
+      ? to.ip
+      : start && selectSourceAddress(network, start, first?.outRouterIf ?? null, version)
     const ip = parsePrefix(from) ? from : sender
-    if (ip === undefined) return unknown(to.ip)
-    return trace(network, { from: to.ip, to: { ip }, ...(hostnames.length > 0 ? { hostnames } : {}) })
+    if (ip === undefined) return toUnknownResult(to.ip)
+    return traceForward(network, { from: to.ip, to: { ip }, ...(hostnames.length > 0 ? { hostnames } : {}) })
   }
   const out = start && first?.outPort ? network.links(start.hostname).get(first.outPort) : undefined
   const [reached] = hostnames
-  if (reached === undefined || !out?.macAddress) return unknown(to.mac)
-  return trace(network, { from: reached, to: { mac: out.macAddress, vlan: to.vlan } })
+  if (reached === undefined || !out?.macAddress) return toUnknownResult(to.mac)
+  return traceForward(network, { from: reached, to: { mac: out.macAddress, vlan: to.vlan } })
 }

@@ -15,7 +15,7 @@ import { serverStatuses } from '../../../src/model/messages/server-status.ts'
 import { unreachableReasons } from '../../../src/model/messages/unreachable.ts'
 import { waitReasons } from '../../../src/model/messages/wait-reasons.ts'
 import { queryWarnings } from '../../../src/model/messages/warnings.ts'
-import { drops, gaps, remarks } from '../../../src/query/trace/dispositions.ts'
+import { dropReasons, pathWarnings, unknownReasons } from '../../../src/query/trace/dispositions.ts'
 
 /** The keys are the names in contract.txt. */
 const CATALOGS = {
@@ -28,9 +28,9 @@ const CATALOGS = {
   reason: controllerReasons,
   status: serverStatuses,
   step: progressSteps,
-  'trace-drop': drops,
-  'trace-gap': gaps,
-  'trace-remark': remarks,
+  'trace-drop': dropReasons,
+  'trace-gap': unknownReasons,
+  'trace-remark': pathWarnings,
   unreachable: unreachableReasons,
   wait: waitReasons,
 }

@@ -1,6 +1,6 @@
 import { EPOCH_SECONDS_DESCRIPTION } from '../../../src/model/protocol/console.ts'
 import type { ShowRequest } from '../../../src/model/protocol/local-api.ts'
-import { checks } from '../../../src/query/checks/index.ts'
+import { ALL_CHECKS } from '../../../src/query/checks/index.ts'
 import { buildOpenApiDocument } from '../../../src/query/rest/openapi.ts'
 import { sqlViews } from '../../../src/query/sql/views.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -81,7 +81,7 @@ function listDeclaredColumns(): string[] {
         view.columns.map(({ header }) => `column ${name} ${word}: ${header}`),
       ),
     ]),
-    ...checks.flatMap(({ line, columns, summary, tests }) => [
+    ...ALL_CHECKS.flatMap(({ line, columns, summary, tests }) => [
       ...columns.map(([head]) => `column ${line.name}: ${head}`),
       ...summary.map(([label]) => `summary ${line.name}: ${label}`),
       // `include` and `exclude` select tests by number.

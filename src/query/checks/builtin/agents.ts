@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
-import type { Check } from '../engine/types.ts'
+import type { CheckDefinition } from '../engine/types.ts'
 
 /** `Rotten` has failed; of who is `Waiting` nobody knows: the servers could not hear it. */
-export const agents: Check = {
+export const agentsCheck: CheckDefinition = {
   line: checkSpecs.agents,
   reads: [],
   columns: [['Status', 'status']],
@@ -15,12 +15,12 @@ export const agents: Check = {
     {
       name: 'Agent Health',
       needs: [],
-      judge: (evidence) => (hostname) => {
-        const { status, reason } = evidence.heard(hostname)!
-        const since = evidence.lastHeard(hostname)
+      createEvaluator: (snapshot) => (hostname) => {
+        const { status, reason } = snapshot.getLiveness(hostname)!
+        const since = snapshot.getLastHeartbeat(hostname)
         const verdict = status === 'Rotten' ? 'failed' : 'unknown'
         const finding = { verdict, about: { status }, reason, ...(since ? { since } : {}) } as const
-        return { of: 1, findings: status === 'Fresh' ? [] : [finding] }
+        return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },
   ],

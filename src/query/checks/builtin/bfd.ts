@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { bfdTable as table } from '../../../tables/routing/bfd.ts'
-import { type Check, judgeRows, SESSIONS_COUNTED } from '../engine/types.ts'
+import { type CheckDefinition, evaluateRows, SESSION_SUMMARY_FIELDS } from '../engine/types.ts'
 
-export const bfd: Check = {
+export const bfdCheck: CheckDefinition = {
   line: checkSpecs.bfd,
   reads: [table],
   columns: [
@@ -10,21 +10,21 @@ export const bfd: Check = {
     ['Peer', 'peer'],
     ['Interface', 'interface'],
   ],
-  summary: SESSIONS_COUNTED,
+  summary: SESSION_SUMMARY_FIELDS,
   tests: [
     {
       name: 'Session State',
       needs: [table],
-      judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
+      createEvaluator: (snapshot) => (hostname) =>
+        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
           if (row.state === 'up') return undefined
           const about = {
             vrf: String(row.vrf),
             peer: String(row.peer),
             interface: String(row.interface ?? '-'),
           }
-          const why = row.diagnostic ? `: ${row.diagnostic}` : ''
-          return { verdict: 'failed', about, reason: `${row.state}${why}` }
+          const diagnostic = row.diagnostic ? `: ${row.diagnostic}` : ''
+          return { verdict: 'failed', about, reason: `${row.state}${diagnostic}` }
         }),
     },
   ],

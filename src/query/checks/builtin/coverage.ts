@@ -1,10 +1,10 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { pluralize } from '../../../text/format/plural.ts'
-import { type Check, judgeRows } from '../engine/types.ts'
+import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
 /** How much of the network the other checks can judge: what is silent, unread, or has no agent at all. */
-export const coverage: Check = {
+export const coverageCheck: CheckDefinition = {
   line: checkSpecs.coverage,
   reads: [lldpTable],
   columns: [
@@ -16,43 +16,43 @@ export const coverage: Check = {
     ['Nodes with Gaps', 'failedNodeCount', 'failedNodes'],
     ['Gaps', 'gapCount', 'failedThings'],
   ],
-  apart: true,
+  hasDisjointTests: true,
   tests: [
     {
       name: 'Agents Heard',
       needs: [],
-      judge: (evidence) => (hostname) => {
-        const { status, reason } = evidence.heard(hostname)!
-        const since = evidence.lastHeard(hostname)
-        const said = { about: {}, reason: `its agent is ${status}: ${reason}` }
-        const finding = { verdict: 'failed', ...said, ...(since ? { since } : {}) } as const
-        return { of: 1, findings: status === 'Fresh' ? [] : [finding] }
+      createEvaluator: (snapshot) => (hostname) => {
+        const { status, reason } = snapshot.getLiveness(hostname)!
+        const since = snapshot.getLastHeartbeat(hostname)
+        const details = { about: {}, reason: `its agent is ${status}: ${reason}` }
+        const finding = { verdict: 'failed', ...details, ...(since ? { since } : {}) } as const
+        return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
     },
     {
       name: 'Tables Read',
       needs: [],
-      judge: (evidence) => (hostname) => {
+      createEvaluator: (snapshot) => (hostname) => {
         const findings = [
-          ...evidence
-            .unreadable(hostname)
+          ...snapshot
+            .listUnreadableTables(hostname)
             .map(({ table, why, since }) => ({ about: { table }, reason: `cannot be read: ${why}`, since })),
-          ...Object.entries(evidence.leftOut(hostname)).map(([table, rows]) => ({
+          ...Object.entries(snapshot.getOmittedRows(hostname)).map(([table, rows]) => ({
             about: { table },
             reason: `${pluralize(rows, 'row')} not collected`,
           })),
-        ].map((one) => ({ verdict: 'failed', ...one }) as const)
-        const isHeard = evidence.heard(hostname)!.status === 'Fresh'
-        return { of: Math.max(Number(isHeard), findings.length), findings }
+        ].map((details) => ({ verdict: 'failed', ...details }) as const)
+        const isFresh = snapshot.getLiveness(hostname)!.status === 'Fresh'
+        return { checked: Math.max(Number(isFresh), findings.length), findings }
       },
     },
     {
       name: 'Far Ends',
       needs: [],
-      judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(lldpTable, hostname) ?? [], ({ row }) => {
+      createEvaluator: (snapshot) => (hostname) =>
+        evaluateRows(snapshot.rows(lldpTable, hostname) ?? [], ({ row }) => {
           const peer = String(row.peerHostname)
-          if (evidence.hostCalled(peer) !== undefined) return undefined
+          if (snapshot.resolveHost(peer) !== undefined) return undefined
           return {
             verdict: 'failed',
             about: { interface: String(row.interface) },

@@ -1,9 +1,9 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { licenseTable as table } from '../../../tables/host/inventory.ts'
-import { type Check, judgeRows } from '../engine/types.ts'
+import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
 /** A switch without a chip, as a virtual one, needs no license, and is not judged. */
-export const license: Check = {
+export const licenseCheck: CheckDefinition = {
   line: checkSpecs.license,
   reads: [table],
   columns: [['Name', 'name']],
@@ -17,9 +17,9 @@ export const license: Check = {
     {
       name: 'License Validity',
       needs: [table],
-      judge: (evidence) => (hostname) => {
-        const needed = (evidence.rows(table, hostname) ?? []).filter(({ row }) => row.state !== null)
-        return judgeRows(needed, ({ row }) =>
+      createEvaluator: (snapshot) => (hostname) => {
+        const licenses = (snapshot.rows(table, hostname) ?? []).filter(({ row }) => row.state !== null)
+        return evaluateRows(licenses, ({ row }) =>
           row.state === 'ok'
             ? undefined
             : { verdict: 'failed', about: { name: String(row.name) }, reason: `the license is ${row.state}` },

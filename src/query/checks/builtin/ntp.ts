@@ -1,8 +1,8 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { ntpTable as table } from '../../../tables/host/ntp.ts'
-import { type Check, judgeRows } from '../engine/types.ts'
+import { type CheckDefinition, evaluateRows } from '../engine/types.ts'
 
-export const ntp: Check = {
+export const ntpCheck: CheckDefinition = {
   line: checkSpecs.ntp,
   reads: [table],
   columns: [['NTP App', 'ntpApp']],
@@ -16,11 +16,14 @@ export const ntp: Check = {
     {
       name: 'NTP Sync',
       needs: [table],
-      judge: (evidence) => (hostname) => {
-        const rows = evidence.rows(table, hostname) ?? []
+      createEvaluator: (snapshot) => (hostname) => {
+        const rows = snapshot.rows(table, hostname) ?? []
         if (rows.length === 0)
-          return { of: 0, findings: [{ verdict: 'unknown', about: {}, reason: 'it has no time daemon' }] }
-        return judgeRows(rows, ({ row }) =>
+          return {
+            checked: 0,
+            findings: [{ verdict: 'unknown', about: {}, reason: 'it has no time daemon' }],
+          }
+        return evaluateRows(rows, ({ row }) =>
           row.ntpSync === 'yes'
             ? undefined
             : {

@@ -1,10 +1,10 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { inventoryBriefTable, osTable as table } from '../../../tables/host/inventory.ts'
-import { mostOften } from '../engine/consistency.ts'
-import type { Check, Finding } from '../engine/types.ts'
+import { findMostCommon } from '../engine/consistency.ts'
+import type { CheckDefinition, TestFinding } from '../engine/types.ts'
 
 /** Servers have releases of their own: only switches are compared, with those of the same system. */
-export const os: Check = {
+export const osCheck: CheckDefinition = {
   line: checkSpecs.os,
   reads: [table, inventoryBriefTable],
   columns: [['OS', 'os']],
@@ -18,24 +18,24 @@ export const os: Check = {
     {
       name: 'Same Release',
       needs: [table, inventoryBriefTable],
-      judge(evidence) {
-        const systemsOf = (hostname: string) => {
-          const isSwitch = evidence
+      createEvaluator(snapshot) {
+        const listSwitchSystems = (hostname: string) => {
+          const isSwitch = snapshot
             .rows(inventoryBriefTable, hostname)
             ?.some(({ row }) => (row.switch ?? row.asic ?? null) !== null)
-          return isSwitch ? (evidence.rows(table, hostname) ?? []) : []
+          return isSwitch ? (snapshot.rows(table, hostname) ?? []) : []
         }
-        const all = Map.groupBy(evidence.hostnames.flatMap(systemsOf), ({ row }) => row.name)
-        const usual = new Map(
-          [...all].map(([name, rows]) => [name, mostOften(rows.map(({ row }) => row.version))]),
+        const byName = Map.groupBy(snapshot.hostnames.flatMap(listSwitchSystems), ({ row }) => row.name)
+        const majority = new Map(
+          [...byName].map(([name, rows]) => [name, findMostCommon(rows.map(({ row }) => row.version))]),
         )
         return (hostname) => {
-          const systems = systemsOf(hostname)
-          const findings = systems.flatMap(({ row: { name, version }, agentTime: since }): Finding[] => {
+          const systems = listSwitchSystems(hostname)
+          const findings = systems.flatMap(({ row: { name, version }, agentTime: since }): TestFinding[] => {
             const about = { os: String(name) }
             if (version === null || version === undefined)
               return [{ verdict: 'unknown', about, reason: 'its release is not known' }]
-            const expected = usual.get(name)
+            const expected = majority.get(name)
             if (version === expected) return []
             return [
               {
@@ -46,7 +46,7 @@ export const os: Check = {
               },
             ]
           })
-          return { of: systems.length, findings }
+          return { checked: systems.length, findings }
         }
       },
     },

@@ -3,32 +3,32 @@ import type { Row } from '../../../tables/core/table.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import { ospfTable as table } from '../../../tables/routing/ospf.ts'
-import { notShared } from '../engine/consistency.ts'
-import { compareEnds, ENDS } from '../engine/link-pairs.ts'
-import { type Check, judgeRows, type Test } from '../engine/types.ts'
+import { createUniquenessTest } from '../engine/consistency.ts'
+import { createLinkTest, LINK_COLUMNS } from '../engine/link-pairs.ts'
+import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
-const about = ({ interface: name }: Row) => ({ interface: String(name) })
+const toSubject = ({ interface: name }: Row) => ({ interface: String(name) })
 /** Two that are not elected on a link with several routers stay so. */
-const MET = ['Full', '2-Way']
+const STABLE_STATES = ['Full', '2-Way']
 
 /** What both ends of a cable have to be told alike, or they never meet. Of OSPFv3 the adjacency has to do. */
-function same(name: string, field: string): Test {
-  return compareEnds({
+function createMatchTest(name: string, field: string): CheckTest {
+  return createLinkTest({
     name,
     table,
-    fits: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
-    differs(here, there) {
-      const [ours, theirs] = [here[field] ?? null, there[field] ?? null]
-      if (ours === null || theirs === null || ours === theirs) return undefined
-      return `${name} mismatch (${ours}, ${theirs})`
+    matches: ({ daemon }) => !String(daemon).endsWith('ospf6d'),
+    findMismatch(localRow, remoteRow) {
+      const [local, remote] = [localRow[field] ?? null, remoteRow[field] ?? null]
+      if (local === null || remote === null || local === remote) return undefined
+      return `${name} mismatch (${local}, ${remote})`
     },
   })
 }
 
-export const ospf: Check = {
+export const ospfCheck: CheckDefinition = {
   line: checkSpecs.ospf,
   reads: [table, lldpTable, linkTable],
-  columns: ENDS,
+  columns: LINK_COLUMNS,
   summary: [
     ['Total Nodes', 'checkedNodeCount', 'nodes'],
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
@@ -40,27 +40,28 @@ export const ospf: Check = {
     {
       name: 'Adjacency',
       needs: [table],
-      judge: (evidence) => (hostname) => {
-        const rows = evidence.rows(table, hostname) ?? []
-        const speaking = rows.filter(({ row }) => row.type !== 'Loopback' && row.passive !== true)
-        return judgeRows(speaking, ({ row }) => {
+      createEvaluator: (snapshot) => (hostname) => {
+        const rows = snapshot.rows(table, hostname) ?? []
+        const active = rows.filter(({ row }) => row.type !== 'Loopback' && row.passive !== true)
+        return evaluateRows(active, ({ row }) => {
           const states = Array.isArray(row.neighborStates) ? row.neighborStates : []
           // Without a designated router all stay at 2-Way, and no route is told.
-          if (states.includes('Full') && states.every((state) => MET.includes(state))) return undefined
-          return { verdict: 'failed', about: about(row), reason: String(row.state) }
+          if (states.includes('Full') && states.every((state) => STABLE_STATES.includes(state)))
+            return undefined
+          return { verdict: 'failed', about: toSubject(row), reason: String(row.state) }
         })
       },
     },
-    notShared({
+    createUniquenessTest({
       name: 'Router ID',
       table,
-      of: ({ routerId }) => (routerId === null ? undefined : String(routerId)),
-      about,
+      toKey: ({ routerId }) => (routerId === null ? undefined : String(routerId)),
+      toSubject,
     }),
-    same('Hello interval', 'helloInterval'),
-    same('Dead interval', 'deadInterval'),
-    same('Area', 'area'),
-    same('Network type', 'type'),
-    same('MTU', 'mtu'),
+    createMatchTest('Hello interval', 'helloInterval'),
+    createMatchTest('Dead interval', 'deadInterval'),
+    createMatchTest('Area', 'area'),
+    createMatchTest('Network type', 'type'),
+    createMatchTest('MTU', 'mtu'),
   ],
 }

@@ -1,15 +1,15 @@
 import { checkSpecs } from '../../../model/queries/check-specs.ts'
 import { sensorsTable as table } from '../../../tables/host/sensors.ts'
-import { type Check, judgeRows, type Test } from '../engine/types.ts'
+import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
 /** A test of the sensors of one type, as `show sensors` has them. */
-function test(name: string, type: string): Test {
+function createSensorTest(name: string, type: string): CheckTest {
   return {
     name,
     needs: [table],
-    judge: (evidence) => (hostname) => {
-      const rows = (evidence.rows(table, hostname) ?? []).filter(({ row }) => row.type === type)
-      return judgeRows(rows, ({ row }) => {
+    createEvaluator: (snapshot) => (hostname) => {
+      const rows = (snapshot.rows(table, hostname) ?? []).filter(({ row }) => row.type === type)
+      return evaluateRows(rows, ({ row }) => {
         if (row.state === 'ok') return undefined
         const verdict = row.state === 'absent' ? 'unknown' : 'failed'
         const message = row.message === null ? '' : `: ${row.message}`
@@ -19,7 +19,7 @@ function test(name: string, type: string): Test {
   }
 }
 
-export const sensors: Check = {
+export const sensorsCheck: CheckDefinition = {
   line: checkSpecs.sensors,
   reads: [table],
   columns: [['Sensor', 'sensor']],
@@ -30,6 +30,10 @@ export const sensors: Check = {
     ['Checked Sensors', 'checkedSensorCount', 'things'],
     ['Failed Sensors', 'failedSensorCount', 'failedThings'],
   ],
-  apart: true,
-  tests: [test('PSU Sensors', 'psu'), test('Fan Sensors', 'fan'), test('Temperature Sensors', 'temp')],
+  hasDisjointTests: true,
+  tests: [
+    createSensorTest('PSU Sensors', 'psu'),
+    createSensorTest('Fan Sensors', 'fan'),
+    createSensorTest('Temperature Sensors', 'temp'),
+  ],
 }

@@ -5,100 +5,106 @@ import { linkTable } from '../../../tables/link/link.ts'
 import { lldpTable } from '../../../tables/link/lldp.ts'
 import type { ExpectedCable } from '../../../text/net/cable.ts'
 import { normalizeHostname } from '../../../text/net/hostname.ts'
-import { ENDS, LINKS_COUNTED } from '../engine/link-pairs.ts'
-import type { Evidence } from '../engine/snapshot.ts'
-import type { Check, Finding, Test } from '../engine/types.ts'
+import { LINK_COLUMNS, LINK_SUMMARY_FIELDS } from '../engine/link-pairs.ts'
+import type { CheckSnapshot } from '../engine/snapshot.ts'
+import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
 
 /** Whether the cables are where the blueprint of the operators has them, by what LLDP hears. */
-export const topology: Check = {
+export const topologyCheck: CheckDefinition = {
   line: checkSpecs.topology,
   reads: [lldpTable, linkTable],
-  columns: ENDS,
-  summary: LINKS_COUNTED,
+  columns: LINK_COLUMNS,
+  summary: LINK_SUMMARY_FIELDS,
   tests: [],
-  async prepared({ blueprint }) {
+  async prepare({ blueprint }) {
     const cables = await blueprint()
     return {
-      ...topology,
-      tests: [cabling(cables ?? [])],
-      nodes: (hasAgent) => cables?.flatMap((cable) => nodesUnseen(cable, hasAgent)) ?? [],
-      ...(cables ? {} : { lacks: queryWarnings.create('no-blueprint') }),
+      ...topologyCheck,
+      tests: [createCablingTest(cables ?? [])],
+      listExtraNodes: (hasAgent) => cables?.flatMap((cable) => listUnmonitoredNodes(cable, hasAgent)) ?? [],
+      ...(cables ? {} : { missingInput: queryWarnings.create('no-blueprint') }),
     }
   },
 }
 
 /** Of a cable between two nodes without an agent nothing is known. */
-function nodesUnseen([node, , peer]: ExpectedCable, hasAgent: (name: string) => boolean): string[] {
+function listUnmonitoredNodes([node, , peer]: ExpectedCable, hasAgent: (name: string) => boolean): string[] {
   return hasAgent(node) || hasAgent(peer) ? [] : [node]
 }
 
-function cabling(cables: readonly ExpectedCable[]): Test {
+function createCablingTest(cables: readonly ExpectedCable[]): CheckTest {
   return {
     name: 'Blueprint',
     needs: [lldpTable, linkTable],
-    judge(evidence) {
+    createEvaluator(snapshot) {
       const ends = cables.flatMap(([node, port, peer, peerPort]): ExpectedCable[] => [
         [node, port, peer, peerPort],
         [peer, peerPort, node, port],
       ])
-      const byHost = Map.groupBy(ends, ([node]) => evidence.hostCalled(node))
+      const byHost = Map.groupBy(ends, ([node]) => snapshot.resolveHost(node))
       return (hostname) => {
-        const own = byHost.get(hostname) ?? []
-        return { of: own.length, findings: own.flatMap((end) => wrongWith(evidence, hostname, end) ?? []) }
+        const hostEnds = byHost.get(hostname) ?? []
+        return {
+          checked: hostEnds.length,
+          findings: hostEnds.flatMap((end) => checkCable(snapshot, hostname, end) ?? []),
+        }
       }
     },
   }
 }
 
-function wrongWith(
-  evidence: Evidence,
+function checkCable(
+  snapshot: CheckSnapshot,
   hostname: string,
   [, port, peer, peerPort]: ExpectedCable,
-): Finding | undefined {
-  const heard = (evidence.rows(lldpTable, hostname) ?? []).filter(({ row }) =>
-    isPort(evidence, hostname, port, String(row.interface)),
+): TestFinding | undefined {
+  const neighbors = (snapshot.rows(lldpTable, hostname) ?? []).filter(({ row }) =>
+    isSamePort(snapshot, hostname, port, String(row.interface)),
   )
   const about = { interface: port, peerHostname: peer, peerInterface: peerPort }
-  const host = evidence.hostCalled(peer)
-  if (heard.some((one) => isEnd(evidence, one, peer, peerPort))) return undefined
-  const [other] = heard
-  if (other) {
-    const { peerHostname, peerInterface } = other.row
+  const host = snapshot.resolveHost(peer)
+  if (neighbors.some((neighbor) => isExpectedPeer(snapshot, neighbor, peer, peerPort))) return undefined
+  const [actual] = neighbors
+  if (actual) {
+    const { peerHostname, peerInterface } = actual.row
     return {
       verdict: 'failed',
       about,
       reason: `it leads to ${peerHostname} ${peerInterface}`,
-      since: other.agentTime,
+      since: actual.agentTime,
     }
   }
   // Who does not speak LLDP, or is not heard, may well be there.
   if (host === undefined) return { verdict: 'unknown', about, reason: 'nobody is heard there by LLDP' }
-  if (!evidence.rows(lldpTable, host))
-    return { verdict: 'unknown', about, reason: `${host}: ${evidence.whyUnknown(lldpTable, host)}` }
-  const [own] = evidence.rowsWith(linkTable, hostname, 'interface', port)
+  if (!snapshot.rows(lldpTable, host))
+    return { verdict: 'unknown', about, reason: `${host}: ${snapshot.explainUnknown(lldpTable, host)}` }
+  const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', port)
   return {
     verdict: 'failed',
     about,
     reason: 'nobody is heard there by LLDP',
-    ...(own && { since: own.agentTime }),
+    ...(localLink && { since: localLink.agentTime }),
   }
 }
 
 /** Whether a neighbour is this interface of this node: LLDP may name it with a domain, or by its MAC. */
-function isEnd(evidence: Evidence, { row }: StoredRow, peer: string, port: string): boolean {
-  const said = String(row.peerHostname)
-  const host = evidence.hostCalled(said)
-  const isHost = host === undefined ? shortOf(said) === shortOf(peer) : host === evidence.hostCalled(peer)
-  return isHost && isPort(evidence, host ?? said, port, String(row.peerInterface))
+function isExpectedPeer(snapshot: CheckSnapshot, { row }: StoredRow, peer: string, port: string): boolean {
+  const advertisedName = String(row.peerHostname)
+  const host = snapshot.resolveHost(advertisedName)
+  const isHost =
+    host === undefined
+      ? toShortName(advertisedName) === toShortName(peer)
+      : host === snapshot.resolveHost(peer)
+  return isHost && isSamePort(snapshot, host ?? advertisedName, port, String(row.peerInterface))
 }
 
 /** Whether two names are of one interface: either may be its MAC address. */
-function isPort(evidence: Evidence, hostname: string, one: string, other: string): boolean {
-  if (one.toLowerCase() === other.toLowerCase()) return true
+function isSamePort(snapshot: CheckSnapshot, hostname: string, first: string, second: string): boolean {
+  if (first.toLowerCase() === second.toLowerCase()) return true
   // Not one's against the other's: the members of a bond have the same.
   const hasAddress = (name: string, address: string) =>
-    evidence.rowsWith(linkTable, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
-  return hasAddress(one, other) || hasAddress(other, one)
+    snapshot.findRows(linkTable, hostname, 'interface', name)[0]?.row.macAddress === address.toLowerCase()
+  return hasAddress(first, second) || hasAddress(second, first)
 }
 
-const shortOf = (name: string) => normalizeHostname(name).split('.')[0]
+const toShortName = (name: string) => normalizeHostname(name).split('.')[0]

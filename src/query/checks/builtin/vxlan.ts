@@ -5,69 +5,79 @@ import { addressTable } from '../../../tables/l3/address.ts'
 import { linkTable } from '../../../tables/link/link.ts'
 import { evpnTable } from '../../../tables/routing/evpn.ts'
 import { parsePrefix, toNetworkAddress } from '../../../text/net/ip.ts'
-import { fewOf, sameOnAll } from '../engine/consistency.ts'
-import type { Evidence } from '../engine/snapshot.ts'
-import { areApart, networksOf } from '../engine/subnets.ts'
-import { type Check, judgeRows, type Test } from '../engine/types.ts'
+import { createConsistencyTest, formatShortList } from '../engine/consistency.ts'
+import type { CheckSnapshot } from '../engine/snapshot.ts'
+import { areSubnetsDisjoint, listUntaggedSubnets } from '../engine/subnets.ts'
+import { type CheckDefinition, type CheckTest, evaluateRows } from '../engine/types.ts'
 
 /** The rows of all nodes of which they are known, by VNI. */
-function byVni(evidence: Evidence): ReadonlyMap<string, readonly StoredRow[]> {
-  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(table, hostname) ?? [])
+function groupByVni(snapshot: CheckSnapshot): ReadonlyMap<string, readonly StoredRow[]> {
+  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(table, hostname) ?? [])
   return Map.groupBy(rows, ({ row }) => String(row.vni))
 }
 
-const listOf = (row: Row) => (Array.isArray(row.replicationList) ? row.replicationList.map(String) : [])
-const about = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?? '-') })
+const getReplicationList = (row: Row) =>
+  Array.isArray(row.replicationList) ? row.replicationList.map(String) : []
+const toSubject = (row: Row) => ({ vni: String(row.vni), vtepIp: String(row.vtepIp ?? '-') })
 
 /**
  * With a bridge for each VLAN, a VNI has no number of a VLAN. That it is in a wrong bridge shows by the IP
  * network there; who differs from most has failed, and of two that differ, both.
  */
-const sameNetwork: Test = {
+const subnetConsistencyTest: CheckTest = {
   name: 'Network Consistency',
   needs: [table, linkTable, addressTable],
-  judge(evidence) {
-    const networks = ({ hostname, row }: StoredRow) => {
+  createEvaluator(snapshot) {
+    const listBridgeSubnets = ({ hostname, row }: StoredRow) => {
       const [port] =
-        row.vlan === null ? evidence.rowsWith(linkTable, hostname, 'interface', row.interface) : []
-      return port ? networksOf(evidence, hostname, port.row, 4) : []
+        row.vlan === null ? snapshot.findRows(linkTable, hostname, 'interface', row.interface) : []
+      return port ? listUntaggedSubnets(snapshot, hostname, port.row, 4) : []
     }
-    const usualOf = (all: readonly StoredRow[]) => {
-      const told = all.map(networks).filter((some) => some.length > 0)
-      const alike = Map.groupBy(told, ([first = '']) => toNetworkAddress(parsePrefix(first)!))
-      const most = [...alike.values()].sort((a, b) => b.length - a.length).slice(0, 2)
-      return most.filter(({ length }) => length === most[0]!.length).map(([first = []]) => first)
+    const findMajority = (rows: readonly StoredRow[]) => {
+      const reported = rows.map(listBridgeSubnets).filter((subnets) => subnets.length > 0)
+      const groups = Map.groupBy(reported, ([first = '']) => toNetworkAddress(parsePrefix(first)!))
+      const largest = [...groups.values()].sort((a, b) => b.length - a.length).slice(0, 2)
+      return largest.filter(({ length }) => length === largest[0]!.length).map(([first = []]) => first)
     }
-    const usual = new Map([...byVni(evidence)].map(([vni, all]) => [vni, usualOf(all)]))
+    const majority = new Map([...groupByVni(snapshot)].map(([vni, rows]) => [vni, findMajority(rows)]))
     return (hostname) =>
-      judgeRows(evidence.rows(table, hostname) ?? [], (stored) => {
-        const ours = networks(stored)
-        const theirs = usual.get(String(stored.row.vni))?.find((one) => areApart(ours, one))
-        if (!theirs) return undefined
-        const reason = `its bridge has ${fewOf(ours)}, elsewhere ${fewOf(theirs)}`
-        return { verdict: 'failed', about: about(stored.row), reason }
+      evaluateRows(snapshot.rows(table, hostname) ?? [], (stored) => {
+        const local = listBridgeSubnets(stored)
+        const remote = majority
+          .get(String(stored.row.vni))
+          ?.find((candidate) => areSubnetsDisjoint(local, candidate))
+        if (!remote) return undefined
+        const reason = `its bridge has ${formatShortList(local)}, elsewhere ${formatShortList(remote)}`
+        return { verdict: 'failed', about: toSubject(stored.row), reason }
       })
   },
 }
 
 /** The L3 VNIs. */
-function routedIn(evidence: Evidence): ReadonlySet<string> {
-  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(evpnTable, hostname) ?? [])
+function findL3Vnis(snapshot: CheckSnapshot): ReadonlySet<string> {
+  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(evpnTable, hostname) ?? [])
   return new Set(rows.flatMap(({ row }) => (row.type === 'L3' ? [String(row.vni)] : [])))
 }
 
 /** The VLAN of an L3 VNI is each switch's own matter: NVUE chooses it by itself. */
-const sameVlan: Test = {
+const vlanConsistencyTest: CheckTest = {
   name: 'VLAN Consistency',
   needs: [table],
-  judge(evidence) {
-    const routed = routedIn(evidence)
-    const of = ({ vni }: Row) => (routed.has(String(vni)) ? undefined : String(vni))
-    return sameOnAll({ name: sameVlan.name, table, of, field: 'vlan', word: 'VLAN', about }).judge(evidence)
+  createEvaluator(snapshot) {
+    const l3Vnis = findL3Vnis(snapshot)
+    const toL2Vni = ({ vni }: Row) => (l3Vnis.has(String(vni)) ? undefined : String(vni))
+    return createConsistencyTest({
+      name: vlanConsistencyTest.name,
+      table,
+      toKey: toL2Vni,
+      field: 'vlan',
+      label: 'VLAN',
+      toSubject,
+    }).createEvaluator(snapshot)
   },
 }
 
-export const vxlan: Check = {
+export const vxlanCheck: CheckDefinition = {
   line: checkSpecs.vxlan,
   reads: [table, evpnTable, linkTable, addressTable],
   columns: [
@@ -82,40 +92,42 @@ export const vxlan: Check = {
     ['Failed VNIs', 'failedVniCount', 'failedThings'],
   ],
   tests: [
-    sameVlan,
+    vlanConsistencyTest,
     {
       // What is not known, such as a broadcast, goes to whom the list names, and to nobody else. An L3 VNI
       // carries what is routed only, and has no list.
       name: 'BUM Replication',
       needs: [table, evpnTable],
-      judge(evidence) {
-        const routed = routedIn(evidence)
+      createEvaluator(snapshot) {
+        const l3Vnis = findL3Vnis(snapshot)
         // One of each host, however many it may say that it has.
-        const endsOf = (all: readonly StoredRow[]) =>
-          new Map(all.map(({ hostname, row }) => [hostname, row.vtepIp])).values()
-        const ends = new Map([...byVni(evidence)].map(([vni, all]) => [vni, [...endsOf(all)]]))
+        const listVteps = (rows: readonly StoredRow[]) =>
+          new Map(rows.map(({ hostname, row }) => [hostname, row.vtepIp])).values()
+        const vtepsByVni = new Map(
+          [...groupByVni(snapshot)].map(([vni, rows]) => [vni, [...listVteps(rows)]]),
+        )
         return (hostname) =>
-          judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-            if (routed.has(String(row.vni))) return undefined
-            const list = listOf(row)
-            const missing = new Set(ends.get(String(row.vni)))
-            for (const known of [null, row.vtepIp, ...list]) missing.delete(known ?? null)
+          evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
+            if (l3Vnis.has(String(row.vni))) return undefined
+            const list = getReplicationList(row)
+            const missing = new Set(vtepsByVni.get(String(row.vni)))
+            for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
             // A multicast group stands for all that listen to it.
             if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
-            const reason = `its replication list lacks ${fewOf([...missing].map(String))}`
-            return { verdict: 'failed', about: about(row), reason }
+            const reason = `its replication list lacks ${formatShortList([...missing].map(String))}`
+            return { verdict: 'failed', about: toSubject(row), reason }
           })
       },
     },
-    sameNetwork,
+    subnetConsistencyTest,
     {
       name: 'Interface State',
       needs: [table, linkTable],
-      judge: (evidence) => (hostname) =>
-        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-          const [own] = evidence.rowsWith(linkTable, hostname, 'interface', row.interface)
-          if (own?.row.state !== 'down') return undefined
-          return { verdict: 'failed', about: about(row), reason: `${row.interface} is down` }
+      createEvaluator: (snapshot) => (hostname) =>
+        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
+          const [device] = snapshot.findRows(linkTable, hostname, 'interface', row.interface)
+          if (device?.row.state !== 'down') return undefined
+          return { verdict: 'failed', about: toSubject(row), reason: `${row.interface} is down` }
         }),
     },
   ],

@@ -5,11 +5,11 @@ import { formatRowKey, type Row, type StoredRow, type Table } from '../../../tab
 import { findTable } from '../../../tables/index.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { compileCondition, formatConditionValue } from '../../../text/parse/condition.ts'
-import type { Check, Finding, Test } from '../engine/types.ts'
-import { queryTest } from './sql-check.ts'
+import type { CheckDefinition, CheckTest, TestFinding } from '../engine/types.ts'
+import { createSqlTest } from './sql-check.ts'
 
 /** The checks that operators have written: each is a test of this one. */
-export const own: Check = {
+export const customCheck: CheckDefinition = {
   line: checkSpecs.own,
   reads: [],
   columns: [['What', 'what']],
@@ -18,53 +18,58 @@ export const own: Check = {
     ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
     ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
   ],
-  apart: true,
+  hasDisjointTests: true,
   tests: [],
-  async prepared({ customChecks }) {
-    const known = (await customChecks()).flatMap((one) => {
-      if ('query' in one) return { test: queryTest(one), reads: [] }
+  async prepare({ customChecks }) {
+    const loaded = (await customChecks()).flatMap((definition) => {
+      if ('query' in definition) return { test: createSqlTest(definition), reads: [] }
       // One of another version may judge a table that is not known here.
-      const table = findTable(one.table)
-      return table ? { test: testOf(one, table), reads: [table] } : []
+      const table = findTable(definition.table)
+      return table ? { test: createTableTest(definition, table), reads: [table] } : []
     })
     return {
-      ...own,
-      reads: known.flatMap(({ reads }) => reads),
-      tests: known.map(({ test }) => test),
-      ...(known.length > 0 ? {} : { lacks: queryWarnings.create('no-own-checks') }),
+      ...customCheck,
+      reads: loaded.flatMap(({ reads }) => reads),
+      tests: loaded.map(({ test }) => test),
+      ...(loaded.length > 0 ? {} : { missingInput: queryWarnings.create('no-own-checks') }),
     }
   },
 }
 
-function testOf({ name, hosts, where, must, atLeast, message }: CustomTableCheck, table: Table): Test {
+function createTableTest(
+  { name, hosts, where, must, atLeast, message }: CustomTableCheck,
+  table: Table,
+): CheckTest {
   const isHost = createHostMatcher(hosts)
-  const [fits, holds] = [fitting(where), fitting(must)]
+  const [evaluateWhere, evaluateMust] = [compileConditions(where), compileConditions(must)]
   return {
     name,
     // Of hosts that it does not concern nothing has to be known.
     needs: [],
-    judge: (evidence) => (hostname) => {
-      if (!isHost(hostname)) return { of: 0, findings: [] }
-      const all = evidence.rows(table, hostname)
-      if (!all) {
-        const reason = evidence.whyUnknown(table, hostname)
-        return { of: 0, findings: [{ verdict: 'unknown', about: {}, reason }] }
+    createEvaluator: (snapshot) => (hostname) => {
+      if (!isHost(hostname)) return { checked: 0, findings: [] }
+      const tableRows = snapshot.rows(table, hostname)
+      if (!tableRows) {
+        const reason = snapshot.explainUnknown(table, hostname)
+        return { checked: 0, findings: [{ verdict: 'unknown', about: {}, reason }] }
       }
-      const rows = all.filter(({ row }) => fits(row).verdict === true)
-      const findings = rows.flatMap((stored) => wrongWith(stored, table, holds(stored.row), message) ?? [])
-      if (rows.length >= atLeast) return { of: rows.length, findings }
+      const rows = tableRows.filter(({ row }) => evaluateWhere(row).verdict === true)
+      const findings = rows.flatMap(
+        (stored) => toFinding(stored, table, evaluateMust(stored.row), message) ?? [],
+      )
+      if (rows.length >= atLeast) return { checked: rows.length, findings }
       const reason = `${message} (${rows.length} of ${atLeast})`
-      return { of: rows.length + 1, findings: [...findings, { verdict: 'failed', about: {}, reason }] }
+      return { checked: rows.length + 1, findings: [...findings, { verdict: 'failed', about: {}, reason }] }
     },
   }
 }
 
-function wrongWith(
+function toFinding(
   { row, agentTime }: StoredRow,
   table: Table,
-  { verdict, field = '' }: Judged,
+  { verdict, field = '' }: ConditionResult,
   message: string,
-): Finding | undefined {
+): TestFinding | undefined {
   if (verdict === true) return undefined
   const about = { what: table.displayName?.(row) ?? formatRowKey(table, row) }
   if (verdict === undefined) return { verdict: 'unknown', about, reason: `its ${field} is not known` }
@@ -77,24 +82,27 @@ function wrongWith(
 }
 
 /** Whether all conditions hold; undefined: that of this field cannot be judged. */
-interface Judged {
+interface ConditionResult {
   readonly verdict: boolean | undefined
   /** The first that does not hold. */
   readonly field?: string
 }
 
 /** One column is right where one of its conditions holds. */
-function fitting(conditions: CustomTableCheck['where']): (row: Row) => Judged {
-  const columns = Object.entries(conditions).map(([field, all]) => ({
+function compileConditions(conditions: CustomTableCheck['where']): (row: Row) => ConditionResult {
+  const columns = Object.entries(conditions).map(([field, predicates]) => ({
     field,
-    all: all.map(compileCondition),
+    predicates: predicates.map(compileCondition),
   }))
   return (row) => {
-    const judged = columns.map(({ field, all }): Judged => {
-      const said = all.map((one) => one(row[field]))
-      return { field, verdict: said.includes(true) ? true : said.includes(undefined) ? undefined : false }
+    const results = columns.map(({ field, predicates }): ConditionResult => {
+      const outcomes = predicates.map((predicate) => predicate(row[field]))
+      return {
+        field,
+        verdict: outcomes.includes(true) ? true : outcomes.includes(undefined) ? undefined : false,
+      }
     })
-    const wrong = judged.find(({ verdict }) => verdict === false)
-    return wrong ?? judged.find(({ verdict }) => verdict === undefined) ?? { verdict: true }
+    const violated = results.find(({ verdict }) => verdict === false)
+    return violated ?? results.find(({ verdict }) => verdict === undefined) ?? { verdict: true }
   }
 }

@@ -17,104 +17,105 @@ import { formatConditionValue, validateCondition } from '../../../text/parse/con
 import { customCheckFieldsByView } from '../../sql/views.ts'
 
 /** More checks than these nobody has written by hand. */
-const MOST = 100
+const MAX_CHECKS = 100
 /** Of a query, at most: all checks of a server go to the others in one request. */
-const LETTERS = 4000
+const MAX_SQL_CHARS = 4000
 
 /**
  * The checks that operators have written: a file each, `uplinks.yml` is the check uplinks. Without the folder
  * there are none. They are parsed again only when a text is another one: the time of a file does not
  * tell, as an editor may empty and write it within one tick of the kernel's clock.
  */
-export class ChecksFolder {
-  private readonly folder: string
-  private last: { readonly stamp: string; readonly checks: Promise<CustomCheck[]> } | undefined
+export class CustomCheckLoader {
+  private readonly directory: string
+  private cache: { readonly key: string; readonly checks: Promise<CustomCheck[]> } | undefined
 
-  constructor(folder: string) {
-    this.folder = folder
+  constructor(directory: string) {
+    this.directory = directory
   }
 
   /** Rejects with ConfigMistakes, the mistakes of all files together. */
   async checks(): Promise<CustomCheck[]> {
-    const paths = filesIn(this.folder)
-    const texts = paths.slice(0, MOST).map((path) => readFileIfExists(path) ?? '')
-    const stamp = JSON.stringify([paths, texts])
-    if (this.last?.stamp !== stamp) this.last = { stamp, checks: checksIn(this.folder, paths, texts) }
-    return this.last.checks
+    const paths = listCheckFiles(this.directory)
+    const texts = paths.slice(0, MAX_CHECKS).map((path) => readFileIfExists(path) ?? '')
+    const key = JSON.stringify([paths, texts])
+    if (this.cache?.key !== key) this.cache = { key, checks: parseChecks(this.directory, paths, texts) }
+    return this.cache.checks
   }
 }
 
-async function checksIn(
-  folder: string,
+async function parseChecks(
+  directory: string,
   paths: readonly string[],
   texts: readonly string[],
 ): Promise<CustomCheck[]> {
   const checks: CustomCheck[] = []
-  const mistakes: ConfigIssue[] = []
-  if (paths.length > MOST) mistakes.push({ path: folder, message: `has more than ${MOST} checks` })
+  const errors: ConfigIssue[] = []
+  if (paths.length > MAX_CHECKS)
+    errors.push({ path: directory, message: `has more than ${MAX_CHECKS} checks` })
   for (const [i, text] of texts.entries()) {
     try {
-      checks.push(await ownCheckIn(paths[i]!, text))
+      checks.push(await parseCheck(paths[i]!, text))
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
-      mistakes.push(...error.issues)
+      errors.push(...error.issues)
     }
   }
-  if (mistakes.length > 0) throw new ConfigError(mistakes)
+  if (errors.length > 0) throw new ConfigError(errors)
   return checks
 }
 
-function filesIn(folder: string): string[] {
+function listCheckFiles(directory: string): string[] {
   try {
-    const names = readdirSync(folder).filter((name) => /^[^.].*\.ya?ml$/.test(name))
-    return names.sort().map((name) => join(folder, name))
+    const names = readdirSync(directory).filter((name) => /^[^.].*\.ya?ml$/.test(name))
+    return names.sort().map((name) => join(directory, name))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw error
   }
 }
 
-async function ownCheckIn(path: string, text: string): Promise<CustomCheck> {
+async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const name = basename(path).replace(/\.ya?ml$/, '')
   const file = await parseYamlFile(path, text)
   const isQuery = Object.hasOwn(file.value, 'query')
-  const read = (await schemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
-  const mistakes = [
+  const parsed = (await loadSchemas())[isQuery ? 'ofQuery' : 'ofRows'].safeParse(file.value)
+  const errors = [
     ...(TOKEN_NAME_PATTERN.test(name)
       ? []
-      : [{ path, what: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
-    ...(read.success ? [] : read.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
+      : [{ path, message: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
+    ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
     // Also where something else is wrong: all is said at once.
-    ...(isQuery ? await ofSql(file) : ofTable(file)),
+    ...(isQuery ? await validateSql(file) : validateTable(file)),
   ]
-  if (!read.success || mistakes.length > 0) throw new ConfigError(mistakes)
-  if ('query' in read.data) return { name, ...read.data }
-  const { table, hosts, where, must, at_least: atLeast, message } = read.data
+  if (!parsed.success || errors.length > 0) throw new ConfigError(errors)
+  if ('query' in parsed.data) return { name, ...parsed.data }
+  const { table, hosts, where, must, at_least: atLeast, message } = parsed.data
   return { name, table, hosts, where, must, atLeast, message }
 }
 
-async function schemas() {
+async function loadSchemas() {
   const { z } = await import('zod')
-  const word = z.union(
+  const scalar = z.union(
     [z.string(), z.number(), z.boolean()],
     'a condition is a word, a number, or a list of them',
   )
   const condition = z
-    .union([word, z.array(word).min(1)], 'a condition is a word, a number, or a list of them')
+    .union([scalar, z.array(scalar).min(1)], 'a condition is a word, a number, or a list of them')
     .transform((value, context) => {
-      const all = (Array.isArray(value) ? value : [value]).map((one) => formatConditionValue(one).trim())
-      for (const one of all) {
-        const problem = validateCondition(one)
-        if (problem) context.addIssue({ code: 'custom', message: `the condition \`${one}\` ${problem}` })
+      const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
+      for (const item of texts) {
+        const problem = validateCondition(item)
+        if (problem) context.addIssue({ code: 'custom', message: `the condition \`${item}\` ${problem}` })
       }
-      return all
+      return texts
     })
   const conditions = (key: string) =>
     z.record(z.string(), condition, `\`${key}\` must be columns with conditions, such as state: up`)
-  const sentence = '`message` must say what is wrong where it fails, in one line of 200 letters at most'
-  const message = z.string(sentence).regex(/^[^\0-\x1f\x7f]{1,200}$/, sentence)
-  const sql = `\`query\` must be SQL of ${LETTERS} letters at most`
-  const query = z.string(sql).max(LETTERS, sql)
+  const messageRule = '`message` must say what is wrong where it fails, in one line of 200 letters at most'
+  const message = z.string(messageRule).regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
+  const queryRule = `\`query\` must be SQL of ${MAX_SQL_CHARS} letters at most`
+  const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
   const ofQuery = sectionSchema(
     z,
     { query, message },
@@ -134,19 +135,19 @@ async function schemas() {
       message,
     },
     'a check is a map of the keys table, hosts, where, must, at_least and message',
-  ).refine(({ must, at_least: least }) => least > 0 || Object.keys(must).length > 0, {
+  ).refine(({ must, at_least: atLeast }) => atLeast > 0 || Object.keys(must).length > 0, {
     message: 'it has neither `must` nor `at_least`, and could not fail',
   })
   return { ofQuery, ofRows }
 }
 
 /** What is wrong with the query of a file. It is read here, and not run. */
-async function ofSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
+async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   const { query: sql } = file.value
-  if (typeof sql !== 'string' || sql.length > LETTERS) return []
-  const { columnsSelected } = await import('../../sql/engine.ts')
+  if (typeof sql !== 'string' || sql.length > MAX_SQL_CHARS) return []
+  const { listSelectedColumns } = await import('../../sql/engine.ts')
   try {
-    if (columnsSelected({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
+    if (listSelectedColumns({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
     return [
       createConfigIssue(file, ['query'], 'the query must select a column `hostname`: where it is wrong'),
     ]
@@ -156,7 +157,7 @@ async function ofSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
 }
 
 /** What is wrong with the table that a file names, and the columns. */
-function ofTable(file: ParsedYamlFile): ConfigIssue[] {
+function validateTable(file: ParsedYamlFile): ConfigIssue[] {
   const { table: name, where, must } = file.value
   if (typeof name !== 'string') return []
   const table = findTable(name)
@@ -165,7 +166,7 @@ function ofTable(file: ParsedYamlFile): ConfigIssue[] {
       createConfigIssue(
         file,
         ['table'],
-        `there is no table \`${name}\`; there are: ${tables.map((one) => one.name).join(', ')}`,
+        `there is no table \`${name}\`; there are: ${tables.map((item) => item.name).join(', ')}`,
       ),
     ]
   return Object.entries({ where, must }).flatMap(([key, conditions]) =>

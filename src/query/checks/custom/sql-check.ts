@@ -8,30 +8,31 @@ import type { QuerySources } from '../../core/handler.ts'
 import { runSqlInSandbox, type SqlResult } from '../../sql/engine-client.ts'
 import { SqlLoader, type SqlLoadSummary } from '../../sql/loader.ts'
 import { customCheckFieldsByView, sqlViews } from '../../sql/views.ts'
-import type { Evidence, Selected } from '../engine/snapshot.ts'
-import type { Finding, Test } from '../engine/types.ts'
+import type { CheckSnapshot, TestQueryResult } from '../engine/snapshot.ts'
+import type { CheckTest, TestFinding } from '../engine/types.ts'
 
 /** What all queries of one judgement may take together, and each of memory, in MiB. */
 const LIMITS = { seconds: 20, memory: 512 }
 /** Letters of what a failure is about. */
-const LONGEST = 200
+const MAX_SUBJECT_CHARS = 200
 
 /** A test that fails for each row of an operator's query, on the host that the row names. */
-export function queryTest({ name, query, message }: CustomSqlCheck): Test {
+export function createSqlTest({ name, query, message }: CustomSqlCheck): CheckTest {
   return {
     name,
     query,
     needs: [],
-    judge: (evidence) => (hostname) => {
-      const { tables, rows, why } = evidence.selected!.get(query)!
-      const unknown = (reason: string): Finding => ({ verdict: 'unknown', about: {}, reason })
-      const unread = tables.find((table) => !evidence.rows(table, hostname))
-      if (unread) return { of: 0, findings: [unknown(evidence.whyUnknown(unread, hostname))] }
+    createEvaluator: (snapshot) => (hostname) => {
+      const { tables, rows, unknownReason } = snapshot.queryResults!.get(query)!
+      const unknown = (reason: string): TestFinding => ({ verdict: 'unknown', about: {}, reason })
+      const unknownTable = tables.find((table) => !snapshot.rows(table, hostname))
+      if (unknownTable)
+        return { checked: 0, findings: [unknown(snapshot.explainUnknown(unknownTable, hostname))] }
       const failed = (rows.get(hostname) ?? []).map(
-        (what): Finding => ({ verdict: 'failed', about: what === '' ? {} : { what }, reason: message }),
+        (what): TestFinding => ({ verdict: 'failed', about: what === '' ? {} : { what }, reason: message }),
       )
-      if (why === undefined) return { of: Math.max(1, failed.length), findings: failed }
-      return { of: failed.length, findings: [...failed, unknown(why)] }
+      if (unknownReason === undefined) return { checked: Math.max(1, failed.length), findings: failed }
+      return { checked: failed.length, findings: [...failed, unknown(unknownReason)] }
     },
   }
 }
@@ -40,56 +41,74 @@ export function queryTest({ name, query, message }: CustomSqlCheck): Test {
  * What the queries of these tests select at the moment of the evidence, by their texts. Never rejects: one
  * that cannot be answered says why.
  */
-export async function selectedBy(
-  tests: readonly Test[],
-  evidence: Evidence,
-  from: QuerySources,
-): Promise<ReadonlyMap<string, Selected>> {
-  const all = new Map<string, Selected>()
-  const end = performance.now() + 1000 * LIMITS.seconds
+export async function runTestQueries(
+  tests: readonly CheckTest[],
+  snapshot: CheckSnapshot,
+  sources: QuerySources,
+): Promise<ReadonlyMap<string, TestQueryResult>> {
+  const results = new Map<string, TestQueryResult>()
+  const deadline = performance.now() + 1000 * LIMITS.seconds
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
     // One that is slow leaves the others as much.
-    const seconds = Math.round((end - performance.now()) / 2000)
-    const failed = (error: unknown) => notSelected(`its query has no answer: ${errorMessage(error)}`)
-    if (seconds < 1) all.set(sql, notSelected('other queries have taken all the time'))
-    else all.set(sql, await selectedOnce(sql, seconds, evidence, from).catch(failed))
+    const seconds = Math.round((deadline - performance.now()) / 2000)
+    const failed = (error: unknown) => toIncompleteResult(`its query has no answer: ${errorMessage(error)}`)
+    if (seconds < 1) results.set(sql, toIncompleteResult('other queries have taken all the time'))
+    else results.set(sql, await runTestQuery(sql, seconds, snapshot, sources).catch(failed))
   }
-  return all
+  return results
 }
 
-const notSelected = (why: string): Selected => ({ tables: [], rows: new Map(), why })
+const toIncompleteResult = (unknownReason: string): TestQueryResult => ({
+  tables: [],
+  rows: new Map(),
+  unknownReason,
+})
 
 /** That changes are missing. */
-const LACKING: readonly Warning['code'][] = ['past-begins', 'changes-unknown', 'forgotten', 'stale']
+const INCOMPLETE_HISTORY_CODES: readonly Warning['code'][] = [
+  'past-begins',
+  'changes-unknown',
+  'forgotten',
+  'stale',
+]
 
-async function selectedOnce(
+async function runTestQuery(
   sql: string,
   seconds: number,
-  evidence: Evidence,
-  from: QuerySources,
-): Promise<Selected> {
+  snapshot: CheckSnapshot,
+  sources: QuerySources,
+): Promise<TestQueryResult> {
   let tables: readonly Table[] = []
-  let about!: SqlLoadSummary
+  let summary!: SqlLoadSummary
   const load: Parameters<typeof runSqlInSandbox>[1] = async (reads, put) => {
     tables = sqlViews.flatMap(({ name, table }) => (table && Object.hasOwn(reads, name) ? table : []))
-    about = await new SqlLoader({ args: {} }, from, evidence.at).load(reads, put)
+    summary = await new SqlLoader({ args: {} }, sources, snapshot.at).load(reads, put)
   }
-  const found = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
-  if (found.isCut || about.isCut) return notSelected('its query has more rows than there is room for')
-  const lacking = about.notes.find(({ code }) => LACKING.includes(code))
-  const unknown = evidence.hostnames.find((one) => tables.some((table) => !evidence.rows(table, one)))
-  if (found.compares && lacking) return notSelected(queryWarnings.format(lacking))
-  if (found.compares && unknown)
-    return notSelected(`its query compares rows, and those of ${unknown} are not known`)
-  const rows = rowsByHost(found)
-  const [stranger] = subtractList([...rows.keys()], about.hosts)
-  if (stranger === undefined) return { tables, rows, why: lacking && queryWarnings.format(lacking) }
-  return { tables, rows, why: `its query names ${truncatePrintable(stranger, LONGEST)}, which has no agent` }
+  const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
+  if (result.isCut || summary.isCut)
+    return toIncompleteResult('its query has more rows than there is room for')
+  const historyWarning = summary.notes.find(({ code }) => INCOMPLETE_HISTORY_CODES.includes(code))
+  const unknownHost = snapshot.hostnames.find((hostname) =>
+    tables.some((table) => !snapshot.rows(table, hostname)),
+  )
+  if (result.compares && historyWarning) return toIncompleteResult(queryWarnings.format(historyWarning))
+  if (result.compares && unknownHost)
+    return toIncompleteResult(`its query compares rows, and those of ${unknownHost} are not known`)
+  const rows = groupRowsByHost(result)
+  const [hostWithoutAgent] = subtractList([...rows.keys()], summary.hosts)
+  if (hostWithoutAgent === undefined)
+    return { tables, rows, unknownReason: historyWarning && queryWarnings.format(historyWarning) }
+  return {
+    tables,
+    rows,
+    unknownReason: `its query names ${truncatePrintable(hostWithoutAgent, MAX_SUBJECT_CHARS)}, which has no agent`,
+  }
 }
 
-function rowsByHost({ columns, rows }: SqlResult): Selected['rows'] {
-  const at = columns.indexOf('hostname')
-  const what = (row: SqlResult['rows'][number]) => truncatePrintable(row.toSpliced(at, 1).join(' '), LONGEST)
-  const byHost = Map.groupBy(rows, (row) => String(row[at]))
-  return new Map([...byHost].map(([hostname, its]) => [hostname, its.map(what)]))
+function groupRowsByHost({ columns, rows }: SqlResult): TestQueryResult['rows'] {
+  const hostColumn = columns.indexOf('hostname')
+  const formatRow = (row: SqlResult['rows'][number]) =>
+    truncatePrintable(row.toSpliced(hostColumn, 1).join(' '), MAX_SUBJECT_CHARS)
+  const byHost = Map.groupBy(rows, (row) => String(row[hostColumn]))
+  return new Map([...byHost].map(([hostname, hostRows]) => [hostname, hostRows.map(formatRow)]))
 }

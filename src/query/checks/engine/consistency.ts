@@ -1,56 +1,62 @@
 import type { Row, StoredRow, Table } from '../../../tables/core/table.ts'
-import type { Evidence } from './snapshot.ts'
-import { type Finding, judgeRows, type Test } from './types.ts'
+import type { CheckSnapshot } from './snapshot.ts'
+import { type CheckTest, evaluateRows, type TestFinding } from './types.ts'
 
 /** Of a table's rows everywhere, the values by what they are of: all that have to agree, or may not. */
-function everywhere(
-  evidence: Evidence,
+function groupAllRows(
+  snapshot: CheckSnapshot,
   table: Table,
-  of: (row: Row) => string | undefined,
+  toKey: (row: Row) => string | undefined,
 ): ReadonlyMap<string | undefined, readonly StoredRow[]> {
-  const rows = evidence.hostnames.flatMap((hostname) => evidence.rows(table, hostname) ?? [])
-  return Map.groupBy(rows, ({ row }) => of(row))
+  const rows = snapshot.hostnames.flatMap((hostname) => snapshot.rows(table, hostname) ?? [])
+  return Map.groupBy(rows, ({ row }) => toKey(row))
 }
 
 /** Names in a reason, at most: made-up hosts may be thousands. */
-const NAMED = 5
+const MAX_LISTED_NAMES = 5
 
 /** Some names, and how many more there are. */
-export function fewOf(names: readonly string[]): string {
-  const more = names.length - NAMED
-  return `${names.slice(0, NAMED).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+export function formatShortList(names: readonly string[]): string {
+  const omitted = names.length - MAX_LISTED_NAMES
+  return `${names.slice(0, MAX_LISTED_NAMES).join(', ')}${omitted > 0 ? ` and ${omitted} more` : ''}`
 }
 
-interface Common {
+interface GroupingOptions {
   readonly name: string
   readonly table: Table
   /** What the rows have in common that are compared; undefined: this row is not. */
-  of(row: Row): string | undefined
-  about(row: Row): Finding['about']
+  toKey(row: Row): string | undefined
+  toSubject(row: Row): TestFinding['about']
 }
 
 /** A test that an identity, such as a router id, is on so many nodes at most. */
-export function notShared({ name, table, of, about, most = 1 }: Common & { readonly most?: number }): Test {
+export function createUniquenessTest({
+  name,
+  table,
+  toKey,
+  toSubject,
+  maxOwners = 1,
+}: GroupingOptions & { readonly maxOwners?: number }): CheckTest {
   return {
     name,
     needs: [table],
-    judge(evidence) {
+    createEvaluator(snapshot) {
       const owners = new Map(
-        [...everywhere(evidence, table, of)].map(([identity, rows]) => [
+        [...groupAllRows(snapshot, table, toKey)].map(([identity, rows]) => [
           identity,
           [...new Set(rows.map(({ hostname }) => hostname))],
         ]),
       )
       return (hostname) =>
-        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-          const identity = of(row)
+        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
+          const identity = toKey(row)
           const hosts = owners.get(identity) ?? []
-          if (identity === undefined || hosts.length <= most) return undefined
+          if (identity === undefined || hosts.length <= maxOwners) return undefined
           const others = hosts.filter((other) => other !== hostname)
           return {
             verdict: 'failed',
-            about: about(row),
-            reason: `${identity} is that of ${fewOf(others)}, too`,
+            about: toSubject(row),
+            reason: `${identity} is that of ${formatShortList(others)}, too`,
           }
         })
     },
@@ -58,35 +64,39 @@ export function notShared({ name, table, of, about, most = 1 }: Common & { reado
 }
 
 /** A test that a field, called `word`, is the same on all nodes; who differs from most has failed. */
-export function sameOnAll({
+export function createConsistencyTest({
   name,
   table,
-  of,
-  about,
+  toKey,
+  toSubject,
   field,
-  word,
-}: Common & { readonly field: string; readonly word: string }): Test {
+  label,
+}: GroupingOptions & { readonly field: string; readonly label: string }): CheckTest {
   return {
     name,
     needs: [table],
-    judge(evidence) {
-      const all = everywhere(evidence, table, of)
-      const usual = new Map(
-        [...all].map(([key, rows]) => [key, mostOften(rows.map(({ row }) => row[field]))]),
+    createEvaluator(snapshot) {
+      const groups = groupAllRows(snapshot, table, toKey)
+      const majority = new Map(
+        [...groups].map(([key, rows]) => [key, findMostCommon(rows.map(({ row }) => row[field]))]),
       )
       return (hostname) =>
-        judgeRows(evidence.rows(table, hostname) ?? [], ({ row }) => {
-          const [own, expected] = [row[field] ?? null, usual.get(of(row))]
-          if (of(row) === undefined || own === null || own === expected) return undefined
-          return { verdict: 'failed', about: about(row), reason: `${word} ${own}, elsewhere ${expected}` }
+        evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
+          const [actual, expected] = [row[field] ?? null, majority.get(toKey(row))]
+          if (toKey(row) === undefined || actual === null || actual === expected) return undefined
+          return {
+            verdict: 'failed',
+            about: toSubject(row),
+            reason: `${label} ${actual}, elsewhere ${expected}`,
+          }
         })
     },
   }
 }
 
 /** The value that most of them have; undefined: none is told. */
-export function mostOften(values: readonly unknown[]): unknown {
-  const told = values.filter((value) => value !== null && value !== undefined)
-  const counted = Map.groupBy(told, (value) => value)
-  return [...counted].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
+export function findMostCommon(values: readonly unknown[]): unknown {
+  const reported = values.filter((value) => value !== null && value !== undefined)
+  const groups = Map.groupBy(reported, (value) => value)
+  return [...groups].sort(([, a], [, b]) => b.length - a.length)[0]?.[0]
 }

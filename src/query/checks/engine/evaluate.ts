@@ -1,10 +1,10 @@
-import type { AsksTest } from './scope.ts'
-import type { Evidence } from './snapshot.ts'
-import type { Suppresses } from './suppression.ts'
-import type { Check, Counted, Finding, Test, Verdict } from './types.ts'
+import type { TestSelector } from './scope.ts'
+import type { CheckSnapshot } from './snapshot.ts'
+import type { SuppressionLookup } from './suppression.ts'
+import type { CheckDefinition, CheckTest, CheckVerdict, SummaryCounter, TestFinding } from './types.ts'
 
 /** A finding with where and by which test it was made. */
-export interface Found extends Finding {
+export interface CheckFinding extends TestFinding {
   readonly hostname: string
   readonly test: string
 }
@@ -13,122 +13,125 @@ interface TestResult {
   readonly number: number
   readonly name: string
   /** `skipped`: it was not asked for, and nothing is said of it. */
-  readonly verdict: Verdict | 'skipped'
+  readonly verdict: CheckVerdict | 'skipped'
   readonly judged: number
   readonly failed: number
   readonly unknown: number
 }
 
-export interface SuppressedFailure extends Found {
+export interface SuppressedFailure extends CheckFinding {
   /** The name of the suppression. */
-  readonly by: string
+  readonly suppressedBy: string
 }
 
-export interface Result {
-  readonly verdict: Verdict
+export interface CheckResult {
+  readonly verdict: CheckVerdict
   /** All nodes that were asked for, whether or not they could be judged. */
   readonly hostnames: readonly string[]
-  readonly counts: Readonly<Record<Counted, number>>
-  readonly failed: readonly Found[]
+  readonly counts: Readonly<Record<SummaryCounter, number>>
+  readonly failed: readonly CheckFinding[]
   /** What failed, and is not counted. */
   readonly suppressed: readonly SuppressedFailure[]
-  readonly unknown: readonly Found[]
+  readonly unknown: readonly CheckFinding[]
   /** The same by each test that could not judge it. */
-  readonly open: readonly Found[]
+  readonly unknownByTest: readonly CheckFinding[]
   readonly tests: readonly TestResult[]
 }
 
 /** What a check says of these hosts, by the tests that are asked for. */
-export function judge(
-  check: Check,
-  evidence: Evidence,
+export function evaluateCheck(
+  check: CheckDefinition,
+  snapshot: CheckSnapshot,
   hostnames: readonly string[],
-  asks: AsksTest,
-  suppresses: Suppresses = () => undefined,
-): Result {
+  isSelected: TestSelector,
+  findSuppression: SuppressionLookup = () => undefined,
+): CheckResult {
   const suppressed: SuppressedFailure[] = []
-  const counts = (one: Found, number: number) => {
-    const by = one.verdict === 'failed' ? suppresses(one, number) : undefined
-    if (by !== undefined) suppressed.push({ ...one, by })
-    return by === undefined
+  const isCounted = (item: CheckFinding, number: number) => {
+    const suppressedBy = item.verdict === 'failed' ? findSuppression(item, number) : undefined
+    if (suppressedBy !== undefined) suppressed.push({ ...item, suppressedBy })
+    return suppressedBy === undefined
   }
-  const judged = check.tests.flatMap((test, number) => {
-    if (!asks(number)) return []
-    const all = judgeBy(test, evidence, hostnames)
-    return [{ number, ...all, found: all.found.filter((one) => counts(one, number)) }]
+  const evaluated = check.tests.flatMap((test, number) => {
+    if (!isSelected(number)) return []
+    const outcome = evaluateTest(test, snapshot, hostnames)
+    return [{ number, ...outcome, findings: outcome.found.filter((item) => isCounted(item, number)) }]
   })
-  const found = judged.flatMap(({ found }) => found)
-  const failed = found.filter(({ verdict }) => verdict === 'failed')
+  const findings = evaluated.flatMap(({ findings }) => findings)
+  const failed = findings.filter(({ verdict }) => verdict === 'failed')
   // What two tests could not judge for the same reason is said once.
-  const open = found.filter(({ verdict }) => verdict === 'unknown')
-  const unknown = unique(open)
-  const nodesOf = (some: readonly Found[]) => new Set(some.map(({ hostname }) => hostname)).size
-  const notJudged = new Set(judged.flatMap(({ notJudged }) => notJudged))
-  const sum = (of: (one: (typeof judged)[number]) => number) => judged.reduce((all, one) => all + of(one), 0)
+  const unknownByTest = findings.filter(({ verdict }) => verdict === 'unknown')
+  const unknown = dedupeFindings(unknownByTest)
+  const countNodes = (subset: readonly CheckFinding[]) => new Set(subset.map(({ hostname }) => hostname)).size
+  const skippedHosts = new Set(evaluated.flatMap(({ notJudged: skippedHosts }) => skippedHosts))
+  const sum = (of: (item: (typeof evaluated)[number]) => number) =>
+    evaluated.reduce((outcome, item) => outcome + of(item), 0)
   return {
-    verdict: verdictOf(
-      sum(({ things }) => things),
+    verdict: toVerdict(
+      sum(({ things: checked }) => checked),
       failed.length,
-      open.length,
+      unknownByTest.length,
     ),
     hostnames,
     counts: {
       nodes: hostnames.length,
-      judgedNodes: hostnames.length - notJudged.size,
-      failedNodes: nodesOf(failed),
-      unknownNodes: nodesOf(unknown),
+      judgedNodes: hostnames.length - skippedHosts.size,
+      failedNodes: countNodes(failed),
+      unknownNodes: countNodes(unknown),
       // Of tests that judge the same things the most that one has seen.
-      things: check.apart ? sum(({ things }) => things) : Math.max(0, ...judged.map(({ things }) => things)),
-      failedThings: thingsOf(failed),
-      unknownThings: thingsOf(unknown.filter(({ about }) => Object.keys(about).length > 0)),
+      things: check.hasDisjointTests
+        ? sum(({ things: checked }) => checked)
+        : Math.max(0, ...evaluated.map(({ things: checked }) => checked)),
+      failedThings: countSubjects(failed),
+      unknownThings: countSubjects(unknown.filter(({ about }) => Object.keys(about).length > 0)),
     },
     failed,
     suppressed,
     unknown,
-    open,
+    unknownByTest,
     tests: check.tests.map(({ name }, number) => {
-      const one = judged.find((other) => other.number === number)
-      if (!one) return { number, name, verdict: 'skipped', judged: 0, failed: 0, unknown: 0 }
-      const bad = one.found.filter(({ verdict }) => verdict === 'failed').length
-      const open = one.found.length - bad
-      const verdict = verdictOf(one.things, bad, open)
-      return { number, name, verdict, judged: one.things, failed: bad, unknown: open }
+      const item = evaluated.find((other) => other.number === number)
+      if (!item) return { number, name, verdict: 'skipped', judged: 0, failed: 0, unknown: 0 }
+      const failedCount = item.findings.filter(({ verdict }) => verdict === 'failed').length
+      const unknownByTest = item.findings.length - failedCount
+      const verdict = toVerdict(item.things, failedCount, unknownByTest)
+      return { number, name, verdict, judged: item.things, failed: failedCount, unknown: unknownByTest }
     }),
   }
 }
 
-function judgeBy(test: Test, evidence: Evidence, hostnames: readonly string[]) {
-  const judgeNode = test.judge(evidence)
-  const found: Found[] = []
-  const notJudged: string[] = []
-  let things = 0
+function evaluateTest(test: CheckTest, snapshot: CheckSnapshot, hostnames: readonly string[]) {
+  const evaluateHost = test.createEvaluator(snapshot)
+  const found: CheckFinding[] = []
+  const skippedHosts: string[] = []
+  let checked = 0
   for (const hostname of hostnames) {
-    const isStranger = !evidence.knows(hostname)
-    const missing = test.needs.find((table) => !evidence.rows(table, hostname))
-    if (isStranger || missing) {
-      const reason = isStranger ? 'no agent has this name' : evidence.whyUnknown(missing!, hostname)
+    const isUnknownHost = !snapshot.hasHost(hostname)
+    const missing = test.needs.find((table) => !snapshot.rows(table, hostname))
+    if (isUnknownHost || missing) {
+      const reason = isUnknownHost ? 'no agent has this name' : snapshot.explainUnknown(missing!, hostname)
       found.push({ hostname, test: test.name, verdict: 'unknown', about: {}, reason })
-      notJudged.push(hostname)
+      skippedHosts.push(hostname)
       continue
     }
-    const { of, findings } = judgeNode(hostname)
-    things += of
+    const { checked: of, findings } = evaluateHost(hostname)
+    checked += of
     for (const finding of findings) found.push({ hostname, test: test.name, ...finding })
   }
-  return { things, found, notJudged }
+  return { things: checked, found, notJudged: skippedHosts }
 }
 
 /** Nothing that was looked at is nothing that has passed. */
-function verdictOf(things: number, failed: number, unknown: number): Verdict {
+function toVerdict(checked: number, failed: number, unknown: number): CheckVerdict {
   if (failed > 0) return 'failed'
-  return unknown > 0 || things === 0 ? 'unknown' : 'passed'
+  return unknown > 0 || checked === 0 ? 'unknown' : 'passed'
 }
 
 /** What it is about, whatever is wrong with that. */
-export const identityOf = ({ hostname, about }: Found) => `${hostname}\t${JSON.stringify(about)}`
-const thingsOf = (found: readonly Found[]) => new Set(found.map(identityOf)).size
+export const toFindingKey = ({ hostname, about }: CheckFinding) => `${hostname}\t${JSON.stringify(about)}`
+const countSubjects = (findings: readonly CheckFinding[]) => new Set(findings.map(toFindingKey)).size
 
 /** Whatever tests found it: once, if the reason is the same. */
-export function unique(found: readonly Found[]): Found[] {
-  return [...new Map(found.map((one) => [`${identityOf(one)}\t${one.reason}`, one])).values()]
+export function dedupeFindings(findings: readonly CheckFinding[]): CheckFinding[] {
+  return [...new Map(findings.map((item) => [`${toFindingKey(item)}\t${item.reason}`, item])).values()]
 }

@@ -11,18 +11,18 @@ import {
   type QuerySources,
 } from '../../core/handler.ts'
 import { buildUnknownValueWarning } from '../../core/not-found-warnings.ts'
-import { flaps, lostLinks } from '../builtin/flaps.ts'
-import { selectedBy } from '../custom/sql-check.ts'
-import { judge, type Result } from './evaluate.ts'
-import { hostsAsked, notAskedNotes, testsAsked } from './scope.ts'
-import { Evidence } from './snapshot.ts'
-import { Suppressing } from './suppression.ts'
-import type { Check } from './types.ts'
+import { flapsTest, loadLinkFlaps } from '../builtin/flaps.ts'
+import { runTestQueries } from '../custom/sql-check.ts'
+import { type CheckResult, evaluateCheck } from './evaluate.ts'
+import { buildScopeWarnings, selectHosts, selectTests } from './scope.ts'
+import { CheckSnapshot } from './snapshot.ts'
+import { SuppressionFilter } from './suppression.ts'
+import type { CheckDefinition } from './types.ts'
 
 /** What was judged, by what, and what is to be known before it is believed. */
-export interface Judgement {
-  readonly results: readonly Result[]
-  readonly evidence: Evidence
+export interface CheckRun {
+  readonly results: readonly CheckResult[]
+  readonly snapshot: CheckSnapshot
   readonly notes: readonly Warning[]
 }
 
@@ -30,90 +30,94 @@ export interface Judgement {
  * Judges the hosts that were asked for, by one reading of all tables that these checks need, and the
  * telemetry servers, where a check is of them.
  */
-export async function judgement(
-  checks: readonly Check[],
-  asked: QueryParams,
-  from: QuerySources,
+export async function runChecks(
+  checks: readonly CheckDefinition[],
+  params: QueryParams,
+  sources: QuerySources,
   at: number,
-): Promise<Judgement> {
-  const { store, suppressions, servers, history } = from
-  const ofServers = checks.some(isOfServers)
-  const unknown: Warning[] = []
+): Promise<CheckRun> {
+  const { store, suppressions, servers, history } = sources
+  const needsServers = checks.some(isServerCheck)
+  const extraWarnings: Warning[] = []
   const [agents, health, suppressed, view] = await Promise.all([
     store.agents(),
     store.health(),
     // The past can be judged while the store does not answer: then everything counts.
     suppressions().catch(() => []),
-    ofServers
+    needsServers
       ? servers().catch((error: unknown) => {
-          unknown.push(queryWarnings.create('servers-unknown', { why: (error as Error).message }))
+          extraWarnings.push(queryWarnings.create('servers-unknown', { why: (error as Error).message }))
         })
       : undefined,
   ])
-  const vrf = stringArgument(asked.args, 'vrf')
-  const asks = checks.map((check) => testsAsked(check, asked))
-  const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => asks[i]!(number)))
+  const vrf = stringArgument(params.args, 'vrf')
+  const selectors = checks.map((check) => selectTests(check, params))
+  const tests = checks.flatMap((check, i) => check.tests.filter((_, number) => selectors[i]!(number)))
   const tables = [
     ...checks.flatMap(({ reads }) => reads),
     ...tests.flatMap(({ needs }) => needs),
     // By LLDP it is known who is at the other end, by the interfaces which VRFs there are.
-    ...(asked.args.explain === true ? [lldpTable] : []),
+    ...(params.args.explain === true ? [lldpTable] : []),
     ...(vrf === undefined ? [] : [linkTable]),
   ]
-  const inVrf = createNameFilter(asked.args, 'vrf')
+  const inVrf = createNameFilter(params.args, 'vrf')
   const vrfs = new Set<string>()
-  const read = await Evidence.read(tables, store, agents, health, at, ({ row }) => {
+  const loaded = await CheckSnapshot.load(tables, store, agents, health, at, ({ row }) => {
     if (typeof row.vrf === 'string') vrfs.add(row.vrf)
     // What is of no VRF, such as who is at the other end of a cable, is of each.
     return row.vrf === undefined || inVrf(row.vrf)
   })
   if (vrf !== undefined && vrfs.size > 0 && ![...vrfs].some(inVrf))
-    unknown.push(buildUnknownValueWarning('VRF', vrf, vrfs))
-  const evidence = read.with({
+    extraWarnings.push(buildUnknownValueWarning('VRF', vrf, vrfs))
+  const snapshot = loaded.with({
     ...(view ? { servers: view } : {}),
-    ...(tests.includes(flaps) ? { flaps: await lostLinks(read, history) } : {}),
-    selected: await selectedBy(tests, read, from),
+    ...(tests.includes(flapsTest) ? { flaps: await loadLinkFlaps(loaded, history) } : {}),
+    queryResults: await runTestQueries(tests, loaded, sources),
   })
-  const { hostnames, strangers } = hostsAsked(agents, asked)
-  const fits = createHostFilter(asked.hostname)
-  const nodes = [...hostnames, ...strangers]
-  const addresses = (view?.servers ?? []).map(({ server }) => server).filter(fits)
-  const here = agents.filter(({ hostname }) => fits(hostname))
-  const suppressing = checks.map(({ line }) => new Suppressing(suppressed, toCheckName(line), at))
+  const { hostnames, unknownHosts } = selectHosts(agents, params)
+  const matches = createHostFilter(params.hostname)
+  const nodes = [...hostnames, ...unknownHosts]
+  const addresses = (view?.servers ?? []).map(({ server }) => server).filter(matches)
+  const matchingAgents = agents.filter(({ hostname }) => matches(hostname))
+  const filters = checks.map(({ line }) => new SuppressionFilter(suppressed, toCheckName(line), at))
   const results = checks.map((check, i) =>
-    judge(
+    evaluateCheck(
       check,
-      evidence,
-      isOfServers(check) ? addresses : [...nodes, ...nodesBesides(check, asked, evidence)],
-      asks[i]!,
-      suppressing[i]!.by,
+      snapshot,
+      isServerCheck(check) ? addresses : [...nodes, ...listExtraNodes(check, params, snapshot)],
+      selectors[i]!,
+      filters[i]!.findSuppression,
     ),
   )
   return {
-    evidence,
+    snapshot,
     results,
     notes: [
       // Of the servers this server's copy of the store says nothing.
-      ...(checks.every(isOfServers)
+      ...(checks.every(isServerCheck)
         ? []
         : [
             ...buildReplicaWarnings(health, at),
-            ...buildHostWarnings(here, asked.hostname, health),
-            ...notAskedNotes(hostnames.length, agents.length),
+            ...buildHostWarnings(matchingAgents, params.hostname, health),
+            ...buildScopeWarnings(hostnames.length, agents.length),
           ]),
-      ...unknown,
-      ...suppressing.flatMap((one, i) => one.notes(isWhole(asked) ? results[i] : undefined)),
+      ...extraWarnings,
+      ...filters.flatMap((item, i) => item.buildWarnings(isUnscoped(params) ? results[i] : undefined)),
     ],
   }
 }
 
 /** What a check judges besides the agents' nodes, unless some of these were asked for. */
-function nodesBesides({ nodes }: Check, { hostname, args }: QueryParams, evidence: Evidence): Set<string> {
+function listExtraNodes(
+  { listExtraNodes }: CheckDefinition,
+  { hostname, args }: QueryParams,
+  snapshot: CheckSnapshot,
+): Set<string> {
   if (hostname !== undefined || args.hostnames !== undefined) return new Set()
-  return new Set(nodes?.((name) => evidence.hostCalled(name) !== undefined))
+  return new Set(listExtraNodes?.((name) => snapshot.resolveHost(name) !== undefined))
 }
 
-const isOfServers = ({ of }: Check) => of === 'servers'
+const isServerCheck = ({ target }: CheckDefinition) => target === 'servers'
 /** Whether everything is asked for that a check can judge. */
-const isWhole = ({ hostname, args }: QueryParams) =>
-  [hostname, args.hostnames, args.tests, args.vrf].every((one) => one === undefined)
+const isUnscoped = ({ hostname, args }: QueryParams) =>
+  [hostname, args.hostnames, args.tests, args.vrf].every((item) => item === undefined)

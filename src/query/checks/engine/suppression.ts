@@ -2,43 +2,43 @@ import { queryWarnings, type Warning } from '../../../model/messages/warnings.ts
 import { compileFailureMatcher, type Suppression } from '../../../model/settings/suppression.ts'
 import { createHostMatcher } from '../../../text/net/hostname.ts'
 import { isInRanges } from '../../../text/parse/ranges.ts'
-import type { Finding } from './types.ts'
+import type { TestFinding } from './types.ts'
 
-type At = Finding & { readonly hostname: string }
+type HostFinding = TestFinding & { readonly hostname: string }
 
 /** What of a check could not be judged, and which tests were made. */
 interface Outcome {
-  readonly open: readonly At[]
+  readonly unknownByTest: readonly HostFinding[]
   readonly tests: readonly { readonly number: number; readonly verdict: string }[]
 }
 
 /** By which of these a failure of the test of that number is suppressed; undefined: it counts. */
-export type Suppresses = (failed: At, test: number) => string | undefined
+export type SuppressionLookup = (failure: HostFinding, test: number) => string | undefined
 
 /** What the operators' suppressions do with the failures of one check at a moment, and what is to be said. */
-export class Suppressing {
-  private readonly rules: readonly (Suppression & { readonly fits: Fits })[]
-  private readonly counts = new Map<string, { held: number; over: number }>()
+export class SuppressionFilter {
+  private readonly rules: readonly (Suppression & { readonly matches: FailureMatcher })[]
+  private readonly counts = new Map<string, { suppressed: number; changed: number }>()
 
   /** @param at ms since the epoch */
-  constructor(all: readonly Suppression[], check: string, at: number) {
-    this.rules = all
-      .filter((one) => one.check === check && one.created <= at && at < (one.until ?? Number.MAX_VALUE))
-      .map((one) => ({ ...one, fits: fitting(one) }))
+  constructor(suppressions: readonly Suppression[], check: string, at: number) {
+    this.rules = suppressions
+      .filter((item) => item.check === check && item.created <= at && at < (item.until ?? Number.MAX_VALUE))
+      .map((item) => ({ ...item, fits: compileMatcher(item) }))
   }
 
-  readonly by: Suppresses = (failed, test) => {
-    let by: string | undefined
+  readonly findSuppression: SuppressionLookup = (failure, test) => {
+    let suppressedBy: string | undefined
     for (const rule of this.rules) {
-      if (!rule.fits(failed, test)) continue
-      const counted = this.counts.get(rule.name) ?? { held: 0, over: 0 }
+      if (!rule.matches(failure, test)) continue
+      const counted = this.counts.get(rule.name) ?? { suppressed: 0, changed: 0 }
       this.counts.set(rule.name, counted)
       // Made for this failure: one that has changed since is another.
-      const isOver = rule.until === undefined && (failed.since ?? 0) > rule.created
-      counted[isOver ? 'over' : 'held'] += 1
-      if (!isOver) by ??= rule.name
+      const hasChanged = rule.until === undefined && (failure.since ?? 0) > rule.created
+      counted[hasChanged ? 'over' : 'held'] += 1
+      if (!hasChanged) suppressedBy ??= rule.name
     }
-    return by
+    return suppressedBy
   }
 
   /**
@@ -46,36 +46,38 @@ export class Suppressing {
    * it was made for.
    * @param result undefined: not everything was asked for
    */
-  notes(result: Outcome | undefined): Warning[] {
-    const isOpen = ({ hostname = '*', tests }: Suppression) =>
+  buildWarnings(result: Outcome | undefined): Warning[] {
+    const isUndecided = ({ hostname = '*', tests }: Suppression) =>
       result === undefined ||
-      result.open.some((one) => createHostMatcher(hostname)(one.hostname)) ||
-      result.tests.some(({ number, verdict }) => verdict === 'skipped' && isOfTest(tests, number))
+      result.unknownByTest.some((item) => createHostMatcher(hostname)(item.hostname)) ||
+      result.tests.some(({ number, verdict }) => verdict === 'skipped' && coversTest(tests, number))
     const ended = this.rules.filter(
-      (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isOpen(rule),
+      (rule) => rule.until === undefined && !this.counts.has(rule.name) && !isUndecided(rule),
     )
     return [
-      ...this.touched(),
+      ...this.buildMatchWarnings(),
       ...ended.map(({ name }) => queryWarnings.create('suppression-ended', { name })),
     ]
   }
 
-  private touched(): Warning[] {
-    return [...this.counts].flatMap(([name, { held, over }]) => [
-      ...(held > 0 ? [queryWarnings.create('suppressed', { name, failures: held })] : []),
-      ...(over > 0 ? [queryWarnings.create('suppression-over', { name, failures: over })] : []),
+  private buildMatchWarnings(): Warning[] {
+    return [...this.counts].flatMap(([name, { suppressed, changed }]) => [
+      ...(suppressed > 0 ? [queryWarnings.create('suppressed', { name, failures: suppressed })] : []),
+      ...(changed > 0 ? [queryWarnings.create('suppression-over', { name, failures: changed })] : []),
     ])
   }
 }
 
-const isOfTest = (tests: string | undefined, test: number) =>
+const coversTest = (tests: string | undefined, test: number) =>
   tests === undefined || isInRanges(tests.split(','), test)
 
-type Fits = (failed: At, test: number) => boolean
+type FailureMatcher = (failure: HostFinding, test: number) => boolean
 
-function fitting({ tests, hostname, about }: Suppression): Fits {
-  const isHost = hostname === undefined ? () => true : createHostMatcher(hostname)
-  const isAbout = about === undefined ? () => true : compileFailureMatcher(about)
-  return (failed, test) =>
-    isOfTest(tests, test) && isHost(failed.hostname) && isAbout({ ...failed.about, reason: failed.reason })
+function compileMatcher({ tests, hostname, about }: Suppression): FailureMatcher {
+  const matchesHost = hostname === undefined ? () => true : createHostMatcher(hostname)
+  const matchesSubject = about === undefined ? () => true : compileFailureMatcher(about)
+  return (failure, test) =>
+    coversTest(tests, test) &&
+    matchesHost(failure.hostname) &&
+    matchesSubject({ ...failure.about, reason: failure.reason })
 }

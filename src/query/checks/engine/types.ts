@@ -1,7 +1,7 @@
 import type { Warning } from '../../../model/messages/warnings.ts'
 import type { QuerySpec, StoredRow, Table } from '../../../tables/core/table.ts'
 import type { QuerySources } from '../../core/handler.ts'
-import type { Evidence } from './snapshot.ts'
+import type { CheckSnapshot } from './snapshot.ts'
 
 /**
  * A check of the network is a declaration: what it is called, the tables it reads, its tests. A test judges
@@ -10,10 +10,10 @@ import type { Evidence } from './snapshot.ts'
  *
  * There are three verdicts. Where nothing was looked at, nothing has passed: it is unknown.
  */
-export type Verdict = 'passed' | 'failed' | 'unknown'
+export type CheckVerdict = 'passed' | 'failed' | 'unknown'
 
 /** What is wrong with one thing that was judged, such as a session, or why it could not be judged. */
-export interface Finding {
+export interface TestFinding {
   readonly verdict: 'failed' | 'unknown'
   /** What it is about, by the check's columns. */
   readonly about: Readonly<Record<string, string>>
@@ -24,32 +24,32 @@ export interface Finding {
 }
 
 /** What a test made of one node. */
-export interface Judged {
+export interface HostOutcome {
   /** How many things there were to judge: those that are unknown count, too. */
-  readonly of: number
-  readonly findings: readonly Finding[]
+  readonly checked: number
+  readonly findings: readonly TestFinding[]
 }
 
-export interface Test {
+export interface CheckTest {
   /** As operators name it: `Session Establishment`. */
   readonly name: string
   /** What has to be known of a node before it can be judged. */
   readonly needs: readonly Table[]
   /** It costs much, and is made only where this word, or its number, asks for it. */
-  readonly word?: string
+  readonly keyword?: string
   /** It judges what has been, and what follows from that: it has no earlier moment at which it began. */
-  readonly isOfPast?: true
+  readonly usesHistory?: true
   /** SQL whose rows it needs (`Evidence.selected`). */
   readonly query?: string
   /**
    * Prepares what is the same for all nodes, and returns what judges one. Only nodes of which all that it
    * needs is known are given to that.
    */
-  judge(evidence: Evidence): (hostname: string) => Judged
+  createEvaluator(snapshot: CheckSnapshot): (hostname: string) => HostOutcome
 }
 
 /** What can be counted of a check. `things` are what the tests judge: sessions, links, ports. */
-export type Counted =
+export type SummaryCounter =
   | 'nodes'
   | 'judgedNodes'
   | 'failedNodes'
@@ -58,29 +58,29 @@ export type Counted =
   | 'failedThings'
   | 'unknownThings'
 
-export interface Check {
+export interface CheckDefinition {
   readonly line: QuerySpec
   /** It judges the telemetry servers, as they are now, and no node. */
-  readonly of?: 'servers'
+  readonly target?: 'servers'
   /** The tables that it reads, those of the far ends among them. */
   readonly reads: readonly Table[]
   /** Between Hostname and Reason: the head, and the key of `about` and of the JSON. */
   readonly columns: readonly (readonly [head: string, key: string])[]
   /** The line that comes first: the words of NetQ 1.x, its keys in JSON, and what is counted. */
-  readonly summary: readonly (readonly [label: string, key: string, counted: Counted])[]
-  readonly tests: readonly Test[]
+  readonly summary: readonly (readonly [label: string, key: string, counted: SummaryCounter])[]
+  readonly tests: readonly CheckTest[]
   /** Each test judges things of its own, such as sensors of one type; else all judge the same. */
-  readonly apart?: true
+  readonly hasDisjointTests?: true
   /** Whether it judges by what operators have said: the same with that. */
-  prepared?(from: QuerySources): Promise<Check>
+  prepare?(sources: QuerySources): Promise<CheckDefinition>
   /** Why it has nothing to judge by. */
-  readonly lacks?: Warning
+  readonly missingInput?: Warning
   /** What is to be judged besides the nodes that have an agent. */
-  nodes?(hasAgent: (name: string) => boolean): readonly string[]
+  listExtraNodes?(hasAgent: (name: string) => boolean): readonly string[]
 }
 
 /** The first line of a check of sessions. */
-export const SESSIONS_COUNTED: Check['summary'] = [
+export const SESSION_SUMMARY_FIELDS: CheckDefinition['summary'] = [
   ['Total Nodes', 'checkedNodeCount', 'nodes'],
   ['Failed Nodes', 'failedNodeCount', 'failedNodes'],
   ['Unknown Nodes', 'unknownNodeCount', 'unknownNodes'],
@@ -89,13 +89,13 @@ export const SESSIONS_COUNTED: Check['summary'] = [
 ]
 
 /** What a test makes of the rows of a node that it judges one by one: undefined where a row is right. */
-export function judgeRows(
+export function evaluateRows(
   rows: readonly StoredRow[],
-  finding: (stored: StoredRow) => Omit<Finding, 'since'> | undefined,
-): Judged {
+  evaluate: (stored: StoredRow) => Omit<TestFinding, 'since'> | undefined,
+): HostOutcome {
   const findings = rows.flatMap((stored) => {
-    const found = finding(stored)
-    return found ? [{ ...found, since: stored.agentTime }] : []
+    const finding = evaluate(stored)
+    return finding ? [{ ...finding, since: stored.agentTime }] : []
   })
-  return { of: rows.length, findings }
+  return { checked: rows.length, findings }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import type { ConfigError } from '../../../../src/config/yml-file.ts'
-import { ChecksFolder } from '../../../../src/query/checks/custom/loader.ts'
+import { CustomCheckLoader } from '../../../../src/query/checks/custom/loader.ts'
 import type { Row } from '../../../../src/tables/core/table.ts'
 import { agent, FakeReader, HOUR, NOW, show, stored } from '../../../support/query/fake-reader.ts'
 import { PastMade } from '../../../support/query/past-kept.ts'
@@ -23,7 +23,7 @@ async function check(rows: ReturnType<typeof link>[], silent: readonly string[] 
   const hosts = [...new Set(rows.map(({ hostname }) => hostname))].map((name) =>
     agent(name, silent.includes(name) ? { seen: NOW - HOUR } : {}),
   )
-  const ownChecks = () => new ChecksFolder(folder).checks()
+  const ownChecks = () => new CustomCheckLoader(folder).checks()
   const asked = { question: 'check-own', args: { json: true } } as const
   const reader = new FakeReader(hosts, { link: rows })
   const { body, exit, notes } = await show(asked, reader, NOW, undefined, [], undefined, {
@@ -76,7 +76,7 @@ it('all that is wrong in all files is said at once, with its line', async () => 
   write('a.yml', 'table: interfaces\nmust: {state: up}\nmessage: down\n')
   write('b.yml', "table: link\nwhere: {speed: 10}\nmust:\n  mtu: '> much'\n  color: red\nwhen: now\n")
   write('c.yml', 'table: link\nmessage: nothing\n')
-  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigError) => error.lines)
+  const mistakes = await new CustomCheckLoader(folder).checks().catch((error: ConfigError) => error.lines)
   expect((mistakes as string[]).map((one) => one.replace(`${folder}/`, '')).sort()).toEqual([
     expect.stringMatching(/^a\.yml, line 1: there is no table `interfaces`; there are: link, /),
     expect.stringMatching(/^b\.yml, line 1: `message` must say what is wrong /),
@@ -89,7 +89,7 @@ it('all that is wrong in all files is said at once, with its line', async () => 
 })
 
 it('a file that was changed is read again, though it has the time that it had', async () => {
-  const checks = new ChecksFolder(folder)
+  const checks = new CustomCheckLoader(folder)
   expect(await checks.checks()).toEqual([])
   write('uplinks.yml', uplinks)
   utimesSync(join(folder, 'uplinks.yml'), 0, 0)
@@ -139,7 +139,7 @@ it('a query judges the changes of the last hour, and passes only where all of it
   onTestFinished(() => past.close())
   past.add(NOW - 3 * HOUR, 'leaf01', { link: link('leaf01', 'swp1').row })
   past.add(NOW - HOUR / 2, 'leaf01', { link: link('leaf01', 'swp1', { state: 'down' }).row })
-  const ownChecks = () => new ChecksFolder(folder).checks()
+  const ownChecks = () => new CustomCheckLoader(folder).checks()
   const asked = (at: number, args = {}) =>
     show({ question: 'check-own', args }, past.kept.openAt(at, NOW), at, past.kept, [], undefined, {
       customChecks: ownChecks,
@@ -160,6 +160,6 @@ it.each([
   ["attach '/tmp/x' as x", 'cannot be answered: not authorized'],
 ])('a file with %s is refused', async (sql, why) => {
   writeQuery(sql)
-  const mistakes = await new ChecksFolder(folder).checks().catch((error: ConfigError) => error.lines)
+  const mistakes = await new CustomCheckLoader(folder).checks().catch((error: ConfigError) => error.lines)
   expect(mistakes).toEqual([`${folder}/sql.yml, line 1: the query ${why}`])
 })

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { leadingTo } from '../../../../src/query/trace/route-lookup.ts'
+import { createRouteFilter } from '../../../../src/query/trace/route-lookup.ts'
 import { containsPrefix, parsePrefix } from '../../../../src/text/net/ip.ts'
 import { NOW, show } from '../../../support/query/fake-reader.ts'
 import { linkLocal, MadeUp } from '../../../support/query/made-up.ts'
@@ -169,7 +169,7 @@ const prefix = fc
 it('routes that lead to one of many addresses are told by their keys as by looking at each', () => {
   fc.assert(
     fc.property(fc.array(ip), fc.array(fc.oneof(prefix, fc.constant('nonsense'))), (ips, prefixes) => {
-      const leads = leadingTo([...ips, 'nonsense'])
+      const leads = createRouteFilter([...ips, 'nonsense'])
       for (const text of [...prefixes, ...prefixes]) {
         const route = parsePrefix(text)
         const expected = route !== undefined && ips.some((one) => containsPrefix(route, parsePrefix(one)!))
