@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { agentOver } from '../lab/cluster/synthetic-agent.ts'
-import { signalled } from '../lab/util/wait-signal.ts'
+import { createLabAgent } from '../lab/cluster/synthetic-agent.ts'
+import { waitForStopSignal } from '../lab/util/wait-signal.ts'
 import type { Agent } from '../src/agent/agent.ts'
 import { isRowChange, parsePayload } from '../src/model/protocol/batch.ts'
 import { type MadeUp, madeUp } from './made-up.ts'
@@ -47,7 +47,7 @@ export async function runMadeUpNodes(json: string): Promise<number> {
   process.on('message', () => {
     for (const node of nodes) node.quiet()
   })
-  await Promise.race([signalled(), new Promise((resolve) => process.once('disconnect', resolve))])
+  await Promise.race([waitForStopSignal(), new Promise((resolve) => process.once('disconnect', resolve))])
   clearInterval(telling)
   await Promise.all(nodes.map(({ agent }) => agent.stop()))
   return 0
@@ -64,7 +64,7 @@ class Counted {
   private head = 0
 
   constructor(host: string, { folder, servers, heartbeatMs, what }: Spec) {
-    this.agent = agentOver({
+    this.agent = createLabAgent({
       host,
       root: join(folder, 'agents', host),
       servers,

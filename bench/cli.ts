@@ -9,7 +9,7 @@ export const cli: Bench = {
   async run({ trials = 40 }, findings) {
     await withFormed(async (cluster) => {
       const { NETQ_ROOT: _, ...environment } = process.env
-      const env = { ...environment, NETQ_DEMO: cluster.places }
+      const env = { ...environment, NETQ_DEMO: cluster.targetsFile }
       const took = (argv: readonly [string, ...string[]]) => {
         const begun = performance.now()
         const { status, stderr } = spawnSync(argv[0], argv.slice(1), { env })

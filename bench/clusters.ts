@@ -4,7 +4,12 @@ import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { asAdmin } from '../lab/cluster/admin-connection.ts'
 import { LabCluster } from '../lab/cluster/cluster.ts'
-import { AGENTS_ADDRESS, clusterInNamespaces, type LabNetwork, whyNoNetwork } from '../lab/cluster/netns.ts'
+import {
+  AGENTS_ADDRESS,
+  createNamespacedCluster,
+  findNetworkBlocker,
+  type LabNetwork,
+} from '../lab/cluster/netns.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { readSecrets } from '../src/config/secrets.ts'
@@ -42,10 +47,10 @@ async function unlimited(cluster: LabCluster): Promise<void> {
 export async function withFormedInNamespaces(
   run: (cluster: LabCluster, network: LabNetwork, inside: string[]) => Promise<void>,
 ): Promise<void> {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   if (why) throw new Error(`${why}; nothing was measured`)
   await inFolder(async (folder) => {
-    const { cluster, network } = clusterInNamespaces(`nqb-${process.pid}-`, folder, PROGRAM)
+    const { cluster, network } = createNamespacedCluster(`nqb-${process.pid}-`, folder, PROGRAM)
     network.create()
     try {
       await running(cluster, async () => {
@@ -76,7 +81,7 @@ export async function keepPast(cluster: LabCluster, findings: Findings): Promise
   for (const server of cluster.servers) {
     server.extras = ['netq-history']
     await server.services.start('netq-history')
-    if (!(await server.weigh('netq-history', 10)))
+    if (!(await server.setCpuWeight('netq-history', 10)))
       findings.fact(`netq-history of ${server.name} has as much of the processor as Redis`)
   }
 }
@@ -114,7 +119,7 @@ export async function inFolder(run: (folder: string) => Promise<void>): Promise<
 
 async function form(cluster: LabCluster): Promise<void> {
   await cluster.start()
-  await cluster.toldOfEachOther()
+  await cluster.addServers()
   await settled(cluster)
 }
 

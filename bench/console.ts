@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
-import { everyoneHas, PASSWORD } from '../lab/cluster/fake-pam.ts'
+import { installFakePam, PASSWORD } from '../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
-import { logIn, openBrowser, visit } from '../lab/util/browser.ts'
+import { logIn, openBrowser, openPage } from '../lab/util/browser.ts'
 import { until } from '../lab/util/until.ts'
 import { CONSOLE_PORT } from '../src/model/protocol/console.ts'
 import type { Row } from '../src/tables/core/table.ts'
@@ -27,7 +27,7 @@ export const consoles: Bench = {
   async run({ parts, trials = 10 }, findings) {
     await withCluster(async (cluster) => {
       for (const server of cluster.servers) {
-        everyoneHas(PASSWORD, server.paths)
+        installFakePam(PASSWORD, server.paths)
         server.extras = ['netq-gui']
       }
       const browser = await openBrowser(join(cluster.folder, 'browser'))
@@ -42,7 +42,7 @@ export const consoles: Bench = {
         }
         if (parts.length === 0 || parts.includes('killed')) {
           await cluster.start()
-          await cluster.toldOfEachOther()
+          await cluster.addServers()
           await settled(cluster)
           await killed(cluster, browser, trials, findings)
         }
@@ -54,7 +54,7 @@ export const consoles: Bench = {
 }
 
 async function visitor(browser: Browser, { address }: LabServer): Promise<Page> {
-  const { page } = await visit(browser, `https://${address}:${CONSOLE_PORT}`)
+  const { page } = await openPage(browser, `https://${address}:${CONSOLE_PORT}`)
   page.on('pageerror', (error) => console.error(error))
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('button', { name: 'Log out' }).waitFor()
@@ -178,7 +178,7 @@ async function killed(
     })
     await master.kill()
     for (const ms of await Promise.all(right)) findings.add(RIGHT, 'ms', ms)
-    await master.startAgain()
+    await master.restart()
     await settled(cluster)
   }
   findings.aim(`${RIGHT}, max`, findings.at(RIGHT, 1), 5000, 'ms')

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
-import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent, FINE_GRAINED, type SyntheticAgent } from '../lab/cluster/synthetic-agent.ts'
 import { until } from '../lab/util/until.ts'
-import { History } from '../lab/verify/recorder.ts'
+import { WriteRecorder } from '../lab/verify/recorder.ts'
 import { ADDRESSES, keepPast, settled, withFormed } from './clusters.ts'
 import type { Asked, Bench, Findings } from './frame.ts'
 import { quietFailovers } from './quiet.ts'
@@ -27,7 +27,7 @@ interface Mode {
   readonly pauseMs: number
   /** The p99 that is wanted, in ms. */
   readonly aim: number
-  trial(cluster: LabCluster, history: History, n: number, findings: Findings): Promise<number>
+  trial(cluster: LabCluster, history: WriteRecorder, n: number, findings: Findings): Promise<number>
 }
 
 const server: Mode = {
@@ -104,7 +104,7 @@ export const processLost = measuring('process', '  process [trials]      failove
 async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
     if (parts.includes(PAST)) await keepPast(cluster, findings)
-    const history = new History()
+    const history = new WriteRecorder()
     const agents = Array.from({ length: AGENTS }, (_, i) => agentOf(cluster, history, `load${i + 1}`))
     try {
       for (const { agent } of agents) agent.start()
@@ -114,7 +114,7 @@ async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Fi
         await settled(cluster)
         await delay(mode.pauseMs)
       }
-      for (const { quiet } of agents) quiet()
+      for (const { pause } of agents) pause()
       await until('everything is acknowledged', () => history.complete())
       await delay(1000)
       const replayed = agents.reduce((sum, { agent }) => sum + agent.replayed, 0)
@@ -134,7 +134,7 @@ async function underLoad(mode: Mode, { parts, trials = 50 }: Asked, findings: Fi
 }
 
 /** The longest time without an acknowledgement that came of it. */
-async function gapAfter(history: History, lose: () => Promise<void>): Promise<number> {
+async function gapAfter(history: WriteRecorder, lose: () => Promise<void>): Promise<number> {
   const begun = Date.now()
   await lose()
   const dead = Date.now()
@@ -142,7 +142,14 @@ async function gapAfter(history: History, lose: () => Promise<void>): Promise<nu
   return history.longestGap(begun - 200, Date.now())
 }
 
-function agentOf(cluster: LabCluster, history: History, host: string): SyntheticAgent {
+function agentOf(cluster: LabCluster, history: WriteRecorder, host: string): SyntheticAgent {
   const root = join(cluster.folder, 'agents', host)
-  return syntheticAgent({ ...CLOSELY, host, root, servers: ADDRESSES, changesPerSecond: CHANGES, history })
+  return createSyntheticAgent({
+    ...FINE_GRAINED,
+    host,
+    root,
+    servers: ADDRESSES,
+    changesPerSecond: CHANGES,
+    history,
+  })
 }

@@ -132,7 +132,7 @@ async function asked(hosts: number, trials: number, findings: Findings): Promise
     for (const { what, words, aim, says = one } of questions(one)) {
       for (let n = 0; n < trials; n++) {
         const since = performance.now()
-        const { out, err } = await cluster.typed(name, ...words).done
+        const { out, err } = await cluster.spawnNetq(name, ...words).done
         if (!out.includes(says)) throw new Error(`${what}: ${err || out || 'there is no answer'}`)
         findings.add(what, 'ms', performance.now() - since)
       }

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { setTimeout as delay } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Redis } from 'ioredis'
-import { entriesOf } from '../lab/verify/read-log.ts'
+import { iterateLog } from '../lab/verify/read-log.ts'
 import { splitPayload } from '../src/model/protocol/batch.ts'
 import { REDIS_PORT } from '../src/store/client/constants.ts'
 import { type AgentProcess, finish, withAgents } from './agents.ts'
@@ -118,7 +118,7 @@ async function rawRate(host: string, clients: number, value: string, guess: numb
 /** How many changes the log has of these hosts; it also holds what the servers saw themselves. */
 async function linesInLog(redis: Redis, log: string, hosts: ReadonlySet<string>): Promise<number> {
   let lines = 0
-  for await (const { host, text } of entriesOf(redis, log))
+  for await (const { host, text } of iterateLog(redis, log))
     if (hosts.has(host)) lines += splitPayload(text).length
   return lines
 }

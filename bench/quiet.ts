@@ -3,9 +3,9 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { LabCluster } from '../lab/cluster/cluster.ts'
-import { CLOSELY, syntheticAgent } from '../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent, FINE_GRAINED } from '../lab/cluster/synthetic-agent.ts'
 import { until } from '../lab/util/until.ts'
-import { History } from '../lab/verify/recorder.ts'
+import { WriteRecorder } from '../lab/verify/recorder.ts'
 import type { ServiceName } from '../src/platform/daemon/supervisor.ts'
 import { ADDRESSES, changesOfMaster, settled, withFormed } from './clusters.ts'
 import { type Asked, type Findings, say } from './frame.ts'
@@ -23,10 +23,10 @@ const PAUSED: readonly ServiceName[] = ['sentinel', 'cts-auth', 'redis']
  */
 export async function quietFailovers({ minutes = 10 }: Asked, findings: Findings): Promise<void> {
   await withFormed(async (cluster) => {
-    const history = new History()
+    const history = new WriteRecorder()
     const root = join(cluster.folder, 'agents', 'load1')
-    const { agent } = syntheticAgent({
-      ...CLOSELY,
+    const { agent } = createSyntheticAgent({
+      ...FINE_GRAINED,
       host: 'load1',
       root,
       servers: ADDRESSES,

@@ -5,7 +5,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { Redis } from 'ioredis'
 import { endChild } from '../lab/util/child.ts'
 import { until } from '../lab/util/until.ts'
-import { longestGap } from '../lab/verify/write-gap.ts'
+import { findLongestGap } from '../lab/verify/write-gap.ts'
 import { inFolder } from './clusters.ts'
 import type { Asked, Findings } from './frame.ts'
 import { StockWriter } from './stock-writer.ts'
@@ -80,7 +80,7 @@ export async function stock(
 
 /** The longest time, in ms, in which none of them got an acknowledgement, since then (ms since the epoch). */
 const gapOf = (writers: readonly StockWriter[], from: number) =>
-  longestGap(
+  findLongestGap(
     writers.flatMap(({ times }) => times),
     from,
     Date.now(),

@@ -1,5 +1,5 @@
 import type { LabCluster } from '../lab/cluster/cluster.ts'
-import { ok } from '../lab/cluster/form.ts'
+import { expectSuccess } from '../lab/cluster/form.ts'
 import type { LabServer } from '../lab/cluster/server.ts'
 import { until } from '../lab/util/until.ts'
 import { KnownServers } from '../src/http/known-servers.ts'
@@ -79,7 +79,7 @@ async function connecting(dial: Dialer, master: LabServer): Promise<number> {
 /** Resolves once it is so everywhere. */
 async function refuse(cluster: LabCluster, choice: 'refused' | 'allowed'): Promise<void> {
   await listen(cluster.servers, toTlsPort(REDIS_PORT))
-  await ok(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))
+  await expectSuccess(cluster.netq('ts01', 'config', 'ts', 'set', 'clear-text', choice))
   await until(`clear text is ${choice} everywhere`, async () => {
     const { out } = await cluster.netq('ts01', 'config', 'ts', 'show', 'clear-text', 'json')
     const { servers } = JSON.parse(out) as { servers: { clearText: string }[] }

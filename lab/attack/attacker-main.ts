@@ -3,11 +3,11 @@
  * over, or with who has started it, and says how many connections it has opened and lost.
  */
 import { type AttackName, attacks } from './kinds/index.ts'
-import { Sockets, type Target } from './kinds/sockets.ts'
+import { AttackSockets, type AttackTarget } from './kinds/sockets.ts'
 
 const [, , name, text = '{}'] = process.argv
-const target = JSON.parse(text) as Target
-const sockets = new Sockets(target)
+const target = JSON.parse(text) as AttackTarget
+const sockets = new AttackSockets(target)
 process.on('disconnect', () => process.exit())
 await attacks[name as AttackName](sockets, target)
 const { opened, ended } = sockets

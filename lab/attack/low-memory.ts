@@ -3,47 +3,47 @@ import type { LabCluster } from '../cluster/cluster.ts'
 import type { AttackName } from './kinds/index.ts'
 
 /** Those that a host on this machine, which has plenty of memory, could not do in a minute. */
-const FOR: ReadonlySet<AttackName> = new Set(['empty-the-log', 'fill-the-store'])
+const LOW_MEMORY_ATTACKS: ReadonlySet<AttackName> = new Set(['empty-the-log', 'fill-the-store'])
 
 /** As on a small machine: 400 MiB for the data, and what connections and the backlog take. */
 const SETTINGS = { maxmemory: '424mb', 'maxmemory-clients': '16mb', 'repl-backlog-size': '8mb' }
 
 /** Runs an attack, where it takes that, on servers that have little memory meanwhile. */
-export async function withLittleMemory<T>(
+export async function withLowMemory<T>(
   cluster: LabCluster,
   attack: AttackName,
   run: () => Promise<T>,
 ): Promise<T> {
-  if (!FOR.has(attack)) return run()
+  if (!LOW_MEMORY_ATTACKS.has(attack)) return run()
   const [any] = cluster.servers
-  const limit = (amount: string) =>
+  const setLogMinutes = (amount: string) =>
     cluster.netq(any!.name, 'config', 'ts', 'set', 'limit', 'log-minutes', amount)
   // What a host may add to the log follows from how far that is to reach back.
-  await limit('1')
-  const before = await each(cluster, SETTINGS)
+  await setLogMinutes('1')
+  const previous = await applyRedisConfig(cluster, SETTINGS)
   try {
     return await run()
   } finally {
-    await each(cluster, before)
-    await limit('default')
+    await applyRedisConfig(cluster, previous)
+    await setLogMinutes('default')
   }
 }
 
 /** @returns what was set before */
-async function each(
+async function applyRedisConfig(
   { servers }: LabCluster,
   settings: Readonly<Record<string, string>>,
 ): Promise<Record<string, string>> {
-  const before: Record<string, string> = {}
+  const previous: Record<string, string> = {}
   for (const server of servers) {
     const redis = await asAdmin(server)
     try {
-      const known = (await redis.config('GET', ...(Object.keys(settings) as [string]))) as string[]
-      for (let i = 0; i < known.length; i += 2) before[known[i]!] = known[i + 1]!
+      const current = (await redis.config('GET', ...(Object.keys(settings) as [string]))) as string[]
+      for (let i = 0; i < current.length; i += 2) previous[current[i]!] = current[i + 1]!
       for (const [name, value] of Object.entries(settings)) await redis.config('SET', name, value)
     } finally {
       redis.disconnect()
     }
   }
-  return before
+  return previous
 }

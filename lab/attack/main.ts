@@ -4,19 +4,19 @@ import { join } from 'node:path'
 import { errorMessage } from '../../src/platform/log.ts'
 import { LabCluster } from '../cluster/cluster.ts'
 import { formCluster } from '../cluster/form.ts'
-import { portsInUse } from '../cluster/preflight.ts'
-import { CLOSELY, type SyntheticAgent, syntheticAgent } from '../cluster/synthetic-agent.ts'
+import { findPortsInUse } from '../cluster/preflight.ts'
+import { createSyntheticAgent, FINE_GRAINED, type SyntheticAgent } from '../cluster/synthetic-agent.ts'
 import { Progress } from '../demo/progress.ts'
-import { each, removeFolder } from '../util/cleanup.ts'
+import { removeFolder, runCleanups } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
-import { signalled } from '../util/wait-signal.ts'
-import { History } from '../verify/recorder.ts'
+import { waitForStopSignal } from '../util/wait-signal.ts'
+import { WriteRecorder } from '../verify/recorder.ts'
 import { type AttackName, attackNames } from './kinds/index.ts'
-import { attackOnce, type Finding, isHarmless } from './trial.ts'
+import { type AttackResult, isWithinLimits, runAttack } from './trial.ts'
 
 const ADDRESSES = ['127.0.66.5', '127.0.66.6', '127.0.66.7']
 /** Where the rogue host is; the agents are at 127.0.0.1. */
-const ROGUE = '127.0.66.9'
+const ROGUE_ADDRESS = '127.0.66.9'
 const AGENTS = 5
 const CHANGES_PER_SECOND = 40
 /** How long each attack lasts, in milliseconds. */
@@ -38,25 +38,25 @@ async function main(words: readonly string[]): Promise<number> {
     process.stderr.write(usage)
     return 2
   }
-  const taken = await portsInUse(ADDRESSES)
-  if (taken.length > 0) {
+  const busyPorts = await findPortsInUse(ADDRESSES)
+  if (busyPorts.length > 0) {
     process.stderr.write(
-      `lab: it needs ports that are taken; nothing was started.\n  ${taken.join('\n  ')}\n`,
+      `lab: it needs ports that are taken; nothing was started.\n  ${busyPorts.join('\n  ')}\n`,
     )
     return 1
   }
   const folder = mkdtempSync(join(tmpdir(), 'a-'))
   const cluster = new LabCluster(folder, ADDRESSES, join(programs, 'netq.cjs'))
-  const history = new History()
+  const history = new WriteRecorder()
   const agents: SyntheticAgent[] = []
-  const interrupted = signalled()
+  const interrupted = waitForStopSignal()
   try {
-    return await Promise.race([attacked(cluster, history, agents, names), interrupted.then(() => 130)])
+    return await Promise.race([runAttacks(cluster, history, agents, names), interrupted.then(() => 130)])
   } catch (error) {
     process.stderr.write(`lab: ${errorMessage(error)}\n`)
     return 1
   } finally {
-    await each(
+    await runCleanups(
       () => Promise.all(agents.map(({ agent }) => agent.stop())),
       () => cluster.stop(),
       () => removeFolder(folder),
@@ -64,9 +64,9 @@ async function main(words: readonly string[]): Promise<number> {
   }
 }
 
-async function attacked(
+async function runAttacks(
   cluster: LabCluster,
-  history: History,
+  history: WriteRecorder,
   agents: SyntheticAgent[],
   names: readonly AttackName[],
 ): Promise<number> {
@@ -78,21 +78,28 @@ async function attacked(
     const root = join(cluster.folder, 'agents', host)
     const servers = cluster.addresses
     agents.push(
-      syntheticAgent({ ...CLOSELY, host, root, servers, changesPerSecond: CHANGES_PER_SECOND, history }),
+      createSyntheticAgent({
+        ...FINE_GRAINED,
+        host,
+        root,
+        servers,
+        changesPerSecond: CHANGES_PER_SECOND,
+        history,
+      }),
     )
   }
   for (const { agent } of agents) agent.start()
   await until('changes are acknowledged', () => history.acknowledged() > 100 * AGENTS)
-  const findings: Finding[] = []
+  const results: AttackResult[] = []
   for (const name of names) {
     await progress.step(name, async () => {
-      findings.push(await attackOnce(programs, cluster, history, name, { from: ROGUE, ms: ATTACK_MS }))
+      results.push(await runAttack(programs, cluster, history, name, { from: ROGUE_ADDRESS, ms: ATTACK_MS }))
     })
-    process.stdout.write(`${attackLine(findings.at(-1)!)}\n`)
+    process.stdout.write(`${formatResult(results.at(-1)!)}\n`)
   }
-  for (const { quiet } of agents) quiet()
+  for (const { pause } of agents) pause()
   await until('everything is acknowledged', () => history.complete())
-  let wrong = 0
+  let violations = 0
   for (const server of cluster.servers) {
     // Some of them have the log shortened; what it has is held against what was made.
     await until(`${server.name} holds everything`, async () => (await history.check(server, true)).lost === 0)
@@ -100,31 +107,31 @@ async function attacked(
     process.stdout.write(
       `${server.name}: acknowledged ${acknowledged}, lost ${lost}, doubled ${duplicated}, other faults ${faults.length}\n`,
     )
-    wrong += lost + duplicated + faults.length
+    violations += lost + duplicated + faults.length
   }
-  return wrong === 0 && findings.every(isHarmless) ? 0 : 1
+  return violations === 0 && results.every(isWithinLimits) ? 0 : 1
 }
 
-function attackLine({
+function formatResult({
   gapMs,
   refusedMs,
-  changes,
+  masterChanges,
   redisBytes,
   sentinelBytes,
   recoveredMs,
-  said,
-  told,
+  healthMessages,
+  connections,
   hosts,
   logMs,
-}: Finding): string {
+}: AttackResult): string {
   const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
   return [
-    `      longest gap ${gapMs} ms, for newcomers ${refusedMs} ms; master: ${changes.join(', ') || 'the same'}`,
+    `      longest gap ${gapMs} ms, for newcomers ${refusedMs} ms; master: ${masterChanges.join(', ') || 'the same'}`,
     `connections of Redis took ${mebibytes(redisBytes)}, of Sentinel ${mebibytes(sentinelBytes)}`,
-    `${told.opened} were opened, ${told.ended} of them ended`,
+    `${connections.opened} were opened, ${connections.ended} of them ended`,
     `in order ${recoveredMs} ms after its end`,
     `${hosts} hosts are known, the log reached back ${Math.round(logMs / 1000)} s`,
-    `check said: ${said.join(' | ')}`,
+    `check said: ${healthMessages.join(' | ')}`,
   ].join('; ')
 }
 

@@ -3,17 +3,17 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { endChild } from '../util/child.ts'
 import type { AttackName } from './kinds/index.ts'
-import type { Target } from './kinds/sockets.ts'
+import type { AttackTarget } from './kinds/sockets.ts'
 
 /** What an attacker says of itself at its end. */
-export interface Told {
+export interface ConnectionCounts {
   readonly opened: number
   readonly ended: number
 }
 
 export interface Attacker {
   /** Resolves when it has ended by itself. Rejects if it could not do what it is for. */
-  readonly over: Promise<Told>
+  readonly finished: Promise<ConnectionCounts>
   /** Ends it now. */
   stop(): Promise<void>
 }
@@ -26,21 +26,21 @@ export interface Attacker {
 export function startAttack(
   programs: string,
   name: AttackName,
-  target: Target,
+  target: AttackTarget,
   inside: readonly string[] = [],
 ): Attacker {
   const program = join(programs, 'attacker.js')
   const [command = '', ...argv] = [...inside, process.execPath, program, name, JSON.stringify(target)]
   const child = spawn(command, argv, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
-  let told: Told | undefined
+  let counts: ConnectionCounts | undefined
   child.once('message', (message) => {
-    told = message as Told
+    counts = message as ConnectionCounts
   })
-  const over = once(child, 'exit').then(([status]) => {
-    if (told === undefined) throw new Error(`the attacker ${name} ended with ${status}`)
-    return told
+  const finished = once(child, 'exit').then(([status]) => {
+    if (counts === undefined) throw new Error(`the attacker ${name} ended with ${status}`)
+    return counts
   })
   // Who stops it does not wait for it.
-  over.catch(() => {})
-  return { over, stop: () => endChild(child) }
+  finished.catch(() => {})
+  return { finished, stop: () => endChild(child) }
 }

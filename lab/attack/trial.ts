@@ -7,20 +7,20 @@ import { asAdmin } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { LabServer } from '../cluster/server.ts'
 import { until } from '../util/until.ts'
-import type { History } from '../verify/recorder.ts'
-import { type AttackName, isOfUser } from './kinds/index.ts'
-import { withLittleMemory } from './low-memory.ts'
-import { startAttack, type Told } from './spawn.ts'
+import type { WriteRecorder } from '../verify/recorder.ts'
+import { type AttackName, isLocalUserAttack } from './kinds/index.ts'
+import { withLowMemory } from './low-memory.ts'
+import { type ConnectionCounts, startAttack } from './spawn.ts'
 
 /** What was seen of one attack. */
-export interface Finding {
+export interface AttackResult {
   readonly attack: AttackName
   /** The longest time without an acknowledged change, from its beginning to the recovery, in milliseconds. */
   readonly gapMs: number
   /** The longest time in which no new connection could be made, in milliseconds. */
   readonly refusedMs: number
   /** The masters that were seen after the first. */
-  readonly changes: readonly string[]
+  readonly masterChanges: readonly string[]
   /**
    * The most that the connections of the master's Redis and of its Sentinel took of their memory, in bytes.
    */
@@ -29,101 +29,106 @@ export interface Finding {
   /** How long it took until all servers were in order again after its end, in milliseconds. */
   readonly recoveredMs: number
   /** What `netq config ts check` said on the master while it lasted, each sentence once. */
-  readonly said: readonly string[]
-  readonly told: Told
+  readonly healthMessages: readonly string[]
+  readonly connections: ConnectionCounts
   /** Hosts that the servers know at its end. */
   readonly hosts: number
   /** How far back the log reached at its end, in milliseconds. */
   readonly logMs: number
 }
 
-const LOOK_MS = 250
+const POLL_INTERVAL_MS = 250
 /** The most that an attack may cost: without an acknowledged change, and until all is in order; ms. */
-export const MOST = { gapMs: 3000, recoveredMs: 60_000 }
+export const MAX_IMPACT = { gapMs: 3000, recoveredMs: 60_000 }
 /** A user of this machine by number, who need not exist. */
-const SOMEBODY = 61_234
+const UNPRIVILEGED_UID = 61_234
 
 /** Whether the promise was kept: no other master, and no longer trouble than that. */
-export const isHarmless = ({ changes, gapMs, recoveredMs }: Finding): boolean =>
-  changes.length === 0 && gapMs <= MOST.gapMs && recoveredMs <= MOST.recoveredMs
+export const isWithinLimits = ({ masterChanges, gapMs, recoveredMs }: AttackResult): boolean =>
+  masterChanges.length === 0 && gapMs <= MAX_IMPACT.gapMs && recoveredMs <= MAX_IMPACT.recoveredMs
 
 /**
  * One attack against the master, from this address or, if a user of a server does it, from that of a replica,
  * and what became of the cluster meanwhile.
  */
-export function attackOnce(
+export function runAttack(
   programs: string,
   cluster: LabCluster,
-  history: History,
+  history: WriteRecorder,
   attack: AttackName,
   target: { readonly from: string; readonly ms: number },
-): Promise<Finding> {
-  return withLittleMemory(cluster, attack, () => attackAsIs(programs, cluster, history, attack, target))
+): Promise<AttackResult> {
+  return withLowMemory(cluster, attack, () => measureAttack(programs, cluster, history, attack, target))
 }
 
-async function attackAsIs(
+async function measureAttack(
   programs: string,
   cluster: LabCluster,
-  history: History,
+  history: WriteRecorder,
   attack: AttackName,
   { from, ms }: { readonly from: string; readonly ms: number },
-): Promise<Finding> {
+): Promise<AttackResult> {
   const master = await cluster.master()
-  const others = cluster.addresses.filter((ip) => ip !== master.address)
-  const begun = Date.now()
-  const target = { servers: [master.address, ...others], agents: history.hosts, from, ms }
-  const become = ['setpriv', `--reuid=${SOMEBODY}`, `--regid=${SOMEBODY}`, '--clear-groups']
-  const attacker = isOfUser(attack)
-    ? startAttack(programs, attack, { ...target, from: others[0]! }, become)
+  const replicas = cluster.addresses.filter((ip) => ip !== master.address)
+  const startedAt = Date.now()
+  const target = { servers: [master.address, ...replicas], agents: history.hosts, from, ms }
+  const dropPrivileges = [
+    'setpriv',
+    `--reuid=${UNPRIVILEGED_UID}`,
+    `--regid=${UNPRIVILEGED_UID}`,
+    '--clear-groups',
+  ]
+  const attacker = isLocalUserAttack(attack)
+    ? startAttack(programs, attack, { ...target, from: replicas[0]! }, dropPrivileges)
     : startAttack(programs, attack, target)
-  let over = false
-  const ended = attacker.over.finally(() => {
-    over = true
+  let finished = false
+  const ended = attacker.finished.finally(() => {
+    finished = true
   })
-  const changes: string[] = []
-  const said = new Set<string>()
-  const most = { redis: 0, sentinel: 0 }
-  const look = async (service: 'redis' | 'sentinel') => {
+  const masterChanges: string[] = []
+  const healthMessages = new Set<string>()
+  const peakBytes = { redis: 0, sentinel: 0 }
+  const sampleMemory = async (service: 'redis' | 'sentinel') => {
     // With the product's limits: who waits here does not see what the servers say meanwhile.
     const connection = await asAdmin(master, service, {})
     try {
       const clients = (await connection.call('CLIENT', 'LIST')) as string
       const bytes = [...clients.matchAll(/ tot-mem=(\d+)/g)].reduce((sum, [, n]) => sum + Number(n), 0)
-      most[service] = Math.max(most[service], bytes)
+      peakBytes[service] = Math.max(peakBytes[service], bytes)
     } finally {
       connection.disconnect()
     }
   }
-  let [came, refusedMs] = [performance.now(), 0]
-  const newcomers = (async () => {
-    while (!over) {
+  let [lastConnectedAt, refusedMs] = [performance.now(), 0]
+  const connecting = (async () => {
+    while (!finished) {
       const finder = new MasterFinder(cluster.addresses, REDIS_PORT)
       await finder.find().then(
         ({ redis }) => {
           redis.disconnect()
-          refusedMs = Math.max(refusedMs, performance.now() - came)
-          came = performance.now()
+          refusedMs = Math.max(refusedMs, performance.now() - lastConnectedAt)
+          lastConnectedAt = performance.now()
         },
         () => {},
       )
       finder.close()
-      await new Promise((resolve) => setTimeout(resolve, LOOK_MS))
+      await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
     }
-    refusedMs = Math.max(refusedMs, performance.now() - came)
+    refusedMs = Math.max(refusedMs, performance.now() - lastConnectedAt)
   })()
-  while (!over) {
-    await Promise.all([look('redis').catch(() => {}), look('sentinel').catch(() => {})])
+  while (!finished) {
+    await Promise.all([sampleMemory('redis').catch(() => {}), sampleMemory('sentinel').catch(() => {})])
     const { out } = await cluster.netq(master.name, 'config', 'ts', 'check', 'json')
     const checked = JSON.parse(out) as { master: string | null; reasons: { sentence: string }[] }
-    for (const { sentence } of checked.reasons) said.add(sentence)
+    for (const { sentence } of checked.reasons) healthMessages.add(sentence)
     const seen = checked.master ?? '-'
-    if (seen !== (changes.at(-1) ?? master.address)) changes.push(seen)
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS))
+    if (seen !== (masterChanges.at(-1) ?? master.address)) masterChanges.push(seen)
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
   }
   const end = Date.now()
-  const told = await ended
-  await newcomers
-  const held = await heldAt(master)
+  const connections = await ended
+  await connecting
+  const storeStats = await readStoreStats(master)
   await until('all servers are in order again', async () => {
     for (const { name } of cluster.servers)
       if ((await cluster.netq(name, 'config', 'ts', 'check')).status !== 0) return false
@@ -133,19 +138,19 @@ async function attackAsIs(
   const now = Date.now()
   return {
     attack,
-    gapMs: history.longestGap(begun, now),
+    gapMs: history.longestGap(startedAt, now),
     refusedMs: Math.round(refusedMs),
-    changes,
-    redisBytes: most.redis,
-    sentinelBytes: most.sentinel,
+    masterChanges,
+    redisBytes: peakBytes.redis,
+    sentinelBytes: peakBytes.sentinel,
     recoveredMs: now - end,
-    said: [...said],
-    told,
-    ...held,
+    healthMessages: [...healthMessages],
+    connections,
+    ...storeStats,
   }
 }
 
-async function heldAt(master: LabServer): Promise<Pick<Finding, 'hosts' | 'logMs'>> {
+async function readStoreStats(master: LabServer): Promise<Pick<AttackResult, 'hosts' | 'logMs'>> {
   const keys = buildStoreKeys(readSecrets(master.paths)!.prefix)
   const redis = await asAdmin(master)
   try {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { createChildProcessSupervisor, type ServiceSupervisor } from '../../src/platform/daemon/supervisor.ts'
 import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { until } from '../util/until.ts'
-import { type Answer, type Running, run, typedHere } from './run-cli.ts'
+import { type CommandOutput, type RunningCommand, runNetqInProcess, spawnCommand } from './run-cli.ts'
 import { LabServer, stopServers } from './server.ts'
 import { transcript } from './transcript.ts'
 
@@ -17,7 +17,7 @@ export class LabCluster {
   readonly node: Paths
   readonly nodeServices: ServiceSupervisor
   /** The file that tells `netq` where the servers and the node are. */
-  places: string
+  targetsFile: string
   /** The bundled command line. */
   readonly program: string
 
@@ -40,7 +40,7 @@ export class LabCluster {
     })
     this.node = resolvePaths(join(folder, 'node'))
     this.nodeServices = createChildProcessSupervisor(this.node)
-    this.places = join(folder, 'places.json')
+    this.targetsFile = join(folder, 'places.json')
     this.program = program
   }
 
@@ -53,8 +53,8 @@ export class LabCluster {
     this.servers.push(server)
   }
 
-  named(name: string): LabServer {
-    const server = this.servers.find((one) => one.name === name)
+  getServer(name: string): LabServer {
+    const server = this.servers.find((server) => server.name === name)
     if (!server) throw new Error(`there is no server ${name}`)
     return server
   }
@@ -63,7 +63,7 @@ export class LabCluster {
     mkdirSync(this.node.root, { recursive: true })
     const servers = this.servers.map(({ name, address, paths }) => ({ name, address, root: paths.root }))
     writeFileSync(
-      this.places,
+      this.targetsFile,
       `${JSON.stringify({ servers, node: { name: 'node', root: this.node.root } }, null, 2)}\n`,
     )
     await Promise.all(this.servers.map((server) => server.start()))
@@ -76,37 +76,37 @@ export class LabCluster {
   }
 
   /** `netq ...` as typed on a server, or, without one, on the node. */
-  async netq(on: string | undefined, ...words: string[]): Promise<Answer> {
-    if (on !== undefined && words[0] !== 'config') await this.named(on).answersQuestions()
-    const all = this.wordsOn(on, words)
-    const answer = await typedHere(all, this.environment())
-    transcript.typed(['netq', ...all], `${answer.out}${answer.err}-> ${answer.status}`)
-    return answer
+  async netq(on: string | undefined, ...args: string[]): Promise<CommandOutput> {
+    if (on !== undefined && args[0] !== 'config') await this.getServer(on).ensureNetqd()
+    const argv = this.buildArgs(on, args)
+    const result = await runNetqInProcess(argv, this.environment())
+    transcript.recordCommand(['netq', ...argv], `${result.out}${result.err}-> ${result.status}`)
+    return result
   }
 
   /** The same as a process of its own, which can be ended before it ends by itself. */
-  typed(on: string | undefined, ...words: readonly string[]): Running {
-    return run([process.execPath, this.program, ...this.wordsOn(on, words)], this.environment())
+  spawnNetq(on: string | undefined, ...args: readonly string[]): RunningCommand {
+    return spawnCommand([process.execPath, this.program, ...this.buildArgs(on, args)], this.environment())
   }
 
-  private wordsOn(on: string | undefined, words: readonly string[]): string[] {
-    return [...(on === undefined ? [] : ['--on', on]), ...words]
+  private buildArgs(on: string | undefined, args: readonly string[]): string[] {
+    return [...(on === undefined ? [] : ['--on', on]), ...args]
   }
 
   private environment(): NodeJS.ProcessEnv {
     const { NETQ_ROOT: _, ...env } = process.env
-    return { ...env, NETQ_DEMO: this.places }
+    return { ...env, NETQ_DEMO: this.targetsFile }
   }
 
   /** Resolves when `netq` may be typed on this server: its cts-auth answers. */
-  async answers(name: string): Promise<void> {
+  async waitUntilResponsive(name: string): Promise<void> {
     await until(`${name} answers`, async () => {
       return (await this.netq(name, 'config', 'ts', 'show', 'server')).status === 0
     })
   }
 
   /** The page's command on each of these servers, as soon as its cts-auth answers. */
-  async toldOfEachOther(addresses: readonly string[] = this.addresses): Promise<void> {
+  async addServers(addresses: readonly string[] = this.addresses): Promise<void> {
     for (const { name } of this.servers.filter(({ address }) => addresses.includes(address))) {
       await until(`add server works on ${name}`, async () => {
         return (await this.netq(name, 'config', 'ts', 'add', 'server', ...addresses)).status === 0
@@ -118,14 +118,14 @@ export class LabCluster {
   async master(): Promise<LabServer> {
     let master: LabServer | undefined
     await until('there is a master', async () => {
-      master = await this.masterNow()
+      master = await this.findMaster()
       return master !== undefined
     })
     return master!
   }
 
   /** The master that is ok by the first server that answers, or undefined. */
-  async masterNow(): Promise<LabServer | undefined> {
+  async findMaster(): Promise<LabServer | undefined> {
     for (const server of this.servers) {
       const { out, status } = await this.netq(server.name, 'config', 'ts', 'show', 'server', 'json')
       if (status !== 0) continue
@@ -139,7 +139,7 @@ export class LabCluster {
   }
 
   /** The servers in order that a server has, as `netq config ts show server config` says. */
-  async listOf(name: string): Promise<string> {
+  async readServerList(name: string): Promise<string> {
     const { out } = await this.netq(name, 'config', 'ts', 'show', 'server', 'config', 'json')
     const { servers, sentence } = JSON.parse(out) as {
       servers?: { server: string; configured: string[] }[]
@@ -147,7 +147,7 @@ export class LabCluster {
     }
     // What to do about it stands in the lines after the first.
     if (!servers) throw new Error(sentence?.split('\n')[0])
-    return servers.find(({ server }) => server === this.named(name).address)!.configured.join(' ')
+    return servers.find(({ server }) => server === this.getServer(name).address)!.configured.join(' ')
   }
 
   /** Whether this server shows all three as ok. */

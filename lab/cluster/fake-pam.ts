@@ -5,12 +5,12 @@ import type { Paths } from '../../src/platform/paths.ts'
 export const PASSWORD = 'geheim "ß" $x'
 
 /** Has PAM ask a script below this root instead of the machine's accounts: every user has this password. */
-export function everyoneHas(password: string, paths: Paths): void {
+export function installFakePam(password: string, paths: Paths): void {
   const check = join(paths.root, 'check')
   mkdirSync(paths.root, { recursive: true })
   writeFileSync(check, `#!/bin/sh\nread -r password\n[ "$password" = '${password}' ]\n`)
   chmodSync(check, 0o755)
-  pamAsks(
+  writePamConfig(
     paths,
     `auth sufficient pam_exec.so expose_authtok quiet ${check}`,
     'auth required pam_deny.so',
@@ -19,7 +19,7 @@ export function everyoneHas(password: string, paths: Paths): void {
 }
 
 /** Configures the service by which people log in to netq. */
-export function pamAsks(paths: Paths, ...lines: string[]): void {
+export function writePamConfig(paths: Paths, ...lines: string[]): void {
   mkdirSync(paths.pam, { recursive: true })
   writeFileSync(join(paths.pam, 'netq'), `${lines.join('\n')}\n`)
 }

@@ -11,30 +11,30 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
     cluster.servers.map(async ({ name }) => {
       let list = ''
       await until(`cts-auth on ${name} answers`, async () => {
-        list = await cluster.listOf(name)
+        list = await cluster.readServerList(name)
         return true
       })
       return list
     }),
   )
-  const whole = (list: string) => list.split(' ').length === cluster.servers.length
-  const stored = lists.find(whole)
+  const isComplete = (list: string) => list.split(' ').length === cluster.servers.length
+  const stored = lists.find(isComplete)
   const order = stored ?? cluster.addresses.join(' ')
-  const what = stored
+  const label = stored
     ? `the servers have their list: ${order}`
     : `netq config ts add server ${order}, on each of them`
-  await progress.step(what, async () => {
+  await progress.step(label, async () => {
     for (const [i, { name }] of cluster.servers.entries()) {
-      if (!whole(lists[i]!))
-        await ok(cluster.netq(name, 'config', 'ts', 'add', 'server', ...order.split(' ')))
+      if (!isComplete(lists[i]!))
+        await expectSuccess(cluster.netq(name, 'config', 'ts', 'add', 'server', ...order.split(' ')))
     }
     await until('all three servers are ok', () => cluster.allOk(cluster.servers[0]!))
   })
 }
 
 /** Resolves to the command's output. Rejects with its message if it failed. */
-export async function ok(answer: ReturnType<LabCluster['netq']>): Promise<string> {
-  const { out, err, status } = await answer
+export async function expectSuccess(result: ReturnType<LabCluster['netq']>): Promise<string> {
+  const { out, err, status } = await result
   if (status !== 0) throw new Error((err || out).trim())
   return out
 }

@@ -12,7 +12,7 @@ interface Host {
 }
 
 /** What packets are sent to while two hosts cannot reach each other: nobody has this hardware address. */
-const NOBODY = '02:00:00:00:00:01'
+const UNUSED_MAC = '02:00:00:00:00:01'
 
 /**
  * Waits until whoever made the namespaces $@ has ended, however that was: its input ends then. What is left
@@ -28,7 +28,7 @@ for name; do
 done 2>/dev/null`
 
 /** Why there can be no network of namespaces here, in a few words; undefined if there can be one. */
-export function whyNoNetwork(): string | undefined {
+export function findNetworkBlocker(): string | undefined {
   if (process.getuid?.() !== 0) return 'network namespaces need root'
   // Files of tests try it at the same time, each in a process of its own.
   const probe = `nqt-${process.env.NETQ_TEST_RUN}-probe${process.pid}`
@@ -51,7 +51,7 @@ export function whyNoNetwork(): string | undefined {
 export class LabNetwork {
   private readonly prefix: string
   private readonly hosts: readonly Host[]
-  private readonly remover = () => this.remove()
+  private readonly onExit = () => this.remove()
   private guard: ChildProcess | undefined
   /** "<from> <to>" -> how many cuts of this direction are in force: each is mended by whoever made it. */
   private readonly cuts = new Map<string, number>()
@@ -63,7 +63,7 @@ export class LabNetwork {
   }
 
   create(): void {
-    process.on('exit', this.remover)
+    process.on('exit', this.onExit)
     // In a session of its own, as Ctrl-C goes to all of the terminal's group.
     this.guard = spawn('sh', ['-c', GUARD, 'lab-guard', ...this.namespaces], {
       cwd: '/',
@@ -77,13 +77,13 @@ export class LabNetwork {
     ip('-n', bridge, 'link', 'add', 'br0', 'type', 'bridge')
     ip('-n', bridge, 'link', 'set', 'br0', 'up')
     for (const { name, address } of this.hosts) {
-      const own = this.namespace(name)
-      ip('netns', 'add', own)
-      ip('link', 'add', 'eth0', 'netns', own, 'type', 'veth', 'peer', 'name', name, 'netns', bridge)
+      const namespace = this.namespace(name)
+      ip('netns', 'add', namespace)
+      ip('link', 'add', 'eth0', 'netns', namespace, 'type', 'veth', 'peer', 'name', name, 'netns', bridge)
       ip('-n', bridge, 'link', 'set', name, 'master', 'br0', 'up')
-      ip('-n', own, 'addr', 'add', `${address}/24`, 'dev', 'eth0')
-      ip('-n', own, 'link', 'set', 'eth0', 'up')
-      ip('-n', own, 'link', 'set', 'lo', 'up')
+      ip('-n', namespace, 'addr', 'add', `${address}/24`, 'dev', 'eth0')
+      ip('-n', namespace, 'link', 'set', 'eth0', 'up')
+      ip('-n', namespace, 'link', 'set', 'lo', 'up')
     }
   }
 
@@ -104,11 +104,11 @@ export class LabNetwork {
 
   /** What to put before a command to run it on this host. */
   inside(address: string): string[] {
-    return ['nsenter', `--net=${this.pathOf(address)}`]
+    return ['nsenter', `--net=${this.namespacePath(address)}`]
   }
 
   /** The file that stands for this host's namespace. */
-  pathOf(address: string): string {
+  namespacePath(address: string): string {
     return `/run/netns/${this.namespace(this.host(address).name)}`
   }
 
@@ -121,14 +121,14 @@ export class LabNetwork {
   /** What `from` sends does not reach `to` any more; the other direction is as it was. */
   cut(from: string, to: string): void {
     const cuts = this.cuts.get(`${from} ${to}`) ?? 0
-    if (cuts === 0) ip(...this.neighbour(from, 'replace', to), 'lladdr', NOBODY, 'nud', 'permanent')
+    if (cuts === 0) ip(...this.neighborArgs(from, 'replace', to), 'lladdr', UNUSED_MAC, 'nud', 'permanent')
     this.cuts.set(`${from} ${to}`, cuts + 1)
   }
 
   /** Takes one cut of this direction back. */
-  mend(from: string, to: string): void {
+  restore(from: string, to: string): void {
     const cuts = this.cuts.get(`${from} ${to}`) ?? 0
-    if (cuts === 1) ip(...this.neighbour(from, 'delete', to))
+    if (cuts === 1) ip(...this.neighborArgs(from, 'delete', to))
     if (cuts > 1) this.cuts.set(`${from} ${to}`, cuts - 1)
     else this.cuts.delete(`${from} ${to}`)
   }
@@ -139,7 +139,7 @@ export class LabNetwork {
    * @param rate as `tc` writes it, e.g. `1mbit`
    * @param queueMs how much may wait, in milliseconds of that rate
    */
-  narrow(address: string, rate: string, queueMs: number): void {
+  throttle(address: string, rate: string, queueMs: number): void {
     tc(
       '-n',
       this.namespace(this.host(address).name),
@@ -159,7 +159,7 @@ export class LabNetwork {
   }
 
   /** The line is as wide as before. */
-  widen(address: string): void {
+  unthrottle(address: string): void {
     tc('-n', this.namespace(this.host(address).name), 'qdisc', 'delete', 'dev', 'eth0', 'root')
   }
 
@@ -177,17 +177,17 @@ export class LabNetwork {
   heal(): void {
     for (const cut of this.cuts.keys()) {
       const [at = '', other = ''] = cut.split(' ')
-      ip(...this.neighbour(at, 'delete', other))
+      ip(...this.neighborArgs(at, 'delete', other))
     }
     this.cuts.clear()
   }
 
   /** Ends what still runs on the hosts, and removes all of it. */
   remove(): void {
-    process.off('exit', this.remover)
+    process.off('exit', this.onExit)
     for (const namespace of this.namespaces) {
       if (!existsSync(`/run/netns/${namespace}`)) continue
-      for (const pid of ip('netns', 'pids', namespace).split('\n').filter(Boolean)) endNow(Number(pid))
+      for (const pid of ip('netns', 'pids', namespace).split('\n').filter(Boolean)) killProcess(Number(pid))
       ip('netns', 'delete', namespace)
     }
     this.guard?.stdin?.end()
@@ -197,7 +197,7 @@ export class LabNetwork {
     return [...this.hosts.map((host) => host.name), 'bridge'].map((name) => this.namespace(name))
   }
 
-  private neighbour(at: string, verb: string, other: string): string[] {
+  private neighborArgs(at: string, verb: string, other: string): string[] {
     return ['-n', this.namespace(this.host(at).name), 'neighbour', verb, other, 'dev', 'eth0']
   }
 
@@ -226,7 +226,7 @@ export const SPARE_ADDRESS = '10.99.1.8'
  * @param prefix see LabNetwork
  * @param environment see LabServer; by address
  */
-export function clusterInNamespaces(
+export function createNamespacedCluster(
   prefix: string,
   folder: string,
   program: string,
@@ -258,7 +258,7 @@ function tc(...argv: string[]): string {
   return execFileSync('tc', argv, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] })
 }
 
-function endNow(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {

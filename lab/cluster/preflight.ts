@@ -4,16 +4,20 @@ import { HEALTH_PORT, SHOW_PORT } from '../../src/model/protocol/local-api.ts'
 import { PEER_PORT } from '../../src/model/protocol/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../src/store/client/constants.ts'
 
-const OF_THE_STORE = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
-const NEEDED = [...OF_THE_STORE, PEER_PORT, SHOW_PORT, HEALTH_PORT]
+const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
+const REQUIRED_PORTS = [...STORE_PORTS, PEER_PORT, SHOW_PORT, HEALTH_PORT]
 
 /** Why the servers cannot run on these addresses, a sentence a reason; none if they can. */
-export async function portsInUse(addresses: readonly string[], ports = NEEDED): Promise<string[]> {
+export async function findPortsInUse(
+  addresses: readonly string[],
+  ports = REQUIRED_PORTS,
+): Promise<string[]> {
   const reasons: string[] = []
   for (const address of addresses) {
     for (const port of ports) {
       const error = await tryPort(address, port)
-      if (error === 'EADDRINUSE') reasons.push(`${address}:${port} is in use${holder(address, port)}`)
+      if (error === 'EADDRINUSE')
+        reasons.push(`${address}:${port} is in use${describePortOwner(address, port)}`)
       else if (error) reasons.push(`${address}:${port} cannot be used: ${error}`)
     }
   }
@@ -29,7 +33,7 @@ function tryPort(host: string, port: number): Promise<string | undefined> {
 }
 
 /** Who has the port, as far as the kernel tells this user. */
-function holder(address: string, port: number): string {
+function describePortOwner(address: string, port: number): string {
   try {
     const lines = execFileSync('ss', ['-Hltnp', `sport = :${port}`], { encoding: 'utf8' }).split('\n')
     for (const line of lines) {

@@ -12,7 +12,7 @@ import { callDaemon } from '../../src/platform/net/rpc-client.ts'
 import { type Paths, resolvePaths } from '../../src/platform/paths.ts'
 import { filterServices, listServicesInStopOrder } from '../../src/platform/service-catalog.ts'
 import { renderInfluxConfig } from '../../src/stats/influx/config.ts'
-import { endAllIn } from '../util/cleanup.ts'
+import { killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import { transcript } from './transcript.ts'
 
@@ -28,8 +28,8 @@ export class LabServer {
    * Whether netqd runs only once something is asked of it (`answersQuestions`). Most tests of a cluster never
    * ask; three starts of it were a sixth of what such a test costs.
    */
-  netqdWhenAsked = false
-  private netqdStarts: Promise<void> | undefined
+  startsNetqdOnDemand = false
+  private netqdStarting: Promise<void> | undefined
 
   /**
    * @param inside see childServices
@@ -54,20 +54,20 @@ export class LabServer {
 
   async start(): Promise<void> {
     mkdirSync(this.paths.root, { recursive: true })
-    transcript.runs(this.name, this.paths.logs['cts-auth'])
+    transcript.recordStart(this.name, this.paths.logs['cts-auth'])
     await this.services.start('cts-auth')
-    if (!this.netqdWhenAsked) await this.services.start('netqd')
+    if (!this.startsNetqdOnDemand) await this.services.start('netqd')
     if (this.extras.includes('netq-influxdb'))
       replaceFile(this.paths.influxConfig, renderInfluxConfig(this.paths, this.address))
-    if (this.extras.includes('netq-gui')) this.letAccountsIn()
+    if (this.extras.includes('netq-gui')) this.configurePam()
     for (const name of this.extras) await this.services.start(name)
   }
 
   /** As the package has it: this machine's accounts, by its own rules. What is there already stays. */
-  private letAccountsIn(): void {
+  private configurePam(): void {
     const file = join(this.paths.pam, 'netq')
     if (existsSync(file)) return
-    const lines = ['auth', 'account'].map((what) => `${what} include /etc/pam.d/common-${what}\n`)
+    const lines = ['auth', 'account'].map((type) => `${type} include /etc/pam.d/common-${type}\n`)
     replaceFile(file, lines.join(''))
   }
 
@@ -77,7 +77,7 @@ export class LabServer {
    * @param nice -20 to 19; below 0 it takes root
    * @returns whether the kernel took it
    */
-  async weigh(name: ServiceName, nice: number): Promise<boolean> {
+  async setCpuWeight(name: ServiceName, nice: number): Promise<boolean> {
     const running = await this.services.running(name)
     if (!running) return false
     return writeFile(`/proc/${running.pid}/autogroup`, String(nice)).then(
@@ -87,12 +87,12 @@ export class LabServer {
   }
 
   /** Has netqd run, if it has been waiting for that. */
-  async answersQuestions(): Promise<void> {
-    if (!this.netqdWhenAsked || (!this.netqdStarts && (await this.services.running('netqd')))) return
-    this.netqdStarts ??= this.startNetqd().finally(() => {
-      this.netqdStarts = undefined
+  async ensureNetqd(): Promise<void> {
+    if (!this.startsNetqdOnDemand || (!this.netqdStarting && (await this.services.running('netqd')))) return
+    this.netqdStarting ??= this.startNetqd().finally(() => {
+      this.netqdStarting = undefined
     })
-    await this.netqdStarts
+    await this.netqdStarting
   }
 
   private async startNetqd(): Promise<void> {
@@ -106,10 +106,10 @@ export class LabServer {
   /**
    * What was started with it before and is dead by now runs again: after `kill`, or whatever else ended it.
    */
-  async startAgain(): Promise<void> {
-    const before = listStartedServices(this.paths)
+  async restart(): Promise<void> {
+    const recorded = listStartedServices(this.paths)
     // Of what `kill` has ended nothing is written down any more.
-    const ran = (name: ServiceName) => before.includes(name) || this.extras.includes(name)
+    const ran = (name: ServiceName) => recorded.includes(name) || this.extras.includes(name)
     this.extras = filterServices(({ optional }) => optional === true).filter(ran)
     await this.start()
   }
@@ -117,14 +117,14 @@ export class LabServer {
   /** What a power loss would end: everything of this server at once. */
   async kill(): Promise<void> {
     await Promise.all(this.started().map((name) => this.services.kill(name)))
-    await endAllIn(this.paths.root)
+    await killProcessesUnder(this.paths.root)
   }
 
   /** In order: first what would start the others again, the store last. */
   async stop(): Promise<void> {
     for (const name of listServicesInStopOrder()) await this.services.stop(name, 8000)
-    await endAllIn(this.paths.root)
-    transcript.stopped(this.paths.logs['cts-auth'])
+    await killProcessesUnder(this.paths.root)
+    transcript.recordStop(this.paths.logs['cts-auth'])
   }
 
   private started(): ServiceName[] {

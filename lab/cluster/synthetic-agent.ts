@@ -6,7 +6,7 @@ import { REDIS_PORT } from '../../src/store/client/constants.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { findTable } from '../../src/tables/index.ts'
 
-export interface Load {
+export interface SyntheticAgentOptions {
   readonly host: string
   /** The folder of its files, which it makes. */
   readonly root: string
@@ -17,7 +17,7 @@ export interface Load {
    * How often they are told, in milliseconds; 100 if left out. What agents and servers take of a processor
    * goes by the batch. Who measures a time without writes needs them more often: `CLOSELY`.
    */
-  readonly everyMs?: number
+  readonly intervalMs?: number
   /** Is told what the agent makes and what is acknowledged. */
   readonly history: { watch(host: string): NonNullable<AgentOptions['observer']> }
   /** Where the MTUs go on from that an earlier agent of this node made up. */
@@ -31,7 +31,7 @@ export interface Load {
 export interface SyntheticAgent {
   readonly agent: Agent
   /** Ends the changes; what was made is still pushed. */
-  quiet(): void
+  pause(): void
   /** Goes on with changes. */
   resume(): void
   /** What the node has now. */
@@ -39,14 +39,14 @@ export interface SyntheticAgent {
 }
 
 const INTERFACES = 40
-export const CLOSELY = { everyMs: 20 }
+export const FINE_GRAINED = { everyMs: 20 }
 
 /**
  * The real agent, spool and all, over a node that is made up: in this process, with its files below `root`.
  */
-export function agentOver(
-  node: Pick<Load, 'host' | 'root' | 'servers' | 'logLevel'> &
-    Required<Pick<AgentOptions, 'heartbeatMs' | 'readings' | 'watch'>>,
+export function createLabAgent(
+  node: Pick<SyntheticAgentOptions, 'host' | 'root' | 'servers' | 'logLevel'> &
+    Required<Pick<AgentOptions, 'heartbeatMs' | 'createSource' | 'observer'>>,
 ): Agent {
   const { host, root, servers, logLevel = 'error', heartbeatMs, createSource, observer } = node
   mkdirSync(root, { recursive: true })
@@ -67,34 +67,41 @@ export function agentOver(
  * The real agent over a node that is made up: interfaces whose MTU counts up, so that every change is one of
  * its kind and can be looked for in the log.
  */
-export function syntheticAgent({ host, root, servers, history, logLevel, ...node }: Load): SyntheticAgent {
-  let load: MadeUpInterfaces | undefined
-  const agent = agentOver({
+export function createSyntheticAgent({
+  host,
+  root,
+  servers,
+  history,
+  logLevel,
+  ...node
+}: SyntheticAgentOptions): SyntheticAgent {
+  let interfaces: FakeInterfaces | undefined
+  const agent = createLabAgent({
     host,
     root,
     servers,
     heartbeatMs: 1000,
     ...(logLevel === undefined ? {} : { logLevel }),
     createSource: (onRows) => {
-      load = new MadeUpInterfaces(node, onRows)
-      return load
+      interfaces = new FakeInterfaces(node, onRows)
+      return interfaces
     },
     observer: history.watch(host),
   })
   return {
     agent,
-    quiet: () => load?.stop(),
-    resume: () => load?.start(),
-    rows: () => load?.rows() ?? [],
+    pause: () => interfaces?.stop(),
+    resume: () => interfaces?.start(),
+    rows: () => interfaces?.rows() ?? [],
   }
 }
 
 /** One in so many of the MTUs is not shown: the interface is gone until its next change. */
-const GONE_EVERY = 7
+const FLAP_PERIOD = 7
 
-class MadeUpInterfaces implements RowSource {
+class FakeInterfaces implements RowSource {
   private readonly perSecond: number
-  private readonly everyMs: number
+  private readonly intervalMs: number
   private readonly flapping: boolean
   private readonly onRows: (table: Table, rows: readonly Row[]) => void
   private readonly table = findTable('link')!
@@ -102,20 +109,20 @@ class MadeUpInterfaces implements RowSource {
   private readonly mtus: number[]
   private next: number
   private timer: NodeJS.Timeout | undefined
-  private begun = 0
-  private made = 0
+  private startedAt = 0
+  private generated = 0
 
   constructor(
     {
       changesPerSecond,
-      everyMs = 100,
+      intervalMs = 100,
       from = 0,
       flapping = false,
-    }: Pick<Load, 'changesPerSecond' | 'everyMs' | 'from' | 'flapping'>,
+    }: Pick<SyntheticAgentOptions, 'changesPerSecond' | 'everyMs' | 'from' | 'flapping'>,
     onRows: (table: Table, rows: readonly Row[]) => void,
   ) {
     this.perSecond = changesPerSecond
-    this.everyMs = everyMs
+    this.intervalMs = intervalMs
     this.flapping = flapping
     this.onRows = onRows
     // The interface of an MTU follows from the MTU: a node that goes on has the rows that it had.
@@ -127,11 +134,11 @@ class MadeUpInterfaces implements RowSource {
   }
 
   start(): void {
-    this.begun = Date.now()
-    this.made = 0
+    this.startedAt = Date.now()
+    this.generated = 0
     this.readAll()
     clearInterval(this.timer)
-    this.timer = setInterval(() => this.tick(), this.everyMs)
+    this.timer = setInterval(() => this.tick(), this.intervalMs)
   }
 
   async stop(): Promise<void> {
@@ -144,14 +151,14 @@ class MadeUpInterfaces implements RowSource {
 
   rows(): Row[] {
     return this.mtus.flatMap((mtu, i) =>
-      this.flapping && mtu % GONE_EVERY === 0 ? [] : [this.row(`swp${i + 1}`, mtu)],
+      this.flapping && mtu % FLAP_PERIOD === 0 ? [] : [this.row(`swp${i + 1}`, mtu)],
     )
   }
 
   private tick(): void {
-    const due = Math.floor(((Date.now() - this.begun) / 1000) * this.perSecond)
-    if (due <= this.made) return
-    for (; this.made < due; this.made++) {
+    const due = Math.floor(((Date.now() - this.startedAt) / 1000) * this.perSecond)
+    if (due <= this.generated) return
+    for (; this.generated < due; this.generated++) {
       this.mtus[this.next % INTERFACES] = this.next
       this.next++
     }

@@ -17,16 +17,16 @@ import {
 import { errorMessage } from '../../src/platform/log.ts'
 import { INFLUX_BACKUP_PORT, INFLUX_HTTP_PORT, INFLUX_PROXY_PORT } from '../../src/stats/influx/constants.ts'
 import { LabCluster } from '../cluster/cluster.ts'
-import { formCluster, ok } from '../cluster/form.ts'
-import { portsInUse } from '../cluster/preflight.ts'
+import { expectSuccess, formCluster } from '../cluster/form.ts'
+import { findPortsInUse } from '../cluster/preflight.ts'
 import { FabricDemo } from '../fabric/demo.ts'
-import { whyNoFabric } from '../fabric/network.ts'
-import { each } from '../util/cleanup.ts'
+import { findFabricBlocker } from '../fabric/network.ts'
+import { runCleanups } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
-import { signalled } from '../util/wait-signal.ts'
+import { waitForStopSignal } from '../util/wait-signal.ts'
 import { chooseCheckDirectory, createPrivateDirectory } from './directory.ts'
 import { Progress } from './progress.ts'
-import { check } from './smoke-test.ts'
+import { runSmokeTest } from './smoke-test.ts'
 
 const ADDRESSES = ['127.0.0.5', '127.0.0.6', '127.0.0.7']
 const folder = findDemoDirectory(process.env)
@@ -36,9 +36,9 @@ const pidFile = join(folder, 'demo.pid')
 const inCheckout = INSTALLATION_KIND === 'checkout'
 /** The commands that the hints name. */
 const netq = findNetqCommand(process.env)
-const demoWith = (options?: string) => formatDemoCommand(process.env, options)
+const demoCommand = (options?: string) => formatDemoCommand(process.env, options)
 
-const usage = `Usage: ${demoWith()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
+const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
   (nothing)  three telemetry servers and an agent on this machine, until Ctrl-C
   --fabric   the same with a leaf-spine network of eleven nodes instead of this host (root)
   --fresh    the same, without what an earlier demo left
@@ -47,14 +47,14 @@ const usage = `Usage: ${demoWith()} [${inCheckout ? '-- ' : ''}--check | --fabri
 `
 
 async function main(words: readonly string[]): Promise<number> {
-  if (words[0] === '--start') return startAgain(words.slice(1))
+  if (words[0] === '--start') return restartServer(words.slice(1))
   const unknown = words.find((word) => !['--check', '--fabric', '--fresh', '--help', '-h'].includes(word))
   if (unknown !== undefined || words.includes('--help') || words.includes('-h')) {
     process.stdout.write(unknown === undefined ? usage : `demo: ${unknown} is not an option.\n${usage}`)
     return unknown === undefined ? 0 : 2
   }
   if (!inCheckout) createPrivateDirectory(folder)
-  const other = otherDemo()
+  const other = findRunningDemo()
   if (other !== undefined) {
     process.stderr.write(
       `demo: a demo runs already (pid ${other}). Stop it with Ctrl-C there; nothing was changed here.\n`,
@@ -63,9 +63,9 @@ async function main(words: readonly string[]): Promise<number> {
   }
   const checking = words.includes('--check')
   const onFabric = words.includes('--fabric') && !checking
-  const why = onFabric ? whyNoFabric() : undefined
-  if (why !== undefined) {
-    process.stderr.write(`demo: ${why}. Nothing was started.\n`)
+  const blocker = onFabric ? findFabricBlocker() : undefined
+  if (blocker !== undefined) {
+    process.stderr.write(`demo: ${blocker}. Nothing was started.\n`)
     return 1
   }
   const fabric = onFabric ? new FabricDemo(folder, PACKAGE_ROOT, process.pid) : undefined
@@ -78,7 +78,7 @@ async function main(words: readonly string[]): Promise<number> {
   await cluster.stop()
   // The servers of a fabric have addresses of their own.
   const shared = fabric ? [] : ADDRESSES
-  const reasons = await portsInUse(shared)
+  const reasons = await findPortsInUse(shared)
   if (reasons.length > 0) {
     process.stderr.write(
       `demo: it needs ports that are taken; nothing was started.\n${reasons.map((r) => `  ${r}\n`).join('')}`,
@@ -92,14 +92,16 @@ async function main(words: readonly string[]): Promise<number> {
   mkdirSync(folder, { recursive: true })
   writeFileSync(pidFile, String(process.pid))
   if (!checking) {
-    const statistics = await statisticsServices(shared)
+    const statistics = await chooseStatsServices(shared)
     for (const server of cluster.servers)
       server.extras = ['netq-notifier', 'netq-history', ...statistics, 'netq-gui']
   }
-  const interrupted = signalled()
+  const interrupted = waitForStopSignal()
   try {
     fabric?.create()
-    const run = checking ? check(cluster, progress) : demonstrate(cluster, progress, interrupted, fabric)
+    const run = checking
+      ? runSmokeTest(cluster, progress)
+      : runInteractive(cluster, progress, interrupted, fabric)
     return await Promise.race([run, interrupted.then(() => 130)])
   } catch (error) {
     process.stderr.write(
@@ -107,17 +109,17 @@ async function main(words: readonly string[]): Promise<number> {
     )
     return 1
   } finally {
-    await each(
+    await runCleanups(
       () => cluster.stop(),
       () => fabric?.remove(),
     )
-    rmSync(cluster.places, { force: true })
+    rmSync(cluster.targetsFile, { force: true })
     rmSync(pidFile, { force: true })
   }
 }
 
 /** The main job, for a person. */
-async function demonstrate(
+async function runInteractive(
   cluster: LabCluster,
   progress: Progress,
   interrupted: Promise<void>,
@@ -127,14 +129,14 @@ async function demonstrate(
     cluster.start(),
   )
   await formCluster(cluster, progress)
-  const more = fabric ? await fabric.start(progress) : await startOnHost(cluster, progress)
+  const hints = fabric ? await fabric.start(progress) : await startOnHost(cluster, progress)
   for (const words of [
     ['config', 'ts', 'show', 'server'],
     ['show', 'agents'],
   ]) {
     process.stdout.write(`\nts01$ netq ${words.join(' ')}\n${(await cluster.netq('ts01', ...words)).out}`)
   }
-  const master = (await cluster.masterNow()) ?? cluster.servers[0]!
+  const master = (await cluster.findMaster()) ?? cluster.servers[0]!
   process.stdout.write(`
 It runs. From a second terminal${inCheckout ? ', in this folder' : ''}:
   ${netq} show interfaces                     what the agents see
@@ -147,9 +149,9 @@ It runs. From a second terminal${inCheckout ? ', in this folder' : ''}:
 To see another take over, watch it in a third terminal and kill the master's server (${master.name}):
   ${netq} --on ${cluster.servers.find((one) => one !== master)!.name} config ts show server --watch 1
   kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)
-  ${demoWith(`--start ${master.name}`).padEnd(netq.length + 36)} starts it again
-${more}
-Ctrl-C stops everything; what it collected stays in ${formatPath(folder)} (${demoWith('--fresh')} starts over).
+  ${demoCommand(`--start ${master.name}`).padEnd(netq.length + 36)} starts it again
+${hints}
+Ctrl-C stops everything; what it collected stays in ${formatPath(folder)} (${demoCommand('--fresh')} starts over).
 `)
   await interrupted
   process.stdout.write('\nStopping.\n')
@@ -160,9 +162,9 @@ Ctrl-C stops everything; what it collected stays in ${formatPath(folder)} (${dem
 async function startOnHost(cluster: LabCluster, progress: Progress): Promise<string> {
   await progress.step('an agent collects the state of this host', async () => {
     await cluster.nodeServices.start('netqd')
-    await ok(cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES))
-    await ok(cluster.netq(undefined, 'config', 'add', 'stats'))
-    await ok(cluster.netq(undefined, 'config', 'restart', 'agent'))
+    await expectSuccess(cluster.netq(undefined, 'config', 'add', 'server', ...ADDRESSES))
+    await expectSuccess(cluster.netq(undefined, 'config', 'add', 'stats'))
+    await expectSuccess(cluster.netq(undefined, 'config', 'restart', 'agent'))
     await until('the agent is fresh', async () => {
       const { out } = await cluster.netq('ts01', hostname(), 'show', 'agents')
       return (
@@ -173,27 +175,27 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
       )
     })
   })
-  const whose = process.getuid?.() === 0 ? 'the accounts of this machine' : 'your account on this machine'
+  const accounts = process.getuid?.() === 0 ? 'the accounts of this machine' : 'your account on this machine'
   return `
   ${netq} --on node show agents               as if typed on the node, whose netqd asks the servers over HTTPS
 
-In a browser, with ${whose}:
+In a browser, with ${accounts}:
 ${ADDRESSES.map((address) => `  https://${address}:${CONSOLE_PORT}\n`).join('')}`
 }
 
 /** Starts a server of the demo that runs, if it was killed. */
-async function startAgain(words: readonly string[]): Promise<number> {
+async function restartServer(words: readonly string[]): Promise<number> {
   if (!inCheckout) createPrivateDirectory(folder)
-  const cluster = runningCluster()
+  const cluster = findRunningCluster()
   const server = words.length === 1 ? cluster.servers.find(({ name }) => name === words[0]) : undefined
   if (!server) {
     const names = cluster.servers.map(({ name }) => name).join(', ')
     process.stderr.write(`demo: --start takes the name of one server: ${names}. Nothing was started.\n`)
     return 2
   }
-  if (otherDemo() === undefined || !existsSync(cluster.places)) {
+  if (findRunningDemo() === undefined || !existsSync(cluster.targetsFile)) {
     process.stderr.write(
-      `demo: no demo runs in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoWith()}\n`,
+      `demo: no demo runs in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoCommand()}\n`,
     )
     return 1
   }
@@ -201,8 +203,8 @@ async function startAgain(words: readonly string[]): Promise<number> {
     process.stdout.write(`${server.name} runs already.\n`)
     return 0
   }
-  await server.startAgain()
-  await cluster.answers(server.name)
+  await server.restart()
+  await cluster.waitUntilResponsive(server.name)
   process.stdout.write(
     `${server.name} is started. To see it: ${netq} --on ${server.name} config ts show server\n`,
   )
@@ -210,25 +212,25 @@ async function startAgain(words: readonly string[]): Promise<number> {
 }
 
 /** That of the demo that runs, if one does: it may be on a network of its own. */
-function runningCluster(): LabCluster {
-  const pid = otherDemo()
+function findRunningCluster(): LabCluster {
+  const pid = findRunningDemo()
   const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
-  const isThere = fabric && readFileIfExists(fabric.places)?.includes(fabric.addresses[0]!)
-  return isThere ? fabric : new LabCluster(folder, ADDRESSES, program)
+  const isFabric = fabric && readFileIfExists(fabric.targetsFile)?.includes(fabric.addresses[0]!)
+  return isFabric ? fabric : new LabCluster(folder, ADDRESSES, program)
 }
 
 /**
  * Those of the interface statistics, where there is an InfluxDB to run and its ports are free; else says why
  * not.
  */
-async function statisticsServices(addresses: readonly string[]): Promise<ServiceName[]> {
+async function chooseStatsServices(addresses: readonly string[]): Promise<ServiceName[]> {
   const missing = spawnSync('influxd', ['version'], { stdio: 'ignore' }).error !== undefined
-  const [taken] = missing
+  const [busyPort] = missing
     ? []
-    : await portsInUse(addresses, [INFLUX_PROXY_PORT, INFLUX_HTTP_PORT, INFLUX_BACKUP_PORT])
-  if (!missing && taken === undefined) return ['netq-influxdb', 'netq-stats-pushd']
-  const why = taken ?? 'there is no influxd (Debian: apt-get install influxdb)'
-  process.stdout.write(`  Without interface statistics: ${why}.\n`)
+    : await findPortsInUse(addresses, [INFLUX_PROXY_PORT, INFLUX_HTTP_PORT, INFLUX_BACKUP_PORT])
+  if (!missing && busyPort === undefined) return ['netq-influxdb', 'netq-stats-pushd']
+  const blocker = busyPort ?? 'there is no influxd (Debian: apt-get install influxdb)'
+  process.stdout.write(`  Without interface statistics: ${blocker}.\n`)
   return []
 }
 
@@ -239,7 +241,7 @@ function removeState(cluster: LabCluster): void {
 }
 
 /** The pid of a running demo that uses the same directory. */
-function otherDemo(): number | undefined {
+function findRunningDemo(): number | undefined {
   if (!existsSync(pidFile)) return undefined
   const pid = Number(readFileSync(pidFile, 'utf8'))
   try {

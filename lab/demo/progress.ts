@@ -4,29 +4,29 @@
  */
 export class Progress {
   private readonly out: NodeJS.WriteStream
-  private readonly begun = Date.now()
+  private readonly startedAt = Date.now()
 
   constructor(out: NodeJS.WriteStream) {
     this.out = out
   }
 
   /** Runs one step and says how long it took. What it rejects with is passed on. */
-  async step<T>(what: string, run: () => Promise<T>): Promise<T> {
+  async step<T>(label: string, run: () => Promise<T>): Promise<T> {
     const start = Date.now()
-    if (this.out.isTTY) this.out.write(`  ... ${what}`)
+    if (this.out.isTTY) this.out.write(`  ... ${label}`)
     try {
       const result = await run()
-      this.end(`  ok  ${what} (${seconds(start)})`)
+      this.end(`  ok  ${label} (${formatElapsed(start)})`)
       return result
     } catch (error) {
-      this.end(`  NOT ${what} (${seconds(start)})`)
+      this.end(`  NOT ${label} (${formatElapsed(start)})`)
       throw error
     }
   }
 
   /** Seconds since the beginning. */
   elapsed(): string {
-    return seconds(this.begun)
+    return formatElapsed(this.startedAt)
   }
 
   private end(line: string): void {
@@ -34,6 +34,6 @@ export class Progress {
   }
 }
 
-function seconds(since: number): string {
+function formatElapsed(since: number): string {
   return `${((Date.now() - since) / 1000).toFixed(1)} s`
 }

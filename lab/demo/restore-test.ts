@@ -1,10 +1,10 @@
 import { basename, join } from 'node:path'
 import type { Row } from '../../src/tables/core/table.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
-import { ok } from '../cluster/form.ts'
-import { type SyntheticAgent, syntheticAgent } from '../cluster/synthetic-agent.ts'
+import { expectSuccess } from '../cluster/form.ts'
+import { createSyntheticAgent, type SyntheticAgent } from '../cluster/synthetic-agent.ts'
 import { until } from '../util/until.ts'
-import { History } from '../verify/recorder.ts'
+import { WriteRecorder } from '../verify/recorder.ts'
 import type { Progress } from './progress.ts'
 
 /** The server on which the backup is made and restored. */
@@ -24,9 +24,9 @@ interface BackupList {
  * every server then shows the data of the backup, plus the current state of the agents that still run.
  */
 export async function checkRestore(cluster: LabCluster, progress: Progress): Promise<void> {
-  const history = new History()
+  const history = new WriteRecorder()
   const createAgent = (host: string): SyntheticAgent =>
-    syntheticAgent({
+    createSyntheticAgent({
       host,
       root: join(cluster.folder, 'agents', host),
       servers: cluster.addresses,
@@ -38,10 +38,10 @@ export async function checkRestore(cluster: LabCluster, progress: Progress): Pro
     const backup = await progress.step(`netq config ts backup, on ${SERVER}`, async () => {
       for (const { agent } of [running, stopped]) agent.start()
       await until('both agents have interfaces', () => running.rows().length > 0 && stopped.rows().length > 0)
-      for (const { quiet } of [running, stopped]) quiet()
+      for (const { pause } of [running, stopped]) pause()
       const rows = { running: running.rows(), stopped: stopped.rows() }
       await waitForRows(cluster, rows)
-      await ok(cluster.netq(SERVER, 'config', 'ts', 'backup'))
+      await expectSuccess(cluster.netq(SERVER, 'config', 'ts', 'backup'))
       const [newest] = (await fetchBackups(cluster, SERVER)).backups
       if (!newest) throw new Error(`the backup is not listed on ${SERVER}`)
       return { file: newest.file, name: basename(newest.file), rows }
@@ -56,12 +56,12 @@ export async function checkRestore(cluster: LabCluster, progress: Progress): Pro
           formatMtus(stopped.rows()) !== formatMtus(backup.rows.stopped) &&
           added.rows().length > 0,
       )
-      for (const { quiet } of [running, stopped, added]) quiet()
+      for (const { pause } of [running, stopped, added]) pause()
       await waitForRows(cluster, { running: running.rows(), stopped: stopped.rows(), added: added.rows() })
       await Promise.all([stopped, added].map(({ agent }) => agent.stop()))
     })
     await progress.step(`netq config ts restore ${backup.name}`, () =>
-      ok(cluster.netq(SERVER, 'config', 'ts', 'restore', backup.file, 'yes')),
+      expectSuccess(cluster.netq(SERVER, 'config', 'ts', 'restore', backup.file, 'yes')),
     )
     await progress.step('stopped hosts are as in the backup, and the running one has caught up', async () => {
       await waitForRows(cluster, { stopped: backup.rows.stopped, added: [], running: running.rows() })
@@ -93,7 +93,9 @@ async function waitForRows(cluster: LabCluster, expected: Record<string, readonl
 
 /** Queries all hosts, because a query for an unknown host is an error rather than an empty result. */
 async function fetchMtus(cluster: LabCluster, server: string, host: string): Promise<string> {
-  const { link } = JSON.parse(await ok(cluster.netq(server, 'show', 'interfaces', 'json'))) as { link: Row[] }
+  const { link } = JSON.parse(await expectSuccess(cluster.netq(server, 'show', 'interfaces', 'json'))) as {
+    link: Row[]
+  }
   return formatMtus(link.filter(({ hostname }) => hostname === host))
 }
 
@@ -106,5 +108,5 @@ function formatMtus(rows: readonly Row[]): string {
 }
 
 async function fetchBackups(cluster: LabCluster, server: string): Promise<BackupList> {
-  return JSON.parse(await ok(cluster.netq(server, 'config', 'ts', 'show', 'backups', 'json')))
+  return JSON.parse(await expectSuccess(cluster.netq(server, 'config', 'ts', 'show', 'backups', 'json')))
 }

@@ -2,9 +2,9 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { LabCluster } from '../cluster/cluster.ts'
 import { formCluster } from '../cluster/form.ts'
-import { CLOSELY, syntheticAgent } from '../cluster/synthetic-agent.ts'
+import { createSyntheticAgent, FINE_GRAINED } from '../cluster/synthetic-agent.ts'
 import { until } from '../util/until.ts'
-import { History, type Verdict } from '../verify/recorder.ts'
+import { type VerificationResult, WriteRecorder } from '../verify/recorder.ts'
 import type { Progress } from './progress.ts'
 import { checkRestore } from './restore-test.ts'
 
@@ -22,7 +22,7 @@ const AFTER_MS = 3000
  * to hold after a backup is made and restored.
  * @returns the exit status: 0 if nothing was lost and nothing doubled
  */
-export async function check(cluster: LabCluster, progress: Progress): Promise<number> {
+export async function runSmokeTest(cluster: LabCluster, progress: Progress): Promise<number> {
   await progress.step('three telemetry servers start', () => cluster.start())
   await formCluster(cluster, progress)
   await progress.step('an agent collects the state of this host', async () => {
@@ -33,12 +33,12 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
       return /Count of matching link records: [1-9]/.test(out)
     })
   })
-  const history = new History()
+  const history = new WriteRecorder()
   const agents = Array.from({ length: AGENTS }, (_, i) => {
     const host = `load${i + 1}`
     const root = join(cluster.folder, 'agents', host)
-    return syntheticAgent({
-      ...CLOSELY,
+    return createSyntheticAgent({
+      ...FINE_GRAINED,
       host,
       root,
       servers: cluster.addresses,
@@ -68,7 +68,7 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
       await master.start()
       await until('all three servers are ok', () => cluster.allOk(master))
     })
-    for (const { quiet } of agents) quiet()
+    for (const { pause } of agents) pause()
     let verdict = await progress.step(
       'all three servers hold every acknowledged change once, in order',
       async () => {
@@ -97,23 +97,24 @@ export async function check(cluster: LabCluster, progress: Progress): Promise<nu
 }
 
 /** Compares every server with what the agents sent, after the replicas have had time to catch up. */
-async function verifyServers(cluster: LabCluster, history: History): Promise<Verdict> {
-  const verify = async () => worst(await Promise.all(cluster.servers.map((server) => history.check(server))))
+async function verifyServers(cluster: LabCluster, history: WriteRecorder): Promise<VerificationResult> {
+  const verify = async () =>
+    mergeWorst(await Promise.all(cluster.servers.map((server) => history.check(server))))
   // A loss is reported by the verdict, not as a timeout.
   await until('all three servers hold the same', async () => (await verify()).lost === 0).catch(() => {})
   return verify()
 }
 
-function isClean({ acknowledged, lost, duplicated, faults }: Verdict): boolean {
+function isClean({ acknowledged, lost, duplicated, faults }: VerificationResult): boolean {
   return acknowledged > 0 && lost === 0 && duplicated === 0 && faults.length === 0
 }
 
 /** The servers' verdicts as one: the worst of each figure counts. */
-function worst(verdicts: readonly Verdict[]): Verdict {
+function mergeWorst(verdicts: readonly VerificationResult[]): VerificationResult {
   return {
-    acknowledged: Math.min(...verdicts.map((one) => one.acknowledged)),
-    lost: Math.max(...verdicts.map((one) => one.lost)),
-    duplicated: Math.max(...verdicts.map((one) => one.duplicated)),
-    faults: [...new Set(verdicts.flatMap((one) => one.faults))],
+    acknowledged: Math.min(...verdicts.map((verdict) => verdict.acknowledged)),
+    lost: Math.max(...verdicts.map((verdict) => verdict.lost)),
+    duplicated: Math.max(...verdicts.map((verdict) => verdict.duplicated)),
+    faults: [...new Set(verdicts.flatMap((verdict) => verdict.faults))],
   }
 }

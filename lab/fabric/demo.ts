@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import type { LabCluster } from '../cluster/cluster.ts'
-import { clusterInNamespaces, type LabNetwork } from '../cluster/netns.ts'
+import { createNamespacedCluster, type LabNetwork } from '../cluster/netns.ts'
 import type { Progress } from '../demo/progress.ts'
 import { until } from '../util/until.ts'
 import { FabricNetwork } from './network.ts'
 import { scenarios } from './scenarios.ts'
-import { byHand } from './shell-commands.ts'
-import { USUAL } from './topology.ts'
+import { installShellCommands } from './shell-commands.ts'
+import { DEFAULT_SIZES } from './topology.ts'
 
 /** What the demo has instead of this host: a leaf-spine network, on which the telemetry servers are, too. */
 export class FabricDemo {
@@ -24,12 +24,12 @@ export class FabricDemo {
     this.folder = join(folder, 'fabric')
     this.checkout = checkout
     const program = join(checkout, 'dist/netq.cjs')
-    const { cluster, network } = clusterInNamespaces(`nqd${pid}-`, this.folder, program)
+    const { cluster, network } = createNamespacedCluster(`nqd${pid}-`, this.folder, program)
     // Where bin/netq looks.
-    cluster.places = join(folder, 'places.json')
+    cluster.targetsFile = join(folder, 'places.json')
     this.cluster = cluster
     this.network = network
-    this.fabric = new FabricNetwork(scenarios[0], USUAL, join(this.folder, 'nodes'), {
+    this.fabric = new FabricNetwork(scenarios[0], DEFAULT_SIZES, join(this.folder, 'nodes'), {
       network,
       servers: cluster.addresses,
       checkout,
@@ -48,13 +48,13 @@ export class FabricDemo {
     const count = fabric.nodes.length
     await progress.step(`${count} nodes start, with FRR, lldpd and an agent each`, () => fabric.create())
     await progress.step('BGP is established, and the agents are heard', async () => {
-      await fabric.settled()
+      await fabric.waitForConvergence()
       await until('all agents are fresh', async () => {
         const { out } = await cluster.netq('ts01', 'show', 'agents')
         return out.match(/ Fresh /g)?.length === count
       })
     })
-    return byHand(this.folder, this.checkout, fabric, { cluster, network: this.network })
+    return installShellCommands(this.folder, this.checkout, fabric, { cluster, network: this.network })
   }
 
   async remove(): Promise<void> {

@@ -1,11 +1,11 @@
-import { type Configuration, countOf, type Expectation, type Scenario } from './scenario.ts'
+import { countMatches, type Expectation, type NodeConfiguration, type Scenario } from './scenario.ts'
 import {
-  leafSpine,
+  buildLeafSpine,
+  listNeighbors,
   loopback,
   loopback6,
-  type Neighbour,
+  type Neighbor,
   type Node,
-  neighboursOf,
   type Topology,
 } from './topology.ts'
 
@@ -17,26 +17,26 @@ import {
 export const evpn: Scenario = {
   name: 'evpn',
   summary: 'BGP with EVPN: two VLANs over VXLAN, and an L3 VNI; OSPF in the second pair of leaves',
-  topology: leafSpine,
+  topology: buildLeafSpine,
   configure,
-  expects,
+  expects: listExpectations,
 }
 
 /** VLANs and their VNIs: the first is that of the servers with odd numbers, the second that of the others. */
 const VLANS = [10, 20] as const
-const vlanOf = ({ number }: Node) => VLANS[(number - 1) % VLANS.length]!
+const serverVlan = ({ number }: Node) => VLANS[(number - 1) % VLANS.length]!
 const L3VNI = 4001
 
 /** Announced by OSPF alone. */
 const ospfLoopback = ({ id }: Node) => `10.0.1.${id}`
 /** What an exit leads to; EVPN alone tells the leaves of it. */
-const beyond = ({ number }: Node) => `203.0.113.${number}`
+const externalAddress = ({ number }: Node) => `203.0.113.${number}`
 
 const isExit = ({ role }: Node) => role === 'exit'
 /** The leaves of every second pair speak OSPF with each other, those of the first BGP. */
 const speaksOspf = ({ role, number }: Node) => role === 'leaf' && Math.ceil(number / 2) % 2 === 0
 
-function asnOf({ role, number }: Node): number {
+function assignAsn({ role, number }: Node): number {
   if (role === 'spine') return 65020
   return (role === 'exit' ? 65200 : 65100) + number
 }
@@ -48,11 +48,11 @@ interface Peer {
   readonly asn: number
 }
 
-function peersOf(node: Node, neighbours: readonly Neighbour[]): Peer[] {
-  return neighbours.flatMap(({ port, peer }) => {
+function listPeers(node: Node, neighbors: readonly Neighbor[]): Peer[] {
+  return neighbors.flatMap(({ port, peer }) => {
     if (peer.role === 'server' || (speaksOspf(node) && peer.role === 'leaf')) return []
     const address = linkAddress(peer, node)
-    return [{ name: address ?? port, numbered: address !== undefined, asn: asnOf(peer) }]
+    return [{ name: address ?? port, numbered: address !== undefined, asn: assignAsn(peer) }]
   })
 }
 
@@ -67,12 +67,12 @@ function linkAddress(node: Node, peer: Node): string | undefined {
   return undefined
 }
 
-function configure(topology: Topology, node: Node): Configuration {
-  const neighbours = neighboursOf(topology, node.name)
-  const up = neighbours.map(({ port }) => `link set ${port} up`)
+function configure(topology: Topology, node: Node): NodeConfiguration {
+  const neighbors = listNeighbors(topology, node.name)
+  const up = neighbors.map(({ port }) => `link set ${port} up`)
   if (node.role === 'server') return { ip: [...up, ...serverLines(node)] }
   const ospf = speaksOspf(node)
-  const addresses = neighbours.flatMap(({ port, peer }) => {
+  const addresses = neighbors.flatMap(({ port, peer }) => {
     const address = linkAddress(node, peer)
     return address === undefined ? [] : [`addr add ${address}/31 dev ${port}`]
   })
@@ -81,19 +81,19 @@ function configure(topology: Topology, node: Node): Configuration {
       `addr add ${loopback(node)}/32 dev lo`,
       `addr add ${loopback6(node)}/128 dev lo`,
       ...(ospf ? [`addr add ${ospfLoopback(node)}/32 dev lo`] : []),
-      ...(isExit(node) ? [`addr add ${beyond(node)}/32 dev lo`] : []),
-      ...(node.role === 'leaf' ? vlanLines(node, neighbours) : []),
+      ...(isExit(node) ? [`addr add ${externalAddress(node)}/32 dev lo`] : []),
+      ...(node.role === 'leaf' ? vlanLines(node, neighbors) : []),
       ...(node.role === 'spine' ? [] : vniLines(L3VNI, node)),
       ...up,
       ...addresses,
     ],
-    frr: { daemons: ospf ? ['bgpd', 'ospfd'] : ['bgpd'], text: frrText(node, neighbours) },
+    frr: { daemons: ospf ? ['bgpd', 'ospfd'] : ['bgpd'], text: buildFrrConfig(node, neighbors) },
   }
 }
 
 /** The kernel may have no bond: the second link is up, and the first is used. */
 function serverLines(node: Node): string[] {
-  const network = `172.16.${vlanOf(node)}`
+  const network = `172.16.${serverVlan(node)}`
   return [`addr add ${network}.${100 + node.number}/24 dev eth1`, `route add default via ${network}.1`]
 }
 
@@ -101,7 +101,7 @@ function serverLines(node: Node): string[] {
  * A bridge for each VLAN, as kernels without VLAN filtering have no other. As switches do it, the gateway's
  * address and its hardware address are the same on every leaf.
  */
-function vlanLines(node: Node, neighbours: readonly Neighbour[]): string[] {
+function vlanLines(node: Node, neighbors: readonly Neighbor[]): string[] {
   const bridges = VLANS.flatMap((vlan) => [
     ...vniLines(vlan, node),
     `link set vni${vlan} type bridge_slave neigh_suppress on`,
@@ -110,8 +110,8 @@ function vlanLines(node: Node, neighbours: readonly Neighbour[]): string[] {
     `link set br${vlan}-v0 up`,
     `addr add 172.16.${vlan}.1/32 dev br${vlan}-v0`,
   ])
-  const servers = neighbours.filter(({ peer }) => peer.role === 'server')
-  return [...bridges, ...servers.map(({ port, peer }) => `link set ${port} master br${vlanOf(peer)}`)]
+  const servers = neighbors.filter(({ peer }) => peer.role === 'server')
+  return [...bridges, ...servers.map(({ port, peer }) => `link set ${port} master br${serverVlan(peer)}`)]
 }
 
 /** A bridge and the VXLAN device of its VNI. */
@@ -126,8 +126,8 @@ function vniLines(vni: number, node: Node): string[] {
   ]
 }
 
-function frrText(node: Node, neighbours: readonly Neighbour[]): string {
-  const peers = peersOf(node, neighbours).map(({ name, numbered, asn }) =>
+function buildFrrConfig(node: Node, neighbors: readonly Neighbor[]): string {
+  const peers = listPeers(node, neighbors).map(({ name, numbered, asn }) =>
     numbered
       ? ` neighbor ${name} remote-as ${asn}\n neighbor ${name} peer-group NUMBERED\n`
       : ` neighbor ${name} interface peer-group FABRIC\n`,
@@ -153,7 +153,7 @@ route-map OWN permit 10
 route-map OWN permit 20
  match ip address prefix-list BEYOND
 !
-router bgp ${asnOf(node)}
+router bgp ${assignAsn(node)}
  bgp router-id ${loopback(node)}
  timers bgp 10 30
  neighbor FABRIC peer-group
@@ -171,11 +171,11 @@ ${families('activate')}
  address-family l2vpn evpn
 ${families('activate')}
 ${vnis}${isExit(node) ? '  advertise ipv4 unicast route-map BEYOND\n' : ''} exit-address-family
-${speaksOspf(node) ? ospfText(node, neighbours) : ''}`
+${speaksOspf(node) ? buildOspfConfig(node, neighbors) : ''}`
 }
 
-function ospfText(node: Node, neighbours: readonly Neighbour[]): string {
-  const peerlinks = neighbours.filter(({ peer }) => peer.role === 'leaf')
+function buildOspfConfig(node: Node, neighbors: readonly Neighbor[]): string {
+  const peerlinks = neighbors.filter(({ peer }) => peer.role === 'leaf')
   return `!
 ${peerlinks.map(({ port }) => `interface ${port}\n ip ospf network point-to-point\n`).join('')}!
 router ospf
@@ -188,30 +188,30 @@ router ospf
 /**
  * Every session is established, and every leaf has a way to the others' VLANs and to what is beyond an exit.
  */
-function expects(topology: Topology, node: Node): Expectation[] {
+function listExpectations(topology: Topology, node: Node): Expectation[] {
   if (node.role === 'server') return []
-  const neighbours = neighboursOf(topology, node.name)
-  const peers = peersOf(node, neighbours)
+  const neighbors = listNeighbors(topology, node.name)
+  const peers = listPeers(node, neighbors)
   const sessions = {
     what: `${peers.length} BGP sessions for three families each`,
     argv: ['vtysh', '-c', 'show bgp summary established json'],
-    holds: (output: string) => countOf(output, /"state":"Established"/g) === 3 * peers.length,
+    holds: (output: string) => countMatches(output, /"state":"Established"/g) === 3 * peers.length,
   }
   if (node.role !== 'leaf') return [sessions]
   const count = (role: Node['role']) => topology.nodes.filter((one) => one.role === role).length
   return [
     sessions,
     {
-      what: `a tunnel to each other leaf for the VLAN ${VLANS[0]}`,
+      description: `a tunnel to each other leaf for the VLAN ${VLANS[0]}`,
       argv: ['bridge', 'fdb', 'show', 'dev', `vni${VLANS[0]}`],
-      holds: (output) => countOf(output, /^00:00:00:00:00:00 dst/gm) === count('leaf') - 1,
+      isMet: (output) => countMatches(output, /^00:00:00:00:00:00 dst/gm) === count('leaf') - 1,
     },
     {
-      what: 'a route to what is beyond each exit',
+      description: 'a route to what is beyond each exit',
       argv: ['ip', 'route', 'show', 'root', '203.0.113.0/24'],
-      holds: (output) => countOf(output, /dev br4001/g) === count('exit'),
+      isMet: (output) => countMatches(output, /dev br4001/g) === count('exit'),
     },
-    ...(speaksOspf(node) && neighbours.some(({ peer }) => peer.role === 'leaf')
+    ...(speaksOspf(node) && neighbors.some(({ peer }) => peer.role === 'leaf')
       ? [
           {
             what: 'a neighbour by OSPF',

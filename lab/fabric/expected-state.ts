@@ -1,61 +1,61 @@
-import type { Configured } from './faults.ts'
+import type { ConfiguredNode } from './faults.ts'
 
 /** A row of the JSON answer of `netq show ...`. */
-type Shown = Readonly<Record<string, unknown>>
+type JsonRow = Readonly<Record<string, unknown>>
 
 /**
  * Two views of one thing: what netq shows of a node, and what the node itself says. Each is made a line a
  * row; the lines have to be the same.
  */
-export interface View {
+export interface StateComparison {
   /** After `netq`, without `json`. */
-  readonly question: string
-  readonly ours: (row: Shown) => string
+  readonly query: string
+  readonly formatRow: (row: JsonRow) => string
   /** The command that says the same on the node, in words of its own: not those that the agent reads. */
-  readonly asked: string
-  readonly theirs: (output: string, self: Configured) => readonly string[]
+  readonly nodeCommand: string
+  readonly parseNodeOutput: (output: string, self: ConfiguredNode) => readonly string[]
 }
 
-const linesOf = (output: string) => output.split('\n').filter((line) => line.trim() !== '')
-const isOwn = (address: string) => /^(127\.|::1$|fe80:)/.test(address)
+const splitLines = (output: string) => output.split('\n').filter((line) => line.trim() !== '')
+const isLocalAddress = (address: string) => /^(127\.|::1$|fe80:)/.test(address)
 
 /** The lines that the expression finds, made of its groups. */
-const each = (pattern: RegExp) => (output: string) =>
-  linesOf(output).flatMap((line) => pattern.exec(line)?.slice(1).join(' ') ?? [])
+const extractGroups = (pattern: RegExp) => (output: string) =>
+  splitLines(output).flatMap((line) => pattern.exec(line)?.slice(1).join(' ') ?? [])
 
-const addresses = (version: 4 | 6): View => ({
-  question: `show ${version === 4 ? 'ip' : 'ipv6'} addresses`,
-  ours: ({ interface: port, address }) => `${port} ${address}`,
-  asked: `ip -${version} -o address`,
-  theirs: (output) =>
-    each(/^\d+: (\S+) +inet6? (\S+)/)(output).filter((line) => !/ (127\.|::1\/)/.test(line)),
+const addresses = (version: 4 | 6): StateComparison => ({
+  query: `show ${version === 4 ? 'ip' : 'ipv6'} addresses`,
+  formatRow: ({ interface: port, address }) => `${port} ${address}`,
+  nodeCommand: `ip -${version} -o address`,
+  parseNodeOutput: (output) =>
+    extractGroups(/^\d+: (\S+) +inet6? (\S+)/)(output).filter((line) => !/ (127\.|::1\/)/.test(line)),
 })
 
-const neighbours = (version: 4 | 6): View => ({
-  question: `show ${version === 4 ? 'ip' : 'ipv6'} neighbors`,
-  ours: ({ ipAddress, interface: port, macAddress }) => `${ipAddress} ${port} ${macAddress}`,
-  asked: `ip -${version} neigh show nud all`,
-  theirs: each(/^(\S+) dev (\S+) lladdr ([\da-f:]{17})(?! NOARP|.* (?:FAILED|INCOMPLETE))/),
+const neighbors = (version: 4 | 6): StateComparison => ({
+  query: `show ${version === 4 ? 'ip' : 'ipv6'} neighbors`,
+  formatRow: ({ ipAddress, interface: port, macAddress }) => `${ipAddress} ${port} ${macAddress}`,
+  nodeCommand: `ip -${version} neigh show nud all`,
+  parseNodeOutput: extractGroups(/^(\S+) dev (\S+) lladdr ([\da-f:]{17})(?! NOARP|.* (?:FAILED|INCOMPLETE))/),
 })
 
-const routes = (version: 4 | 6): View => ({
-  question: `show ${version === 4 ? 'ip' : 'ipv6'} routes`,
-  ours: ({ prefix, type, metric, nexthops }) =>
+const routes = (version: 4 | 6): StateComparison => ({
+  query: `show ${version === 4 ? 'ip' : 'ipv6'} routes`,
+  formatRow: ({ prefix, type, metric, nexthops }) =>
     `${type} ${prefix} metric ${metric}: ${[...(nexthops as string[])].sort()}`,
-  asked: `ip -${version} -o route show table all`,
-  theirs: (output) =>
-    linesOf(output).flatMap((line) => {
+  nodeCommand: `ip -${version} -o route show table all`,
+  parseNodeOutput: (output) =>
+    splitLines(output).flatMap((line) => {
       const [, type = 'unicast', dst = ''] =
         /^(?:(local|blackhole|broadcast|anycast|multicast) )?(\S+)/.exec(line) ?? []
-      if (['broadcast', 'anycast', 'multicast'].includes(type) || isOwn(dst)) return []
-      const whole = dst === 'default' ? (version === 4 ? '0.0.0.0/0' : '::/0') : dst
-      const prefix = whole.includes('/') ? whole : `${whole}/${version === 4 ? 32 : 128}`
+      if (['broadcast', 'anycast', 'multicast'].includes(type) || isLocalAddress(dst)) return []
+      const destination = dst === 'default' ? (version === 4 ? '0.0.0.0/0' : '::/0') : dst
+      const prefix = destination.includes('/') ? destination : `${destination}/${version === 4 ? 32 : 128}`
       const hops = [
         ...line.matchAll(/(?:via (?:inet6 )?(\S+) )?dev (\S+)((?: (?:weight \d+|onlink|dead|linkdown))*)/g),
       ]
       const nexthops = hops.map(([, via, dev, flags = '']) => {
-        const notes = flags.match(/dead|linkdown/g) ?? []
-        return `${via ? `${via}: ` : ''}${dev}${notes.length > 0 ? ` (${notes.join(', ')})` : ''}`
+        const markers = flags.match(/dead|linkdown/g) ?? []
+        return `${via ? `${via}: ` : ''}${dev}${markers.length > 0 ? ` (${markers.join(', ')})` : ''}`
       })
       return [
         `${type} ${prefix} metric ${/ metric (\d+)/.exec(line)?.[1] ?? 0}: ${type === 'blackhole' ? '' : nexthops.sort()}`,
@@ -64,14 +64,14 @@ const routes = (version: 4 | 6): View => ({
 })
 
 /** What is compared, a line each; whoever adds a table adds its line. */
-export const views: readonly View[] = [
+export const comparisons: readonly StateComparison[] = [
   {
-    question: 'show interfaces',
-    ours: ({ interface: port, macAddress, mtu, state }) =>
+    query: 'show interfaces',
+    formatRow: ({ interface: port, macAddress, mtu, state }) =>
       `${port} ${macAddress ?? '00:00:00:00:00:00'} ${mtu} ${state}`,
-    asked: 'ip -o link',
-    theirs: (output) =>
-      linesOf(output).map((line) => {
+    nodeCommand: 'ip -o link',
+    parseNodeOutput: (output) =>
+      splitLines(output).map((line) => {
         const [, port, mtu] = /^\d+: ([^:@]+).* mtu (\d+)/.exec(line) ?? []
         const [, mac] = / link\/\w+ (\S+)/.exec(line) ?? []
         return `${port} ${mac} ${mtu} ${/[<,]LOWER_UP[,>]/.test(line) ? 'up' : 'down'}`
@@ -81,20 +81,21 @@ export const views: readonly View[] = [
   addresses(6),
   routes(4),
   routes(6),
-  neighbours(4),
-  neighbours(6),
+  neighbors(4),
+  neighbors(6),
   {
-    question: 'show macs',
-    ours: ({ macAddress, bridge, egressPort, vtep }) => `${macAddress} ${bridge} ${egressPort} ${vtep ?? ''}`,
-    asked: 'bridge fdb show; bridge link show',
-    theirs: (output) => {
+    query: 'show macs',
+    formatRow: ({ macAddress, bridge, egressPort, vtep }) =>
+      `${macAddress} ${bridge} ${egressPort} ${vtep ?? ''}`,
+    nodeCommand: 'bridge fdb show; bridge link show',
+    parseNodeOutput: (output) => {
       const vteps = new Map(
-        linesOf(output).flatMap((line) => {
+        splitLines(output).flatMap((line) => {
           const [, address, port, vtep] = /^(\S+) dev (\S+) dst (\S+)/.exec(line) ?? []
           return vtep === undefined ? [] : [[`${address} ${port}`, vtep]]
         }),
       )
-      const bridged = linesOf(output).flatMap((line) => {
+      const bridged = splitLines(output).flatMap((line) => {
         const [, address, port, bridge] = /^(\S+) dev (\S+) .*?master (\S+)/.exec(line) ?? []
         return bridge === undefined
           ? []
@@ -103,27 +104,28 @@ export const views: readonly View[] = [
       // What a bridge has forgotten, its VXLAN device may still know.
       const tunnelled = [...vteps].flatMap(([entry, vtep]) => {
         const [address, port] = entry.split(' ')
-        const place = `${address} ${new RegExp(`^\\d+: ${port}: .* master (\\S+)`, 'm').exec(output)?.[1]} `
-        const isSaid = address === '00:00:00:00:00:00' || bridged.some((one) => one.startsWith(place))
-        return isSaid ? [] : [`${place}${port} ${vtep}`]
+        const prefix = `${address} ${new RegExp(`^\\d+: ${port}: .* master (\\S+)`, 'm').exec(output)?.[1]} `
+        const isListed = address === '00:00:00:00:00:00' || bridged.some((one) => one.startsWith(prefix))
+        return isListed ? [] : [`${prefix}${port} ${vtep}`]
       })
       return [...bridged, ...tunnelled]
     },
   },
   {
-    question: 'show lldp',
-    ours: ({ interface: port, peerHostname, peerInterface }) => `${port} ${peerHostname} ${peerInterface}`,
+    query: 'show lldp',
+    formatRow: ({ interface: port, peerHostname, peerInterface }) =>
+      `${port} ${peerHostname} ${peerInterface}`,
     // What is compared is the wiring itself.
-    asked: ':',
-    theirs: (_, { neighbours }) =>
-      neighbours.map(({ port, peer, peerPort }) => `${port} ${peer.name} ${peerPort}`),
+    nodeCommand: ':',
+    parseNodeOutput: (_, { neighbors }) =>
+      neighbors.map(({ port, peer, peerPort }) => `${port} ${peer.name} ${peerPort}`),
   },
   {
-    question: 'show bgp',
-    ours: ({ peerName, peerAsn, state, pfxRx }) =>
+    query: 'show bgp',
+    formatRow: ({ peerName, peerAsn, state, pfxRx }) =>
       `${peerName} ${peerAsn} ${state === 'established' ? pfxRx : state}`,
-    asked: "vtysh -c 'show bgp summary' 2>&1",
-    theirs: (output) => {
+    nodeCommand: "vtysh -c 'show bgp summary' 2>&1",
+    parseNodeOutput: (output) => {
       // A table a family, each with the same neighbours: `leaf01(swp1) 4 65101 ... 00:00:03 2 3 N/A`.
       const rows = [...output.matchAll(/^(?:\S+\()?([\w.:]+)\)? +4 +(\d+)(?: +\d+){5} +\S+ +(\S+) +\d+ /gm)]
       return [...Map.groupBy(rows, ([, peer]) => peer)].map(([peer, same]) => {
@@ -134,13 +136,13 @@ export const views: readonly View[] = [
     },
   },
   {
-    question: 'show ospf',
-    ours: ({ interface: port, daemon, area, neighborStates }) => {
+    query: 'show ospf',
+    formatRow: ({ interface: port, daemon, area, neighborStates }) => {
       const full = (neighborStates as string[]).filter((state) => state === 'Full').length
       return daemon === 'ospfd' ? `${port} ${area} ${full}` : `${port} ${area}`
     },
-    asked: "vtysh -c 'show ip ospf interface' -c 'show ipv6 ospf6 interface' 2>&1",
-    theirs: (output) =>
+    nodeCommand: "vtysh -c 'show ip ospf interface' -c 'show ipv6 ospf6 interface' 2>&1",
+    parseNodeOutput: (output) =>
       [
         // `swp1 is up`, then lines that are indented, and of version 3 `swp1 is up, type BROADCAST`.
         ...output.matchAll(
@@ -150,23 +152,23 @@ export const views: readonly View[] = [
       ].map(([, ...found]) => found.join(' ')),
   },
   {
-    question: 'show bfd',
-    ours: ({ peer, state }) => `${peer} ${state}`,
-    asked: "vtysh -c 'show bfd peers brief' 2>&1",
-    theirs: each(/^\d+ +\S+ +(\S+) +(\S+) *$/),
+    query: 'show bfd',
+    formatRow: ({ peer, state }) => `${peer} ${state}`,
+    nodeCommand: "vtysh -c 'show bfd peers brief' 2>&1",
+    parseNodeOutput: extractGroups(/^\d+ +\S+ +(\S+) +(\S+) *$/),
   },
   {
-    question: 'show evpn',
-    ours: ({ vni, type, rd, inKernel }) => `${inKernel ? '*' : ''} ${vni} ${type} ${rd}`,
-    asked: "vtysh -c 'show bgp l2vpn evpn vni' 2>&1",
-    theirs: each(/^(\*?) +(\d+) +(L\d) +(\S+)/),
+    query: 'show evpn',
+    formatRow: ({ vni, type, rd, inKernel }) => `${inKernel ? '*' : ''} ${vni} ${type} ${rd}`,
+    nodeCommand: "vtysh -c 'show bgp l2vpn evpn vni' 2>&1",
+    parseNodeOutput: extractGroups(/^(\*?) +(\d+) +(L\d) +(\S+)/),
   },
   {
-    question: 'show vxlan',
-    ours: ({ vni, interface: port, replicationList }) => `${port} ${vni}: ${replicationList}`,
-    asked: "ip -d -o link show type vxlan; bridge fdb show | grep '^00:00:00:00:00:00 '",
-    theirs: (output) =>
-      linesOf(output).flatMap((line) => {
+    query: 'show vxlan',
+    formatRow: ({ vni, interface: port, replicationList }) => `${port} ${vni}: ${replicationList}`,
+    nodeCommand: "ip -d -o link show type vxlan; bridge fdb show | grep '^00:00:00:00:00:00 '",
+    parseNodeOutput: (output) =>
+      splitLines(output).flatMap((line) => {
         const [, port, vni] = /^\d+: ([^:@]+).* vxlan id (\d+)/.exec(line) ?? []
         const flooded = [...output.matchAll(new RegExp(`^\\S+ dev ${port} dst (\\S+)`, 'gm'))].map(
           ([, to]) => to,
@@ -175,9 +177,9 @@ export const views: readonly View[] = [
       }),
   },
   {
-    question: 'show services',
-    ours: ({ service, pid }) => `${service} ${pid}`,
-    asked: 'ps -C watchfrr,zebra,staticd,bgpd,ospfd,ospf6d,bfdd -o comm=,pid=',
-    theirs: each(/^(\S+) +(\d+)$/),
+    query: 'show services',
+    formatRow: ({ service, pid }) => `${service} ${pid}`,
+    nodeCommand: 'ps -C watchfrr,zebra,staticd,bgpd,ospfd,ospf6d,bfdd -o comm=,pid=',
+    parseNodeOutput: extractGroups(/^(\S+) +(\d+)$/),
   },
 ]

@@ -1,66 +1,64 @@
-import type { Configuration } from './scenario.ts'
-import type { Neighbour, Node } from './topology.ts'
+import type { NodeConfiguration } from './scenario.ts'
+import type { Neighbor, Node } from './topology.ts'
 
 /** A node as it was configured, and what is around it. */
-export interface Configured {
+export interface ConfiguredNode {
   readonly node: Node
-  readonly neighbours: readonly Neighbour[]
-  readonly configuration: Configuration
-  readonly others: readonly Configuration[]
+  readonly neighbors: readonly Neighbor[]
+  readonly configuration: NodeConfiguration
+  readonly others: readonly NodeConfiguration[]
   /** Whether it has a time daemon. */
-  readonly followsTime: boolean
+  readonly hasNtp: boolean
 }
 
 /** Something that goes wrong in a network, and its mending. */
-export interface Fault {
+export interface FabricFault {
   readonly name: string
   readonly summary: string
   /**
    * What of a node it can strike, e.g. its ports; `node` where it is the node itself, none where it cannot.
    */
-  readonly places: (self: Configured) => readonly string[]
+  readonly targets: (self: ConfiguredNode) => readonly string[]
   /** Scripts for a shell of root on the node. */
   readonly begin: (at: string) => string
   /** Leaves alone what is right: it may be run without the other, and again. */
   readonly heal: (at: string) => string
 }
 
-const routes = ({ configuration }: Configured) => configuration.frr !== undefined
-const everywhere = () => ['node']
-const speaksBgp = ({ configuration }: Configured) =>
+const isRouter = ({ configuration }: ConfiguredNode) => configuration.frr !== undefined
+const anyNode = () => ['node']
+const speaksBgp = ({ configuration }: ConfiguredNode) =>
   configuration.frr?.daemons.includes('bgpd') ? ['node'] : []
 
 /** The ports by which switches are joined. */
-const fabricPorts = ({ node, neighbours }: Configured) =>
-  node.role === 'server'
-    ? []
-    : neighbours.filter(({ peer }) => peer.role !== 'server').map(({ port }) => port)
+const fabricPorts = ({ node, neighbors }: ConfiguredNode) =>
+  node.role === 'server' ? [] : neighbors.filter(({ peer }) => peer.role !== 'server').map(({ port }) => port)
 
 /** What the first group of an expression finds in these lines. */
-const found = (lines: readonly string[], pattern: RegExp) =>
+const extractMatches = (lines: readonly string[], pattern: RegExp) =>
   lines.flatMap((line) => pattern.exec(line)?.[1] ?? [])
 
-const bgpNeighbours = ({ configuration }: Configured, pattern: RegExp) =>
-  found(configuration.frr?.text.split('\n') ?? [], pattern)
+const bgpNeighbors = ({ configuration }: ConfiguredNode, pattern: RegExp) =>
+  extractMatches(configuration.frr?.text.split('\n') ?? [], pattern)
 
 /** The ports on which a switch has neighbours by OSPF. */
-function ospfPorts({ configuration }: Configured): string[] {
+function ospfPorts({ configuration }: ConfiguredNode): string[] {
   const ports = /^interface (\S+)\n(?: .*\n)*? ip ospf network point-to-point$/gm
   return [...(configuration.frr?.text ?? '').matchAll(ports)].flatMap(([, port]) => port ?? [])
 }
 
 /** The router ids of the others that speak OSPF. */
-const otherRouters = ({ configuration, others }: Configured) =>
+const otherRouters = ({ configuration, others }: ConfiguredNode) =>
   configuration.frr?.daemons.includes('ospfd')
-    ? others.flatMap(({ frr }) => found(frr?.text.split('\n') ?? [], /^ ospf router-id (\S+)$/))
+    ? others.flatMap(({ frr }) => extractMatches(frr?.text.split('\n') ?? [], /^ ospf router-id (\S+)$/))
     : []
 
 /** The addresses that others have beside this one's, in the same network of servers. */
-function addressesBeside({ configuration, others }: Configured): string[] {
+function listSubnetPeers({ configuration, others }: ConfiguredNode): string[] {
   const server = /^addr add (172\.16\.\d+)\.\d+\/24 dev eth1$/
-  const [network] = found(configuration.ip, server)
+  const [network] = extractMatches(configuration.ip, server)
   return others.flatMap(({ ip }) => {
-    const [address] = found(ip, /^addr add (\S+)\/24 dev eth1$/)
+    const [address] = extractMatches(ip, /^addr add (\S+)\/24 dev eth1$/)
     return network !== undefined && address?.startsWith(`${network}.`) ? [address] : []
   })
 }
@@ -85,18 +83,18 @@ const WATCHFRR = '$(cat /run/frr/watchfrr.pid)'
 const CHRONYD = '/run/chrony/chronyd.pid'
 const AGENT = '$(cut -d" " -f1 /run/netq/pids/netq-agent)'
 
-export const faults: readonly Fault[] = [
+export const fabricFaults: readonly FabricFault[] = [
   {
     name: 'link-down',
     summary: 'a port is shut down',
-    places: fabricPorts,
+    targets: fabricPorts,
     begin: (port) => `ip link set ${port} down`,
     heal: (port) => `ip link set ${port} up`,
   },
   {
     name: 'link-flap',
     summary: 'a port goes down and comes up five times',
-    places: fabricPorts,
+    targets: fabricPorts,
     begin: (port) =>
       `for i in 1 2 3 4 5; do ip link set ${port} down; sleep 0.2; ip link set ${port} up; sleep 0.2; done`,
     heal: (port) => `ip link set ${port} up`,
@@ -104,14 +102,14 @@ export const faults: readonly Fault[] = [
   {
     name: 'mtu',
     summary: 'one end of a cable has another MTU',
-    places: fabricPorts,
+    targets: fabricPorts,
     begin: (port) => `ip link set ${port} mtu 1400`,
     heal: (port) => `ip link set ${port} mtu 1500`,
   },
   {
     name: 'vlan',
     summary: 'the port of a server is in the other VLAN',
-    places: ({ configuration }) => found(configuration.ip, /^link set (swp\d+) master br[12]0$/),
+    targets: ({ configuration }) => extractMatches(configuration.ip, /^link set (swp\d+) master br[12]0$/),
     begin: (port) =>
       `sed -n 's/^link set ${port} master br10$/link set ${port} master br20/p; t; s/^link set ${port} master br20$/link set ${port} master br10/p' /etc/lab/ip | ip -batch -`,
     heal: (port) => `grep '^link set ${port} master ' /etc/lab/ip | ip -batch -`,
@@ -119,28 +117,28 @@ export const faults: readonly Fault[] = [
   {
     name: 'bgp-shutdown',
     summary: 'a BGP session is shut down on one side',
-    places: (self) => bgpNeighbours(self, /^ neighbor (swp\d+|[\d.]+) (?:interface|remote-as) /),
+    targets: (self) => bgpNeighbors(self, /^ neighbor (swp\d+|[\d.]+) (?:interface|remote-as) /),
     begin: (peer) => inBgp(`neighbor ${peer} shutdown`),
     heal: (peer) => inBgp(`no neighbor ${peer} shutdown`),
   },
   {
     name: 'bgp-asn',
     summary: 'a neighbour is configured with an AS number that it does not have',
-    places: (self) => bgpNeighbours(self, /^ neighbor ([\d.]+) remote-as /),
+    targets: (self) => bgpNeighbors(self, /^ neighbor ([\d.]+) remote-as /),
     begin: (peer) => inBgp(`neighbor ${peer} remote-as 64999`),
     heal: (peer) => inBgp(`$(grep 'neighbor ${peer} remote-as' /etc/lab/frr.conf)`),
   },
   {
     name: 'ospf-hello',
     summary: 'a port says hello by OSPF more often than its neighbour',
-    places: ospfPorts,
+    targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf hello-interval 5'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf hello-interval'),
   },
   {
     name: 'ospf-type',
     summary: 'OSPF takes a port for one with several routers behind it',
-    places: ospfPorts,
+    targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf network broadcast'),
     heal: (port) => configure(`interface ${port}`, 'ip ospf network point-to-point'),
   },
@@ -148,28 +146,28 @@ export const faults: readonly Fault[] = [
     name: 'ospf-area',
     summary: 'a port is in another area of OSPF than its neighbour',
     // Where areas go by `network`, ospfd lets no port have its own.
-    places: (self) => (self.configuration.frr?.text.includes(' ip ospf area ') ? ospfPorts(self) : []),
+    targets: (self) => (self.configuration.frr?.text.includes(' ip ospf area ') ? ospfPorts(self) : []),
     begin: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 1'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 0'),
   },
   {
     name: 'ospf-router-id',
     summary: 'a router speaks OSPF by the router id of another one',
-    places: otherRouters,
+    targets: otherRouters,
     begin: (id) => inOspf(`ospf router-id ${id}`),
     heal: () => inOspf(`$(grep '^ ospf router-id' /etc/lab/frr.conf)`),
   },
   {
     name: 'address',
     summary: 'a server has the address of another one, too',
-    places: addressesBeside,
+    targets: listSubnetPeers,
     begin: (address) => `ip addr add ${address}/24 dev eth1`,
     heal: (address) => `ip addr del ${address}/24 dev eth1 2>/dev/null || :`,
   },
   {
     name: 'mac-misplaced',
     summary: 'a leaf looks for a host of another one where there is none',
-    places: ({ configuration }) => found(configuration.ip, /^link add (vni[12]0) /),
+    targets: ({ configuration }) => extractMatches(configuration.ip, /^link add (vni[12]0) /),
     begin: (port) =>
       `bridge fdb show dev ${port} |
          sed -n 's/^\\(\\S*\\) dst \\(\\S*\\) .*extern_learn.*/\\1 dev ${port} dst \\2/p' >/run/misplaced
@@ -181,57 +179,59 @@ export const faults: readonly Fault[] = [
   {
     name: 'vni-map',
     summary: 'a leaf has each of its two VNIs in the VLAN of the other',
-    places: ({ configuration }) => (configuration.ip.includes('link set vni10 master br10') ? ['node'] : []),
+    targets: ({ configuration }) => (configuration.ip.includes('link set vni10 master br10') ? ['node'] : []),
     begin: () => bridgeVnis('s/br10$/br20/; t; s/br20$/br10/'),
     heal: () => bridgeVnis(''),
   },
   {
     name: 'flooding-off',
     summary: 'a leaf floods to no other, and none to it',
-    places: (self) => (self.node.role === 'leaf' ? speaksBgp(self) : []),
+    targets: (self) => (self.node.role === 'leaf' ? speaksBgp(self) : []),
     begin: () => inBgp('address-family l2vpn evpn', 'flooding disable'),
     heal: () => inBgp('address-family l2vpn evpn', 'flooding head-end-replication'),
   },
   {
     name: 'route-missing',
     summary: 'a router does not announce its loopback any more',
-    places: speaksBgp,
+    targets: speaksBgp,
     begin: () => inIpv4('no redistribute connected'),
     heal: () => inIpv4(`$(grep -m 1 'redistribute connected' /etc/lab/frr.conf)`),
   },
   {
     name: 'blackhole',
     summary: 'a router throws away what goes to the loopback of another',
-    places: (self) =>
-      routes(self) ? self.others.flatMap(({ ip }) => found(ip, /^addr add (10\.0\.0\.\d+)\/32 dev lo$/)) : [],
+    targets: (self) =>
+      isRouter(self)
+        ? self.others.flatMap(({ ip }) => extractMatches(ip, /^addr add (10\.0\.0\.\d+)\/32 dev lo$/))
+        : [],
     begin: (address) => `ip route replace blackhole ${address}/32`,
     heal: (address) => `ip route del blackhole ${address}/32 2>/dev/null || :`,
   },
   {
     name: 'ntp-stopped',
     summary: 'the time daemon is stopped, and nothing starts it again',
-    places: ({ followsTime }) => (followsTime ? ['node'] : []),
+    targets: ({ hasNtp }) => (hasNtp ? ['node'] : []),
     begin: () => `kill $(cat ${CHRONYD}) && while [ -e ${CHRONYD} ]; do sleep 0.1; done`,
     heal: () => `[ -e ${CHRONYD} ] || sh /etc/lab/ntp`,
   },
   {
     name: 'agent-killed',
     summary: 'netq-agent is killed, and nothing starts it again',
-    places: everywhere,
+    targets: anyNode,
     begin: () => `kill -KILL ${AGENT}`,
     heal: () => 'sh /etc/lab/agent',
   },
   {
     name: 'bgpd-stopped',
     summary: 'bgpd hangs',
-    places: speaksBgp,
+    targets: speaksBgp,
     begin: () => `kill -STOP ${BGPD}`,
     heal: () => `kill -CONT ${BGPD}`,
   },
   {
     name: 'bgpd-killed',
     summary: 'bgpd dies; watchfrr starts it again, after a while if that was not the first time',
-    places: speaksBgp,
+    targets: speaksBgp,
     begin: () => `kill -KILL ${BGPD}`,
     // Two that start it would end each other's: watchfrr is held while we look, and what it began may end.
     heal: () => `kill -STOP ${WATCHFRR}

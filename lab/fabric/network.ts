@@ -1,16 +1,16 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { type LabNetwork, whyNoNetwork } from '../cluster/netns.ts'
+import { findNetworkBlocker, type LabNetwork } from '../cluster/netns.ts'
 import { until } from '../util/until.ts'
-import { timeClient, timeServer, unpackedChrony } from './chrony.ts'
-import type { Configured } from './faults.ts'
+import { buildTimeClientScript, buildTimeServerCommand, unpackChrony } from './chrony.ts'
+import type { ConfiguredNode } from './faults.ts'
 import { LabNode } from './node.ts'
-import type { Configuration, Scenario } from './scenario.ts'
-import { neighboursOf, type Sizes, type Topology } from './topology.ts'
+import type { NodeConfiguration, Scenario } from './scenario.ts'
+import { type FabricSizes, listNeighbors, type Topology } from './topology.ts'
 
 /** Where the agents of the nodes report to. */
-export interface Management {
+export interface ManagementNetwork {
   readonly network: LabNetwork
   /** The addresses of the telemetry servers there. */
   readonly servers: readonly string[]
@@ -24,7 +24,7 @@ export interface Management {
  * Brings a node up by the files in its /etc/lab: its devices, chronyd, FRR as Debian's service starts it,
  * lldpd, and the agent as an operator starts it.
  */
-const UP = `
+const START_SCRIPT = `
 ip link set lo up
 ip -batch /etc/lab/ip || exit
 # As switches do: a bridge knows the address of its gateway. Else it floods what goes there into its tunnel,
@@ -52,22 +52,22 @@ wait
 [ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
 
 /** Why there can be no fabric here, in a few words; undefined if there can be one. */
-export function whyNoFabric(): string | undefined {
+export function findFabricBlocker(): string | undefined {
   const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd'].filter((program) => !existsSync(program))
   if (missing.length > 0) return `a fabric needs ${missing.join(' and ')} (apt-get install frr lldpd)`
-  return whyNoNetwork()
+  return findNetworkBlocker()
 }
 
 /** How long a scenario may take until it is as it has to be, in milliseconds. */
-const SETTLED_MS = 120_000
+const CONVERGENCE_TIMEOUT_MS = 120_000
 
 /** A network of nodes that is real: the kernel's devices, FRR, lldpd and an agent on each. */
 export class FabricNetwork {
   readonly topology: Topology
   readonly nodes: readonly LabNode[]
   private readonly scenario: Scenario
-  private readonly management: Management | undefined
-  private readonly configurations: ReadonlyMap<string, Configuration>
+  private readonly management: ManagementNetwork | undefined
+  private readonly configurations: ReadonlyMap<string, NodeConfiguration>
   private readonly folder: string
   private chrony: string | undefined
 
@@ -75,7 +75,7 @@ export class FabricNetwork {
    * @param folder where the nodes have their files
    * @param management without it there are no agents
    */
-  constructor(scenario: Scenario, sizes: Sizes, folder: string, management?: Management) {
+  constructor(scenario: Scenario, sizes: FabricSizes, folder: string, management?: ManagementNetwork) {
     const topology = scenario.topology(sizes)
     this.scenario = scenario
     this.topology = topology
@@ -87,17 +87,17 @@ export class FabricNetwork {
     )
   }
 
-  named(name: string): LabNode {
+  getNode(name: string): LabNode {
     const node = this.nodes.find((one) => one.name === name)
     if (!node) throw new Error(`there is no node ${name}`)
     return node
   }
 
   /** Every node as it was configured. */
-  get configured(): Configured[] {
+  get configured(): ConfiguredNode[] {
     return this.topology.nodes.map((node) => ({
       node,
-      neighbours: neighboursOf(this.topology, node.name),
+      neighbours: listNeighbors(this.topology, node.name),
       configuration: this.configurations.get(node.name)!,
       followsTime: this.chrony !== undefined,
       others: [...this.configurations].flatMap(([name, one]) => (name === node.name ? [] : [one])),
@@ -107,35 +107,38 @@ export class FabricNetwork {
   /** Makes the nodes with their cables, and starts what runs on them. Needs root. */
   async create(): Promise<void> {
     const { topology, nodes, management } = this
-    this.chrony = management && unpackedChrony()
+    this.chrony = management && unpackChrony()
     for (const { name } of nodes) this.prepare(name)
     await Promise.all(nodes.map((node) => node.create()))
     const end = ({ node, port }: { node: string; port: string }) =>
-      `${port} netns ${this.named(node).namespace}`
+      `${port} netns ${this.getNode(node).namespace}`
     const cables = topology.cables.map(([a, b]) => `link add ${end(a)} type veth peer name ${end(b)}\n`)
     execFileSync('ip', ['-batch', '-'], { input: cables.join('') })
     management?.network.join(nodes)
     if (management && this.chrony) {
       const [program = '', ...argv] = management.network.inside(management.servers[0]!)
-      execFileSync(program, [...argv, ...timeServer(this.chrony, join(this.folder, 'time-server.pid'))])
+      execFileSync(program, [
+        ...argv,
+        ...buildTimeServerCommand(this.chrony, join(this.folder, 'time-server.pid')),
+      ])
     }
-    await Promise.all(nodes.map((node) => node.script(UP)))
+    await Promise.all(nodes.map((node) => node.script(START_SCRIPT)))
   }
 
   /** Waits until the network is as the scenario expects it. Rejects with what is not. */
-  async settled(): Promise<void> {
+  async waitForConvergence(): Promise<void> {
     const { topology, scenario } = this
     await Promise.all(
       topology.nodes.flatMap((node) =>
-        scenario.expects(topology, node).map(({ what, argv, holds }) =>
+        scenario.expects(topology, node).map(({ description, argv, isMet }) =>
           until(
-            `${node.name} has ${what}`,
+            `${node.name} has ${description}`,
             async () => {
-              const { out, err } = await this.named(node.name).run(...argv)
-              if (holds(out)) return true
+              const { out, err } = await this.getNode(node.name).run(...argv)
+              if (isMet(out)) return true
               throw new Error(`it says: ${(out || err).trim().slice(-500)}`)
             },
-            SETTLED_MS,
+            CONVERGENCE_TIMEOUT_MS,
           ),
         ),
       ),
@@ -150,7 +153,7 @@ export class FabricNetwork {
   /** Writes the files from which a node is made. */
   private prepare(name: string): void {
     const { management, topology } = this
-    const node = this.named(name)
+    const node = this.getNode(name)
     const { ip, frr } = this.configurations.get(name)!
     const { id } = topology.nodes.find((one) => one.name === name)!
     const eth0 = management ? [`addr add 10.99.1.${id + 20}/24 dev eth0`, 'link set eth0 up'] : []
@@ -166,7 +169,7 @@ export class FabricNetwork {
       const path = this.chrony ? `PATH=$PATH:${join(this.chrony, 'usr/bin')} ` : ''
       node.write('etc/netq/netq.yml', `netq-agent:\n  servers: [${servers}]\n  stats: ${stats}\n`)
       node.write('etc/lab/agent', `${path}exec ${join(checkout, 'bin/netq')} config start agent\n`)
-      if (this.chrony) node.write('etc/lab/ntp', timeClient(this.chrony, servers[0]!))
+      if (this.chrony) node.write('etc/lab/ntp', buildTimeClientScript(this.chrony, servers[0]!))
     }
   }
 }

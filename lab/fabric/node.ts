@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { type Answer, run } from '../cluster/run-cli.ts'
+import { type CommandOutput, spawnCommand } from '../cluster/run-cli.ts'
 
 /**
  * Makes a node of the process $1 with its files below $2: a host name, a /proc and a /sys of its own, /run
@@ -12,7 +12,7 @@ import { type Answer, run } from '../cluster/run-cli.ts'
  * namespaces and the mounts. Children that it never had are taken from it by the kernel, as nobody waits for
  * them.
  */
-const BECOME = `
+const INIT_SCRIPT = `
 echo "$1" >/proc/sys/kernel/hostname &&
 mount -t sysfs sysfs /sys &&
 for place in etc var; do
@@ -29,7 +29,7 @@ export class LabNode {
   readonly root: string
   private process: ChildProcess | undefined
   /** Its first process, as this machine numbers it. */
-  private first = 0
+  private initPid = 0
 
   constructor(name: string, root: string) {
     this.name = name
@@ -40,9 +40,9 @@ export class LabNode {
   async create(): Promise<void> {
     const { name, root } = this
     // Nothing of an earlier node that was here runs any more.
-    for (const place of ['run', '.work']) rmSync(join(root, place), { recursive: true, force: true })
-    for (const place of ['etc', 'var', 'run', '.work/etc', '.work/var'])
-      mkdirSync(join(root, place), { recursive: true })
+    for (const directory of ['run', '.work']) rmSync(join(root, directory), { recursive: true, force: true })
+    for (const directory of ['etc', 'var', 'run', '.work/etc', '.work/var'])
+      mkdirSync(join(root, directory), { recursive: true })
     this.write('etc/hostname', `${name}\n`)
     // The agents of the nodes are told from each other by it.
     this.write('etc/machine-id', `${createHash('md5').update(root).digest('hex')}\n`)
@@ -56,33 +56,33 @@ export class LabNode {
       '--mount-proc',
       '--kill-child',
     ]
-    const node = spawn('unshare', [...namespaces, 'sh', '-c', BECOME, 'lab-node', name, root], {
+    const node = spawn('unshare', [...namespaces, 'sh', '-c', INIT_SCRIPT, 'lab-node', name, root], {
       stdio: ['pipe', 'pipe', 'pipe'],
       cwd: '/',
     })
     this.process = node
-    let complaint = ''
+    let stderr = ''
     node.stderr.setEncoding('utf8').on('data', (text: string) => {
-      complaint += text
+      stderr += text
     })
     const ready = await Promise.race([once(node.stdout, 'data'), once(node, 'exit').then(() => undefined)])
-    if (!ready) throw new Error(`the node ${name} could not be made: ${complaint.trim()}`)
-    this.first = Number(readFileSync(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8'))
+    if (!ready) throw new Error(`the node ${name} could not be made: ${stderr.trim()}`)
+    this.initPid = Number(readFileSync(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8'))
   }
 
   /** What `ip` calls its network namespace. */
   get namespace(): string {
-    return String(this.first)
+    return String(this.initPid)
   }
 
   /** What to put before a command to run it on the node. */
   get inside(): string[] {
-    return ['nsenter', '--all', '--wdns=/', `--target=${this.first}`]
+    return ['nsenter', '--all', '--wdns=/', `--target=${this.initPid}`]
   }
 
   /** Runs a program on the node, as root. */
-  run(...argv: string[]): Promise<Answer> {
-    return run([...this.inside, ...argv], { ...process.env, NETQ_ROOT: '/' }).done
+  run(...argv: string[]): Promise<CommandOutput> {
+    return spawnCommand([...this.inside, ...argv], { ...process.env, NETQ_ROOT: '/' }).done
   }
 
   /** Runs a script of `sh` on the node, as root. Rejects with what it said if it fails. */

@@ -1,11 +1,11 @@
 import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
-import { type Sizes, USUAL } from './topology.ts'
+import { DEFAULT_SIZES, type FabricSizes } from './topology.ts'
 
 /** What to make, and what to do with it. */
-export interface Options {
+export interface FabricOptions {
   readonly scenario: Scenario
-  readonly sizes: Sizes
+  readonly sizes: FabricSizes
   /** Without telemetry servers and agents. */
   readonly bare: boolean
   /** How many faults are to strike before what netq shows is compared; undefined: it is for a person. */
@@ -21,10 +21,10 @@ ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join
 `
 
 /** What was asked for; undefined where it is none of it. */
-export function optionsOf(words: readonly string[]): Options | undefined {
-  const named = scenarios.find(({ name }) => name === words[0])
-  const numbers: Record<string, number | undefined> = { ...USUAL, faults: undefined, seed: 1 }
-  const rest = words.slice(named ? 1 : 0).filter((word) => word !== '--bare')
+export function parseOptions(words: readonly string[]): FabricOptions | undefined {
+  const requested = scenarios.find(({ name }) => name === words[0])
+  const numbers: Record<string, number | undefined> = { ...DEFAULT_SIZES, faults: undefined, seed: 1 }
+  const rest = words.slice(requested ? 1 : 0).filter((word) => word !== '--bare')
   for (let i = 0; i < rest.length; i += 2) {
     const name = rest[i]!.replace(/^--/, '')
     if (rest[i] !== `--${name}` || !Object.hasOwn(numbers, name) || !/^\d{1,6}$/.test(rest[i + 1] ?? ''))
@@ -34,5 +34,11 @@ export function optionsOf(words: readonly string[]): Options | undefined {
   const { faults, seed, ...sizes } = numbers
   const bare = words.includes('--bare')
   if (bare && faults !== undefined) return undefined
-  return { scenario: named ?? scenarios[0], sizes: sizes as unknown as Sizes, bare, faults, seed: seed! }
+  return {
+    scenario: requested ?? scenarios[0],
+    sizes: sizes as unknown as FabricSizes,
+    bare,
+    faults,
+    seed: seed!,
+  }
 }

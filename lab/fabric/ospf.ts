@@ -1,11 +1,11 @@
-import { type Configuration, countOf, type Scenario } from './scenario.ts'
+import { countMatches, type NodeConfiguration, type Scenario } from './scenario.ts'
 import {
-  leafSpine,
+  buildLeafSpine,
+  listNeighbors,
   loopback,
   loopback6,
-  type Neighbour,
+  type Neighbor,
   type Node,
-  neighboursOf,
   type Topology,
 } from './topology.ts'
 
@@ -19,15 +19,15 @@ import {
 export const ospf: Scenario = {
   name: 'ospf',
   summary: 'OSPFv2, OSPFv3 and BFD on every link; no VLANs',
-  topology: leafSpine,
+  topology: buildLeafSpine,
   configure,
   expects: (topology, node) => {
-    const routers = neighboursOf(topology, node.name).filter(({ peer }) => peer.role !== 'server')
+    const routers = listNeighbors(topology, node.name).filter(({ peer }) => peer.role !== 'server')
     if (node.role === 'server') return []
     const full = (version: string) => ({
       what: `${routers.length} neighbours by OSPFv${version}`,
       argv: ['vtysh', '-c', `show ip${version === '3' ? 'v6 ospf6' : ' ospf'} neighbor`],
-      holds: (output: string) => countOf(output, /\bFull\b/g) === routers.length,
+      holds: (output: string) => countMatches(output, /\bFull\b/g) === routers.length,
     })
     return [full('2'), full('3')]
   },
@@ -35,15 +35,18 @@ export const ospf: Scenario = {
 
 const accessLink = (server: Node) => `172.17.${server.number}`
 
-function configure(topology: Topology, node: Node): Configuration {
-  const neighbours = neighboursOf(topology, node.name)
-  const up = neighbours.map(({ port }) => `link set ${port} up`)
+function configure(topology: Topology, node: Node): NodeConfiguration {
+  const neighbors = listNeighbors(topology, node.name)
+  const up = neighbors.map(({ port }) => `link set ${port} up`)
   if (node.role === 'server') {
-    const own = [`addr add ${accessLink(node)}.2/24 dev eth1`, `route add default via ${accessLink(node)}.1`]
-    return { ip: [...up, ...own] }
+    const addressing = [
+      `addr add ${accessLink(node)}.2/24 dev eth1`,
+      `route add default via ${accessLink(node)}.1`,
+    ]
+    return { ip: [...up, ...addressing] }
   }
-  const routers = neighbours.filter(({ peer }) => peer.role !== 'server')
-  const servers = neighbours.filter(({ peer, peerPort }) => peer.role === 'server' && peerPort === 'eth1')
+  const routers = neighbors.filter(({ peer }) => peer.role !== 'server')
+  const servers = neighbors.filter(({ peer, peerPort }) => peer.role === 'server' && peerPort === 'eth1')
   return {
     ip: [
       `addr add ${loopback(node)}/32 dev lo`,
@@ -52,11 +55,11 @@ function configure(topology: Topology, node: Node): Configuration {
       ...routers.map(({ port }) => `addr add ${loopback(node)}/32 dev ${port}`),
       ...servers.map(({ port, peer }) => `addr add ${accessLink(peer)}.1/24 dev ${port}`),
     ],
-    frr: { daemons: ['ospfd', 'ospf6d', 'bfdd'], text: frrText(node, routers, servers) },
+    frr: { daemons: ['ospfd', 'ospf6d', 'bfdd'], text: buildFrrConfig(node, routers, servers) },
   }
 }
 
-function frrText(node: Node, routers: readonly Neighbour[], servers: readonly Neighbour[]): string {
+function buildFrrConfig(node: Node, routers: readonly Neighbor[], servers: readonly Neighbor[]): string {
   const ports = routers.map(
     ({ port }) => `interface ${port}
  ip ospf area 0

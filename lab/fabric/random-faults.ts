@@ -1,15 +1,15 @@
 import type { Random } from '../faults/random.ts'
 import { until } from '../util/until.ts'
-import { type Fault, faults } from './faults.ts'
+import { type FabricFault, fabricFaults } from './faults.ts'
 import type { FabricNetwork } from './network.ts'
 import type { LabNode } from './node.ts'
 import type { Scenario } from './scenario.ts'
 
 /** So many faults are there at the same time, each on another node. */
-const AT_ONCE = 3
+const MAX_CONCURRENT_FAULTS = 3
 
-interface Struck {
-  readonly fault: Fault
+interface ActiveFault {
+  readonly fault: FabricFault
   readonly node: string
   readonly at: string
 }
@@ -18,7 +18,7 @@ interface Struck {
  * Prints how a node is configured: neither its neighbours nor what it learned from them have a say in it.
  * The flags in /sys tell whether a port was set up, not whether its cable leads anywhere.
  */
-const CONFIGURATION = `
+const DUMP_CONFIG_SCRIPT = `
 grep . /sys/class/net/*/flags /sys/class/net/*/mtu
 ls -l /sys/class/net/*/master | sed 's/.*class.net.//'
 ip -o address show scope global
@@ -26,7 +26,7 @@ ip -o route show table all proto boot
 [ ! -e /etc/lab/frr.conf ] || vtysh -c 'show running-config'`
 
 /** How long it may take a node to be configured as before, in milliseconds: a daemon may have to start. */
-const HEALED_MS = 30_000
+const HEAL_TIMEOUT_MS = 30_000
 
 /**
  * A scenario that stands many faults. The kernel drops the next-hop objects of a port that goes down; zebra
@@ -34,7 +34,7 @@ const HEALED_MS = 30_000
  * routes are refused, or lack a way, for ever (FRRouting issue 14481). Here routes have their next hops in
  * them, as on many switches with SONiC.
  */
-export const enduring = (scenario: Scenario): Scenario => ({
+export const withoutKernelNexthops = (scenario: Scenario): Scenario => ({
   ...scenario,
   configure: (topology, node) => {
     const { ip, frr } = scenario.configure(topology, node)
@@ -50,51 +50,53 @@ async function expectHealed(fault: string, node: LabNode, before: string): Promi
   await until(
     `${fault} is healed`,
     async () => {
-      const [was, is] = [before, await node.script(CONFIGURATION)].map((text) => text.split('\n'))
+      const [was, is] = [before, await node.script(DUMP_CONFIG_SCRIPT)].map((text) => text.split('\n'))
       const gone = was!.filter((line) => !is!.includes(line)).map((line) => `gone: ${line}`)
       const left = is!.filter((line) => !was!.includes(line)).map((line) => `left behind: ${line}`)
       if (gone.length + left.length === 0) return true
       throw new Error(`\n${[...gone, ...left].join('\n')}\n`)
     },
-    HEALED_MS,
+    HEAL_TIMEOUT_MS,
   )
 }
 
 /**
  * Has so many faults strike the network, any of them anywhere, and heals them all. Rejects with the first
  * that leaves its node configured in another way than before.
- * @param say is told of each as it begins, e.g. `link-down leaf01 swp51`
+ * @param print is told of each as it begins, e.g. `link-down leaf01 swp51`
  */
-export async function disturb(
+export async function injectRandomFaults(
   fabric: FabricNetwork,
   random: Random,
   count: number,
-  say: (line: string) => void,
+  print: (line: string) => void,
 ): Promise<void> {
-  const struck: Struck[] = []
+  const active: ActiveFault[] = []
   const configurations = new Map(
     await Promise.all(
-      fabric.nodes.map(async (node) => [node.name, await node.script(CONFIGURATION)] as const),
+      fabric.nodes.map(async (node) => [node.name, await node.script(DUMP_CONFIG_SCRIPT)] as const),
     ),
   )
   const heal = async () => {
-    const { fault, node: name, at } = struck.splice(random.between(0, struck.length - 1), 1)[0]!
-    const node = fabric.named(name)
+    const { fault, node: name, at } = active.splice(random.between(0, active.length - 1), 1)[0]!
+    const node = fabric.getNode(name)
     await node.script(fault.heal(at))
     await expectHealed(`${fault.name} ${name} ${at}`, node, configurations.get(name)!)
   }
   for (let i = 0; i < count; i++) {
-    if (struck.length === AT_ONCE) await heal()
+    if (active.length === MAX_CONCURRENT_FAULTS) await heal()
     const possible = fabric.configured
-      .filter((self) => !struck.some(({ node }) => node === self.node.name))
-      .flatMap((self) => faults.map((fault) => ({ fault, node: self.node.name, places: fault.places(self) })))
+      .filter((self) => !active.some(({ node }) => node === self.node.name))
+      .flatMap((self) =>
+        fabricFaults.map((fault) => ({ fault, node: self.node.name, places: fault.targets(self) })),
+      )
       .filter(({ places }) => places.length > 0)
-    const fault = random.one(faults.filter((one) => possible.some((other) => other.fault === one)))
-    const { node, places } = random.one(possible.filter((one) => one.fault === fault))
-    const at = random.one(places)
-    say(`${fault.name} ${node} ${at}`)
-    struck.push({ fault, node, at })
-    await fabric.named(node).script(fault.begin(at))
+    const fault = random.pick(fabricFaults.filter((one) => possible.some((other) => other.fault === one)))
+    const { node, places } = random.pick(possible.filter((one) => one.fault === fault))
+    const at = random.pick(places)
+    print(`${fault.name} ${node} ${at}`)
+    active.push({ fault, node, at })
+    await fabric.getNode(node).script(fault.begin(at))
   }
-  while (struck.length > 0) await heal()
+  while (active.length > 0) await heal()
 }

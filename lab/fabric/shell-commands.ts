@@ -2,12 +2,12 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { LabNetwork } from '../cluster/netns.ts'
-import { run } from '../cluster/run-cli.ts'
-import { faults } from './faults.ts'
+import { spawnCommand } from '../cluster/run-cli.ts'
+import { fabricFaults } from './faults.ts'
 import type { FabricNetwork } from './network.ts'
 
 /** Carries out a command on a node or a server: how each is entered is in a file. */
-const ON = `#!/bin/sh
+const ENTER_SCRIPT = `#!/bin/sh
 folder=\${0%/*}
 if [ $# = 0 ] || ! read -r enter 2>/dev/null <"$folder/enter/$1"; then
   echo "Usage: $0 <name> [command], where <name> is one of:" $(ls "$folder/enter") >&2
@@ -22,7 +22,7 @@ exec $enter "$@"
  * Makes the commands \`on\` and \`fault\` in the folder of a network, for whoever is at a second terminal.
  * @returns what to tell that person
  */
-export function byHand(
+export function installShellCommands(
   folder: string,
   checkout: string,
   fabric: FabricNetwork,
@@ -36,7 +36,7 @@ export function byHand(
   for (const node of fabric.nodes) enter(node.name, [...node.inside, 'env', path, 'NETQ_ROOT=/'])
   for (const { name, address, paths } of servers?.cluster.servers ?? [])
     enter(name, [...servers!.network.inside(address), 'env', path, `NETQ_ROOT=${paths.root}`])
-  writeFileSync(on, ON, { mode: 0o755 })
+  writeFileSync(on, ENTER_SCRIPT, { mode: 0o755 })
   const program = `${process.execPath} ${join(checkout, 'dist/fabric.js')}`
   writeFileSync(fault, `#!/bin/sh\nexec ${program} fault "\${0%/*}/on" "$@"\n`, { mode: 0o755 })
   return `
@@ -52,22 +52,22 @@ ${servers ? `  ${on} ts01 netq show bgp\n` : ''}  ${fault}                      
  * @param words the command `on` of the network, `begin` or `heal`, the name of the fault, the node, and what
  * of it is struck
  */
-export async function strikeByHand([
+export async function runFaultCommand([
   on = '',
-  act,
+  action,
   name,
   node,
   at = 'node',
 ]: readonly string[]): Promise<number> {
-  const fault = faults.find((one) => one.name === name)
-  if (!fault || node === undefined || (act !== 'begin' && act !== 'heal')) {
-    const lines = faults.map(({ name, summary }) => `  ${name.padEnd(13)} ${summary}\n`)
+  const fault = fabricFaults.find((one) => one.name === name)
+  if (!fault || node === undefined || (action !== 'begin' && action !== 'heal')) {
+    const lines = fabricFaults.map(({ name, summary }) => `  ${name.padEnd(13)} ${summary}\n`)
     process.stdout.write(
       `Usage: fault begin|heal <fault> <node> [<port, address or neighbour>]\n${lines.join('')}`,
     )
     return 2
   }
-  const { out, err, status } = await run([on, node, 'sh', '-c', fault[act](at)], process.env).done
+  const { out, err, status } = await spawnCommand([on, node, 'sh', '-c', fault[action](at)], process.env).done
   process.stdout.write(out)
   process.stderr.write(err)
   return status

@@ -15,46 +15,46 @@ export interface Node {
 export const loopback = ({ id }: Node) => `10.0.0.${id}`
 export const loopback6 = ({ id }: Node) => `fd00::${id}`
 
-interface End {
+interface LinkEnd {
   readonly node: string
   readonly port: string
 }
 
 /** How many there are of each. */
-export interface Sizes {
+export interface FabricSizes {
   readonly spines: number
   readonly leaves: number
   readonly servers: number
   readonly exits: number
 }
 
-export const USUAL: Sizes = { spines: 2, leaves: 4, servers: 4, exits: 1 }
+export const DEFAULT_SIZES: FabricSizes = { spines: 2, leaves: 4, servers: 4, exits: 1 }
 
 /** The first port of a leaf that leads to a spine, and the one that leads to the other leaf of its pair. */
-const UPLINKS = 51
-const PEERLINK = 49
+const FIRST_UPLINK_PORT = 51
+const PEERLINK_PORT = 49
 
 export interface Topology {
   readonly nodes: readonly Node[]
   /** Every cable by its two ends. */
-  readonly cables: readonly (readonly [End, End])[]
+  readonly cables: readonly (readonly [LinkEnd, LinkEnd])[]
 }
 
 /**
  * Every leaf and every exit has a cable to every spine. Leaves come in pairs that have a cable between them,
  * and a server has one to each leaf of its pair.
  */
-export function leafSpine(sizes: Sizes): Topology {
+export function buildLeafSpine(sizes: FabricSizes): Topology {
   const nodes: Node[] = []
   const add = (role: Role, count: number) => {
-    const fresh = Array.from({ length: count }, (_, i) => ({
+    const added = Array.from({ length: count }, (_, i) => ({
       name: `${role}${String(i + 1).padStart(2, '0')}`,
       role,
       number: i + 1,
       id: nodes.length + i + 1,
     }))
-    nodes.push(...fresh)
-    return fresh.map(({ name }) => name)
+    nodes.push(...added)
+    return added.map(({ name }) => name)
   }
   const [spines, leaves, exits] = [
     add('spine', sizes.spines),
@@ -62,13 +62,13 @@ export function leafSpine(sizes: Sizes): Topology {
     add('exit', sizes.exits),
   ]
   const pairs = leaves.flatMap((_, i) => (i % 2 === 0 ? [leaves.slice(i, i + 2)] : []))
-  const end = (node: string, port: string): End => ({ node, port })
-  const cables: (readonly [End, End])[] = []
+  const end = (node: string, port: string): LinkEnd => ({ node, port })
+  const cables: (readonly [LinkEnd, LinkEnd])[] = []
   for (const [i, lower] of [...leaves, ...exits].entries())
     for (const [j, spine] of spines.entries())
-      cables.push([end(lower, `swp${UPLINKS + j}`), end(spine, `swp${i + 1}`)])
+      cables.push([end(lower, `swp${FIRST_UPLINK_PORT + j}`), end(spine, `swp${i + 1}`)])
   for (const [one = '', other] of pairs)
-    if (other !== undefined) cables.push([end(one, `swp${PEERLINK}`), end(other, `swp${PEERLINK}`)])
+    if (other !== undefined) cables.push([end(one, `swp${PEERLINK_PORT}`), end(other, `swp${PEERLINK_PORT}`)])
   for (const [i, server] of add('server', sizes.servers).entries()) {
     const pair = pairs[Math.floor((i * pairs.length) / sizes.servers)] ?? []
     const port = `swp${i + 1}`
@@ -78,14 +78,14 @@ export function leafSpine(sizes: Sizes): Topology {
 }
 
 /** Where the cable of a port leads to. */
-export interface Neighbour {
+export interface Neighbor {
   readonly port: string
   readonly peer: Node
   readonly peerPort: string
 }
 
 /** A node's ports with what is at their other ends. */
-export function neighboursOf({ nodes, cables }: Topology, name: string): Neighbour[] {
+export function listNeighbors({ nodes, cables }: Topology, name: string): Neighbor[] {
   return cables.flatMap(([a, b]) =>
     [
       [a, b],

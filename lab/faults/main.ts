@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { whyNoNetwork } from '../cluster/netns.ts'
-import { optionsFrom, usage } from './options.ts'
+import { findNetworkBlocker } from '../cluster/netns.ts'
+import { parseOptions, usage } from './options.ts'
 
 /** The checkout: this file is the bundle dist/faults.js in it. */
 const checkout = dirname(import.meta.dirname)
@@ -13,14 +13,14 @@ const checkout = dirname(import.meta.dirname)
  * that takes hours is of one version, whatever is built meanwhile. @returns the exit status
  */
 async function main(words: readonly string[]): Promise<number> {
-  const options = words.includes('--help') ? '' : optionsFrom(words)
+  const options = words.includes('--help') ? '' : parseOptions(words)
   if (typeof options === 'string') {
     process.stdout.write(options === '' ? usage : `faults: ${options}\n${usage}`)
     return options === '' ? 0 : 2
   }
-  const why = whyNoNetwork()
-  if (why !== undefined) {
-    process.stderr.write(`faults: ${why}. Nothing was started.\n`)
+  const blocker = findNetworkBlocker()
+  if (blocker !== undefined) {
+    process.stderr.write(`faults: ${blocker}. Nothing was started.\n`)
     return 1
   }
   const folder = mkdtempSync(join(tmpdir(), 'netq-faults-'))

@@ -1,5 +1,5 @@
 /** What to run. */
-export interface Options {
+export interface FaultRunOptions {
   readonly minutes: number
   readonly seed: number
   /** The number of the first round, from 1 on. */
@@ -16,15 +16,15 @@ export const usage = `Usage: npm run faults -- [--minutes N] [--seed S] [--round
 `
 
 /** The options in these words, or a sentence that says what is wrong with them. */
-export function optionsFrom(words: readonly string[]): Options | string {
-  const known: Record<string, number> = { minutes: 10, seed: 1, round: 1, rounds: Number.POSITIVE_INFINITY }
+export function parseOptions(words: readonly string[]): FaultRunOptions | string {
+  const values: Record<string, number> = { minutes: 10, seed: 1, round: 1, rounds: Number.POSITIVE_INFINITY }
   for (let i = 0; i < words.length; i += 2) {
     const name = /^--(\w+)$/.exec(words[i]!)?.[1] ?? ''
-    if (!Object.hasOwn(known, name)) return `${words[i]} is not an option.`
+    if (!Object.hasOwn(values, name)) return `${words[i]} is not an option.`
     const value = Number(words[i + 1])
     if (!(name === 'minutes' ? value > 0 : Number.isSafeInteger(value) && value >= (name === 'seed' ? 0 : 1)))
       return `--${name} needs a number, and ${words[i + 1] ?? 'nothing'} is not one that it takes.`
-    known[name] = value
+    values[name] = value
   }
-  return known as unknown as Options
+  return values as unknown as FaultRunOptions
 }

@@ -23,27 +23,27 @@ export class Random {
   }
 
   /** A whole number, both ends included. */
-  between(least: number, most: number): number {
-    return least + Math.floor(this.next() * (most - least + 1))
+  between(min: number, max: number): number {
+    return min + Math.floor(this.next() * (max - min + 1))
   }
 
-  one<T>(of: readonly T[]): T {
-    return of[this.between(0, of.length - 1)]!
+  pick<T>(items: readonly T[]): T {
+    return items[this.between(0, items.length - 1)]!
   }
 
   /** One of them; one that weighs twice as much comes twice as often. */
-  weighed<T>(of: readonly T[], weight: (one: T) => number): T {
-    let left = this.next() * of.reduce((sum, one) => sum + weight(one), 0)
-    for (const one of of) {
-      left -= weight(one)
-      if (left < 0) return one
+  pickWeighted<T>(items: readonly T[], weight: (item: T) => number): T {
+    let remaining = this.next() * items.reduce((sum, item) => sum + weight(item), 0)
+    for (const item of items) {
+      remaining -= weight(item)
+      if (remaining < 0) return item
     }
-    return of.at(-1)!
+    return items.at(-1)!
   }
 
   /** The same ones in any order. */
-  shuffled<T>(of: readonly T[]): T[] {
-    const left = [...of]
-    return of.map(() => left.splice(this.between(0, left.length - 1), 1)[0]!)
+  shuffle<T>(items: readonly T[]): T[] {
+    const remaining = [...items]
+    return items.map(() => remaining.splice(this.between(0, remaining.length - 1), 1)[0]!)
   }
 }

@@ -1,16 +1,16 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { errorMessage } from '../../src/platform/log.ts'
-import { signalled } from '../util/wait-signal.ts'
-import { Checker } from './checkers/checker.ts'
-import { RottenWatch } from './checkers/liveness.ts'
+import { waitForStopSignal } from '../util/wait-signal.ts'
+import { RoundChecker } from './checkers/checker.ts'
+import { LivenessChecker } from './checkers/liveness.ts'
 import { attackFaults } from './kinds/attackers.ts'
-import { allFaults } from './kinds/index.ts'
-import { type Options, optionsFrom } from './options.ts'
+import { listFaults } from './kinds/index.ts'
+import { type FaultRunOptions, parseOptions } from './options.ts'
 import { planRound } from './plan.ts'
 import { runRound } from './round.ts'
-import { Summary } from './summary.ts'
-import { Field } from './testbed/testbed.ts'
+import { RunSummary } from './summary.ts'
+import { Testbed } from './testbed/testbed.ts'
 
 const AGENTS = 5
 const CHANGES_PER_SECOND = 25
@@ -19,71 +19,71 @@ const programs = import.meta.dirname
 const folder = dirname(programs)
 
 /** A field that a round left usable, or undefined where the next one needs a new one. */
-type Live = { field: Field; checker: Checker; rotten: RottenWatch } | undefined
+type Session = { testbed: Testbed; checker: RoundChecker; liveness: LivenessChecker } | undefined
 
-async function main(options: Options): Promise<number> {
+async function main(options: FaultRunOptions): Promise<number> {
   const { seed } = options
-  const summary = new Summary(options)
-  const interrupted = signalled()
-  let over = false
+  const summary = new RunSummary(options)
+  const interrupted = waitForStopSignal()
+  let stopped = false
   void interrupted.then(() => {
-    over = true
+    stopped = true
   })
   const end = Date.now() + options.minutes * 60_000
-  let live: Live
+  let session: Session
   const last = options.round + options.rounds - 1
-  for (let round = options.round; round <= last && Date.now() < end && !over; round++) {
-    const say = (line: string) => summary.say(round, line)
+  for (let round = options.round; round <= last && Date.now() < end && !stopped; round++) {
+    const print = (line: string) => summary.print(round, line)
     try {
-      live ??= await openField(round, say)
-      const faults = allFaults(live.field.clocks !== undefined)
+      session ??= await openTestbed(round, print)
+      const faults = listFaults(session.testbed.clocks !== undefined)
       const plan = planRound(seed, round, faults, attackFaults)
-      const run = runRound({ ...live, faults: [...faults, ...attackFaults], say }, plan)
-      const found = await Promise.race([run, interrupted])
-      if (!found) break
-      if (summary.add(round, found)) continue
+      const run = runRound({ ...session, faults: [...faults, ...attackFaults], print }, plan)
+      const result = await Promise.race([run, interrupted])
+      if (!result) break
+      if (summary.add(round, result)) continue
     } catch (error) {
-      summary.broken(round, errorMessage(error))
+      summary.recordAborted(round, errorMessage(error))
     }
-    if (live) await close(live, join(folder, `round-${round}`))
-    live = undefined
+    if (session) await close(session, join(folder, `round-${round}`))
+    session = undefined
   }
-  if (live) await close(live)
+  if (session) await close(session)
   return summary.end(folder)
 }
 
 /** Three servers that are a cluster, and agents that push, on nothing that was there before. */
-async function openField(round: number, say: (line: string) => void): Promise<NonNullable<Live>> {
-  const place = join(folder, 'field')
-  rmSync(place, { recursive: true, force: true })
-  mkdirSync(place)
-  const field = new Field({
-    folder: place,
+async function openTestbed(round: number, print: (line: string) => void): Promise<NonNullable<Session>> {
+  const directory = join(folder, 'field')
+  rmSync(directory, { recursive: true, force: true })
+  mkdirSync(directory)
+  const testbed = new Testbed({
+    folder: directory,
     prefix: `nqt-${process.env.NETQ_TEST_RUN ?? 'faults'}-${process.pid}-${round}-`,
     programs,
     agents: { kind: 'agent', count: AGENTS, changesPerSecond: CHANGES_PER_SECOND },
   })
-  if (!field.clocks)
-    say('no clock jumps: this system has no libfaketime (Debian: apt-get install libfaketime)')
+  if (!testbed.clocks)
+    print('no clock jumps: this system has no libfaketime (Debian: apt-get install libfaketime)')
   try {
-    await field.start()
-    const checker = new Checker(field)
-    await checker.progress(1, 20_000)
-    return { field, checker, rotten: new RottenWatch(field) }
+    await testbed.start()
+    const checker = new RoundChecker(testbed)
+    await checker.waitForProgress(1, 20_000)
+    return { testbed, checker, liveness: new LivenessChecker(testbed) }
   } catch (error) {
-    await field.end(join(folder, `round-${round}`))
+    await testbed.end(join(folder, `round-${round}`))
     throw error
   }
 }
 
-/** @param keep where to put what there is of it, if it is to be looked at */
-async function close({ field, rotten }: NonNullable<Live>, keep?: string): Promise<void> {
-  rotten.stop()
-  await field.end(keep)
+/** @param saveTo where to put what there is of it, if it is to be looked at */
+async function close({ testbed, liveness }: NonNullable<Session>, saveTo?: string): Promise<void> {
+  liveness.stop()
+  await testbed.end(saveTo)
   rmSync(join(folder, 'field'), { recursive: true, force: true })
 }
 
-const options = optionsFrom(process.argv.slice(2))
+const options = parseOptions(process.argv.slice(2))
 if (typeof options === 'string') throw new Error(options)
 process.exitCode = await main(options)
 process.exit()

@@ -1,10 +1,10 @@
-import type { Options } from './options.ts'
-import type { RoundFindings } from './round.ts'
+import type { FaultRunOptions } from './options.ts'
+import type { RoundResult } from './round.ts'
 
 /** Tells a person how a run goes, line by line, and at the end what all of it came to. */
-export class Summary {
-  private readonly options: Options
-  private readonly begun = Date.now()
+export class RunSummary {
+  private readonly options: FaultRunOptions
+  private readonly startedAt = Date.now()
   private readonly out = process.stdout
   private rounds = 0
   private faults = 0
@@ -12,53 +12,53 @@ export class Summary {
   private acknowledged = 0
   private lost = 0
   private duplicated = 0
-  private forgotten = 0
+  private rolledBack = 0
   private gap = 0
-  private agreedMs = 0
+  private convergenceMs = 0
   private readonly failed: number[] = []
 
-  constructor(options: Options) {
+  constructor(options: FaultRunOptions) {
     this.options = options
   }
 
-  say(round: number, line: string): void {
-    const seconds = ((Date.now() - this.begun) / 1000).toFixed(1).padStart(7)
+  print(round: number, line: string): void {
+    const seconds = ((Date.now() - this.startedAt) / 1000).toFixed(1).padStart(7)
     this.out.write(`S${this.options.seed} R${round} ${seconds} s  ${line}\n`)
   }
 
   /** @returns whether everything was right */
-  add(round: number, found: RoundFindings): boolean {
+  add(round: number, result: RoundResult): boolean {
     this.rounds += 1
-    this.faults += found.faultsDone
-    this.acknowledged += found.acknowledged
-    this.lost += found.lost
-    this.duplicated += found.duplicated
-    this.forgotten += found.forgotten
-    this.gap = Math.max(this.gap, found.gap)
-    this.agreedMs = Math.max(this.agreedMs, found.agreedMs)
-    const right = found.faults.length === 0
-    const forgotten = found.forgotten > 0 ? `, taken back by a restore ${found.forgotten}` : ''
-    this.say(
+    this.faults += result.faultsDone
+    this.acknowledged += result.acknowledged
+    this.lost += result.lost
+    this.duplicated += result.duplicated
+    this.rolledBack += result.rolledBack
+    this.gap = Math.max(this.gap, result.gap)
+    this.convergenceMs = Math.max(this.convergenceMs, result.convergenceMs)
+    const passed = result.faults.length === 0
+    const rolledBack = result.rolledBack > 0 ? `, taken back by a restore ${result.rolledBack}` : ''
+    this.print(
       round,
-      `CHECK ${right ? 'right' : 'WRONG'}: acknowledged ${found.acknowledged}, lost ${found.lost}, duplicated ${found.duplicated}${forgotten}, longest write gap ${found.gap} ms, agreed after ${found.agreedMs} ms`,
+      `CHECK ${passed ? 'right' : 'WRONG'}: acknowledged ${result.acknowledged}, lost ${result.lost}, duplicated ${result.duplicated}${rolledBack}, longest write gap ${result.gap} ms, agreed after ${result.convergenceMs} ms`,
     )
-    for (const fault of found.faults) this.say(round, `  VIOLATION ${fault}`)
-    if (!right) this.fail(round)
-    return right
+    for (const fault of result.faults) this.print(round, `  VIOLATION ${fault}`)
+    if (!passed) this.fail(round)
+    return passed
   }
 
   /** A round that could not be checked at all. */
-  broken(round: number, why: string): void {
+  recordAborted(round: number, reason: string): void {
     this.rounds += 1
-    this.say(round, `  VIOLATION the round could not be ended: ${why}`)
+    this.print(round, `  VIOLATION the round could not be ended: ${reason}`)
     this.fail(round)
   }
 
   /** @param folder where the rounds that failed are kept. @returns the exit status */
   end(folder: string): number {
     const { seed } = this.options
-    const minutes = ((Date.now() - this.begun) / 60_000).toFixed(0)
-    const date = new Date(this.begun).toISOString().slice(0, 10)
+    const minutes = ((Date.now() - this.startedAt) / 60_000).toFixed(0)
+    const date = new Date(this.startedAt).toISOString().slice(0, 10)
     const cells = [
       date,
       seed,
@@ -69,7 +69,7 @@ export class Summary {
       this.lost,
       this.duplicated,
     ]
-    const row = [...cells, this.forgotten, `${this.gap} ms`, `${this.agreedMs} ms`, this.violations]
+    const row = [...cells, this.rolledBack, `${this.gap} ms`, `${this.convergenceMs} ms`, this.violations]
     this.out.write(
       `\n${this.rounds} rounds, ${this.faults} faults, ${this.violations} rounds with a violation. For docs/reliability.md:\n| ${row.join(' | ')} |\n`,
     )

@@ -19,9 +19,9 @@ const KERNEL_PACKAGES = ['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'l
 export const OPERATOR = 'cumulus'
 
 /** Why no machines can be booted here, in a few words; undefined if they can. */
-export function whyNoMachines(): string | undefined {
+export function findMachineBlocker(): string | undefined {
   if (process.getuid?.() !== 0) return 'booting machines needs root'
-  const missing = ['systemd-nspawn', 'debootstrap'].filter((program) => !onPath(program))
+  const missing = ['systemd-nspawn', 'debootstrap'].filter((program) => !isOnPath(program))
   if (missing.length > 0)
     return `booting machines needs ${missing.join(' and ')} (apt-get install systemd-container debootstrap)`
   const overlay = spawnSync('grep', ['-qw', 'overlay', '/proc/filesystems']).status === 0
@@ -31,7 +31,7 @@ export function whyNoMachines(): string | undefined {
 }
 
 /** Where what takes minutes to make is kept between runs. */
-export function labCache(): string {
+export function ensureLabCache(): string {
   const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'netq-lab')
   mkdirSync(cache, { recursive: true })
   return cache
@@ -44,29 +44,29 @@ export function labCache(): string {
  * @param withinS how long debootstrap may take, in seconds; where Debian's servers were slow it took minutes
  * Throws what debootstrap said if it cannot be made, or that it took too long.
  */
-export function baseImage({ kernel = false, withinS = 600 } = {}): string {
+export function ensureBaseImage({ kernel = false, withinS: timeoutS = 600 } = {}): string {
   const packages = [...PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
   const name = createHash('sha256').update(`2 ${SUITE} ${packages.join()}`).digest('hex').slice(0, 12)
-  const image = join(labCache(), `debian-${SUITE}-${name}`)
+  const image = join(ensureLabCache(), `debian-${SUITE}-${name}`)
   if (existsSync(image)) return image
-  const fresh = `${image}.${process.pid}`
+  const staging = `${image}.${process.pid}`
   try {
-    const from = mirror()
+    const from = findMirror()
     process.stderr.write(`Making the base of the machines, once, with what ${from} has; that takes minutes\n`)
-    const argv = ['--variant=minbase', `--include=${packages.join()}`, SUITE, fresh, from]
+    const argv = ['--variant=minbase', `--include=${packages.join()}`, SUITE, staging, from]
     // By `timeout`, which ends all that debootstrap has started.
-    const within = ['--kill-after=10', String(withinS), 'debootstrap', ...argv]
-    const run = spawnSync('timeout', within, { encoding: 'utf8' })
+    const timeoutArgs = ['--kill-after=10', String(timeoutS), 'debootstrap', ...argv]
+    const run = spawnSync('timeout', timeoutArgs, { encoding: 'utf8' })
     if (run.status !== 0) {
-      const why = run.status === 124 ? ` within ${withinS} s` : ''
-      const said = run.stdout.trim().split('\n').slice(-5).join('\n')
-      throw new Error(`debootstrap could not make the base of the machines from ${from}${why}:\n${said}`)
+      const suffix = run.status === 124 ? ` within ${timeoutS} s` : ''
+      const output = run.stdout.trim().split('\n').slice(-5).join('\n')
+      throw new Error(`debootstrap could not make the base of the machines from ${from}${suffix}:\n${output}`)
     }
-    prepare(fresh)
+    prepare(staging)
     // Another run may have made it meanwhile.
-    if (!existsSync(image)) renameSync(fresh, image)
+    if (!existsSync(image)) renameSync(staging, image)
   } finally {
-    rmSync(fresh, { recursive: true, force: true })
+    rmSync(staging, { recursive: true, force: true })
   }
   return image
 }
@@ -85,12 +85,12 @@ function prepare(image: string): void {
 }
 
 /** Where this machine has its Debian from, if it is one. */
-function mirror(): string {
+function findMirror(): string {
   const format = ['--format', '$(SITE)', 'Created-By: Packages', 'Origin: Debian', `Codename: ${SUITE}`]
   const { stdout } = spawnSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' })
   return stdout?.split('\n')[0]?.trim() || 'http://deb.debian.org/debian'
 }
 
-function onPath(program: string): boolean {
+function isOnPath(program: string): boolean {
   return spawnSync('sh', ['-c', `command -v ${program}`], { stdio: 'ignore' }).status === 0
 }

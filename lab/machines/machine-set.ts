@@ -3,7 +3,7 @@ import { LabNetwork } from '../cluster/netns.ts'
 import { Machine } from './machine.ts'
 
 /** The page's machines: three telemetry servers, the one that replaces one of them, and a switch. */
-export const PAGE = [
+export const GUIDE_HOSTS = [
   { name: 'ts01', address: '10.0.0.5' },
   { name: 'ts02', address: '10.0.0.6' },
   { name: 'ts03', address: '10.0.0.7' },
@@ -12,7 +12,7 @@ export const PAGE = [
 ] as const
 
 /** A host of the same network that is no machine: what runs there is started from outside. */
-export const OUTSIDE = { name: 'outside', address: '10.0.0.30' } as const
+export const EXTERNAL_HOST = { name: 'outside', address: '10.0.0.30' } as const
 
 /** Machines on one network, which nobody else is on. */
 export class MachineSet {
@@ -28,14 +28,14 @@ export class MachineSet {
     prefix: string,
     folder: string,
     base: string,
-    hosts: readonly { readonly name: string; readonly address: string }[] = PAGE,
+    hosts: readonly { readonly name: string; readonly address: string }[] = GUIDE_HOSTS,
   ) {
-    this.network = new LabNetwork(prefix, [...hosts, OUTSIDE])
+    this.network = new LabNetwork(prefix, [...hosts, EXTERNAL_HOST])
     this.machines = hosts.map(
       ({ name, address }) =>
         new Machine({
           ...{ name, address, base, hosts },
-          network: this.network.pathOf(address),
+          network: this.network.namespacePath(address),
           folder: join(folder, name),
         }),
     )
@@ -47,7 +47,7 @@ export class MachineSet {
     for (const machine of this.machines) machine.create()
   }
 
-  named(name: string): Machine {
+  getMachine(name: string): Machine {
     const machine = this.machines.find((one) => one.name === name)
     if (!machine) throw new Error(`there is no machine ${name}`)
     return machine
@@ -55,15 +55,15 @@ export class MachineSet {
 
   /** What to put before a command to run it beside the machines, on their network. */
   get outside(): string[] {
-    return this.network.inside(OUTSIDE.address)
+    return this.network.inside(EXTERNAL_HOST.address)
   }
 
   /**
    * What to put before a command to run it with the network of a machine, and with rights over that which it
    * has not itself.
    */
-  networkOf(name: string): string[] {
-    return this.network.inside(this.named(name).address)
+  enterNetwork(name: string): string[] {
+    return this.network.inside(this.getMachine(name).address)
   }
 
   remove(): void {

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { errorMessage } from '../../src/platform/log.ts'
 import { Progress } from '../demo/progress.ts'
-import { signalled } from '../util/wait-signal.ts'
-import { baseImage, OPERATOR, whyNoMachines } from './base-image.ts'
-import { MachineSet, PAGE } from './machine-set.ts'
-import { kernelImage, whyNoKernel } from './uml/image.ts'
-import { KernelSet, SERVERS } from './uml/machine-set.ts'
-import { prompt } from './uml/prompt.ts'
+import { waitForStopSignal } from '../util/wait-signal.ts'
+import { ensureBaseImage, findMachineBlocker, OPERATOR } from './base-image.ts'
+import { GUIDE_HOSTS, MachineSet } from './machine-set.ts'
+import { ensureUmlImage, findUmlBlocker } from './uml/image.ts'
+import { SERVERS, UmlMachineSet } from './uml/machine-set.ts'
+import { runPrompt } from './uml/prompt.ts'
 
 const usage = `Usage: npm run lab -- machines [--kernel]
-  boots the page's machines (${PAGE.map(({ name }) => name).join(', ')}) with netq's packages, until Ctrl-C
+  boots the page's machines (${GUIDE_HOSTS.map(({ name }) => name).join(', ')}) with netq's packages, until Ctrl-C
   --kernel  boots ${SERVERS.map(({ name }) => name).join(', ')} with a kernel of their own (User-mode Linux), and takes commands for them
 `
 /** The packages: this file is lab/machines/main.ts in the checkout, or dist/machines.js once bundled. */
@@ -20,7 +20,7 @@ const packages = join(dirname(import.meta.dirname), 'dist/deb')
 /**
  * `on <machine> [command]`: finds the first process of the machine, which is another one after each reboot.
  */
-const ENTER = `#!/bin/sh
+const ENTER_SCRIPT = `#!/bin/sh
 name=$1
 shift
 init=$(pgrep -P "$(pgrep -of "^systemd-nspawn .*/@prefix@$name ")") || {
@@ -39,17 +39,17 @@ async function main(words: readonly string[]): Promise<number> {
     process.stdout.write(usage)
     return 2
   }
-  const why = kernel ? whyNoKernel() : whyNoMachines()
-  if (why !== undefined) {
-    process.stderr.write(`lab: ${why}. Nothing was started.\n`)
+  const blocker = kernel ? findUmlBlocker() : findMachineBlocker()
+  if (blocker !== undefined) {
+    process.stderr.write(`lab: ${blocker}. Nothing was started.\n`)
     return 1
   }
   const debs = existsSync(packages) ? readdirSync(packages).map((name) => join(packages, name)) : []
-  const of = (name: string) =>
+  const packageFiles = (name: string) =>
     debs.filter((path) => path.includes(`/${name}_`) && path.endsWith('_amd64.deb'))
   const folder = mkdtempSync(join(tmpdir(), 'netq-machines-'))
   try {
-    await (kernel ? withKernels : withoutKernels)(folder, of)
+    await (kernel ? runUmlMachines : runContainerMachines)(folder, packageFiles)
     return 0
   } catch (error) {
     process.stderr.write(`lab: ${errorMessage(error)}\n`)
@@ -60,16 +60,16 @@ async function main(words: readonly string[]): Promise<number> {
 }
 
 /** The files of a package. */
-type Files = (name: string) => string[]
+type PackageFiles = (name: string) => string[]
 
 /** The telemetry servers with a kernel of their own, and commands for them from the terminal. */
-async function withKernels(folder: string, of: Files): Promise<void> {
+async function runUmlMachines(folder: string, packageFiles: PackageFiles): Promise<void> {
   const progress = new Progress(process.stdout)
-  const interrupted = signalled()
+  const interrupted = waitForStopSignal()
   const image = await progress.step('the disk of the machines is there', async () =>
-    kernelImage([...of('netq-agent'), ...of('netq-ts')]),
+    ensureUmlImage([...packageFiles('netq-agent'), ...packageFiles('netq-ts')]),
   )
-  const set = new KernelSet(`nq${process.pid}-kernel`, folder, image)
+  const set = new UmlMachineSet(`nq${process.pid}-kernel`, folder, image)
   try {
     set.create()
     const { machines } = set
@@ -81,20 +81,20 @@ A command is typed after the name of its machine, and may take a minute:
   ts01 netq config ts add server ${SERVERS.map(({ address }) => address).join(' ')}
 Type it on ts01, ts02 and ts03. Ctrl-C switches them off and removes them.
 `)
-    await Promise.race([interrupted, prompt(set)])
+    await Promise.race([interrupted, runPrompt(set)])
   } finally {
     set.remove()
   }
 }
 
 /** The page's machines, which share the kernel of this one. */
-async function withoutKernels(folder: string, of: Files): Promise<void> {
+async function runContainerMachines(folder: string, packageFiles: PackageFiles): Promise<void> {
   const progress = new Progress(process.stdout)
-  const interrupted = signalled()
+  const interrupted = waitForStopSignal()
   const prefix = `nq${process.pid}-`
   let set: MachineSet | undefined
   try {
-    const base = await progress.step('the base of the machines is there', async () => baseImage())
+    const base = await progress.step('the base of the machines is there', async () => ensureBaseImage())
     set = new MachineSet(prefix, folder, base)
     set.create()
     const { machines } = set
@@ -104,13 +104,16 @@ async function withoutKernels(folder: string, of: Files): Promise<void> {
     await progress.step('the packages are installed', () =>
       Promise.all(
         machines.map(async (machine) => {
-          await machine.install([...of('netq-agent'), ...(machine.name === 'switch' ? [] : of('netq-ts'))])
+          await machine.install([
+            ...packageFiles('netq-agent'),
+            ...(machine.name === 'switch' ? [] : packageFiles('netq-ts')),
+          ])
           await machine.system('adduser', OPERATOR, 'netq')
         }),
       ),
     )
     const enter = join(folder, 'on')
-    writeFileSync(enter, ENTER.replace('@prefix@', prefix), { mode: 0o755 })
+    writeFileSync(enter, ENTER_SCRIPT.replace('@prefix@', prefix), { mode: 0o755 })
     const lines = machines.map(({ name, address }) => `  ${enter} ${name.padEnd(7)} # ${address}\n`)
     process.stdout.write(`\nA shell on each, as root from a second terminal, or a command after its name:\n${lines.join('')}
 On ts01, ts02 and ts03: netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7

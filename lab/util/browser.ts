@@ -7,31 +7,31 @@ import { type Browser, chromium, type Page } from 'playwright-core'
  */
 export const CHROMIUM = '/usr/bin/chromium-headless-shell'
 /** A deadline that ends what would never end: a busy machine starts a browser in many seconds. */
-const MS = 120_000
+const TIMEOUT_MS = 120_000
 
 /** @param folder of what it writes */
 export function openBrowser(folder: string): Promise<Browser> {
   mkdirSync(folder, { recursive: true })
   return chromium.launch({
     executablePath: CHROMIUM,
-    timeout: MS,
+    timeout: TIMEOUT_MS,
     env: { ...process.env, HOME: folder, TMPDIR: folder },
     args: ['--disable-gpu', '--disable-dev-shm-usage'],
   })
 }
 
 /** A page of a new visitor, and what went wrong in it: errors, and what its rules have refused. */
-export async function visit(browser: Browser, address: string): Promise<{ page: Page; wrong: string[] }> {
+export async function openPage(browser: Browser, address: string): Promise<{ page: Page; errors: string[] }> {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, baseURL: address })
-  context.setDefaultTimeout(MS)
+  context.setDefaultTimeout(TIMEOUT_MS)
   const page = await context.newPage()
-  const wrong: string[] = []
-  page.on('pageerror', (error) => wrong.push(String(error)))
+  const errors: string[] = []
+  page.on('pageerror', (error) => errors.push(String(error)))
   page.on('console', (message) => {
-    if (/Content Security Policy|TrustedHTML/.test(message.text())) wrong.push(message.text())
+    if (/Content Security Policy|TrustedHTML/.test(message.text())) errors.push(message.text())
   })
   await page.goto('/')
-  return { page, wrong }
+  return { page, errors }
 }
 
 export async function logIn(page: Page, user: string, password: string): Promise<void> {

@@ -7,15 +7,19 @@ export function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
 
 /**
  * Ends a child, and resolves once it is gone.
- * @param ask has it end by itself; who has not after `graceMs` is killed. Without it the child is killed at
+ * @param requestStop has it end by itself; who has not after `graceMs` is killed. Without it the child is killed at
  * once
  */
-export async function endChild(child: ChildProcess, ask?: () => void, graceMs = 10_000): Promise<void> {
+export async function endChild(
+  child: ChildProcess,
+  requestStop?: () => void,
+  graceMs = 10_000,
+): Promise<void> {
   if (hasEnded(child)) return
-  const gone = once(child, 'exit')
+  const exited = once(child, 'exit')
   const kill = () => child.kill('SIGKILL')
-  const timer = ask ? setTimeout(kill, graceMs) : undefined
-  ;(ask ?? kill)()
-  await gone
+  const timer = requestStop ? setTimeout(kill, graceMs) : undefined
+  ;(requestStop ?? kill)()
+  await exited
   clearTimeout(timer)
 }

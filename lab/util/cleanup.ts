@@ -5,21 +5,21 @@ import { readdirSync, readlinkSync, rmSync } from 'node:fs'
  * cts-auth that was ended while it started Redis has left a process that is in no file yet, but is in the
  * server's folder from its first moment on.
  */
-export async function endAllIn(root: string): Promise<void> {
-  for (let left = workingIn(root); left.length > 0; left = workingIn(root)) {
-    for (const pid of left) signal(pid)
+export async function killProcessesUnder(root: string): Promise<void> {
+  for (let left = findProcessesUnder(root); left.length > 0; left = findProcessesUnder(root)) {
+    for (const pid of left) killProcess(pid)
     await new Promise((resolve) => setTimeout(resolve, 5))
   }
 }
 
 /** Removes a folder and ends what works in it. */
 export async function removeFolder(folder: string): Promise<void> {
-  await endAllIn(folder)
+  await killProcessesUnder(folder)
   rmSync(folder, { recursive: true, force: true })
 }
 
 /** The processes whose working folder is this one or below it. */
-export function workingIn(root: string): number[] {
+export function findProcessesUnder(root: string): number[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   return pids.map(Number).filter((pid) => {
     try {
@@ -32,7 +32,7 @@ export function workingIn(root: string): number[] {
   })
 }
 
-function signal(pid: number): void {
+function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
@@ -44,11 +44,11 @@ function signal(pid: number): void {
  * Runs all of these, in this order, also those after one that fails, and rejects with the first failure: a
  * test or a demo that fails still ends what it started.
  */
-export async function each(...releases: (() => unknown)[]): Promise<void> {
+export async function runCleanups(...cleanups: (() => unknown)[]): Promise<void> {
   const failures: unknown[] = []
-  for (const release of releases) {
+  for (const cleanup of cleanups) {
     try {
-      await release()
+      await cleanup()
     } catch (error) {
       failures.push(error)
     }

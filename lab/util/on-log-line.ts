@@ -1,32 +1,36 @@
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs'
 
 /** Ends the waiting for a moment. */
-export type Forget = () => void
+export type CancelWatch = () => void
 
 /**
  * Strikes once, at the moment in which a text that matches is written to the end of this file. A millisecond
  * or two pass until then (inotify).
- * @param strike is given what matched
+ * @param onMatch is given what matched
  */
-export function whenWritten(path: string, pattern: RegExp, strike: (match: RegExpExecArray) => void): Forget {
+export function onLogLine(
+  path: string,
+  pattern: RegExp,
+  onMatch: (match: RegExpExecArray) => void,
+): CancelWatch {
   const file = openSync(path, 'r')
-  let at = statSync(path).size
-  let over = false
-  const forget = () => {
-    if (over) return
-    over = true
+  let offset = statSync(path).size
+  let canceled = false
+  const cancel = () => {
+    if (canceled) return
+    canceled = true
     watcher.close()
     closeSync(file)
   }
   const watcher = watch(path, () => {
-    if (over) return
+    if (canceled) return
     const bytes = Buffer.alloc(64 * 1024)
-    const read = readSync(file, bytes, 0, bytes.length, at)
-    at += read
+    const read = readSync(file, bytes, 0, bytes.length, offset)
+    offset += read
     const match = pattern.exec(bytes.toString('utf8', 0, read))
     if (!match) return
-    strike(match)
-    forget()
+    onMatch(match)
+    cancel()
   })
-  return forget
+  return cancel
 }

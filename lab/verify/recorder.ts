@@ -3,13 +3,13 @@ import { readSecrets } from '../../src/config/secrets.ts'
 import type { Batch } from '../../src/model/protocol/batch.ts'
 import { connectAsReader } from '../../src/store/client/local-connection.ts'
 import type { LabServer } from '../cluster/server.ts'
-import { AgentTruth, monotonic } from './agent-journal.ts'
-import { baseAt, NOTHING, stateFaults, walk } from './log-verifier.ts'
-import { copyOf } from './store-dump.ts'
-import { longestGap } from './write-gap.ts'
+import { AgentJournal, monotonicMs } from './agent-journal.ts'
+import { EMPTY_PREFIX, replayPrefix, verifyLog, verifyState } from './log-verifier.ts'
+import { dumpStore } from './store-dump.ts'
+import { findLongestGap } from './write-gap.ts'
 
 /** What became of the changes that agents made, by what one server holds. */
-export interface Verdict {
+export interface VerificationResult {
   readonly acknowledged: number
   readonly lost: number
   readonly duplicated: number
@@ -22,22 +22,22 @@ export interface Verdict {
  * server's log and state. Agents that are killed write a journal instead, which the same walk is held against
  * (lab/faults/checkers/checker.ts).
  */
-export class History {
-  private readonly truths = new Map<string, AgentTruth>()
+export class WriteRecorder {
+  private readonly journals = new Map<string, AgentJournal>()
   private readonly acknowledgedAt: number[] = []
   private changes = 0
 
   watch(host: string): { spooled(batch: Batch): void; acknowledged(seq: number, ip: string): void } {
-    const truth = new AgentTruth(host)
-    this.truths.set(host, truth)
+    const journal = new AgentJournal(host)
+    this.journals.set(host, journal)
     return {
       spooled: ({ prev, seq, payload }) =>
-        truth.take([{ what: 'made', time: monotonic(), prev, seq, payload }]),
+        journal.record([{ what: 'made', time: monotonicMs(), prev, seq, payload }]),
       acknowledged: (seq, ip) => {
-        const before = truth.acknowledged
-        truth.take([{ what: 'ok', time: monotonic(), seq, ip }])
-        if (truth.acknowledged === before) return
-        this.changes += truth.acknowledgedIn(before + 1, truth.acknowledged)
+        const before = journal.acknowledged
+        journal.record([{ what: 'ok', time: monotonicMs(), seq, ip }])
+        if (journal.acknowledged === before) return
+        this.changes += journal.countAcknowledged(before + 1, journal.acknowledged)
         this.acknowledgedAt.push(Date.now())
       },
     }
@@ -45,7 +45,7 @@ export class History {
 
   /** The host names of the agents. */
   get hosts(): readonly string[] {
-    return [...this.truths.keys()]
+    return [...this.journals.keys()]
   }
 
   /** Changes acknowledged so far. */
@@ -60,34 +60,34 @@ export class History {
 
   /** Whether everything that was made is acknowledged. */
   complete(): boolean {
-    return [...this.truths.values()].every(({ last, acknowledged }) => last <= acknowledged)
+    return [...this.journals.values()].every(({ last, acknowledged }) => last <= acknowledged)
   }
 
   /** The longest time, in ms, without any acknowledgement between two moments (ms since the epoch). */
   longestGap(from: number, to: number): number {
-    return longestGap(this.acknowledgedAt, from, to)
+    return findLongestGap(this.acknowledgedAt, from, to)
   }
 
   /**
    * Holds one server's log and state against what was made.
-   * @param shortened the log may begin later than the agents did: what came before is held against the state
+   * @param trimmed the log may begin later than the agents did: what came before is held against the state
    * alone
    */
-  async check(server: LabServer, shortened = false): Promise<Verdict> {
+  async check(server: LabServer, trimmed = false): Promise<VerificationResult> {
     const prefix = readSecrets(server.paths)!.prefix
     const redis = await readerOf(server)
     try {
-      const copy = await copyOf(server.name, redis, prefix, [...this.truths.keys()], '')
+      const dump = await dumpStore(server.name, redis, prefix, [...this.journals.keys()], '')
       const verdict = { acknowledged: this.changes, lost: 0, duplicated: 0, faults: [] as string[] }
-      for (const [host, truth] of this.truths) {
+      for (const [host, journal] of this.journals) {
         // The batch number 0 is of what the servers saw themselves.
-        const own = copy.log.filter((entry) => entry.host === host && entry.seq !== 0)
-        const mark = copy.marks.get(host)!
-        const base = shortened ? baseAt(truth, own[0]?.prev ?? mark) : NOTHING
-        const walked = walk(truth, own, mark, base, { diskFull: false })
-        verdict.lost += walked.lost
-        verdict.duplicated += walked.duplicated
-        verdict.faults.push(...walked.faults, ...stateFaults(truth, walked, copy.states.get(host)!))
+        const entries = dump.log.filter((entry) => entry.host === host && entry.seq !== 0)
+        const appliedSeq = dump.appliedSeqs.get(host)!
+        const base = trimmed ? replayPrefix(journal, entries[0]?.prev ?? appliedSeq) : EMPTY_PREFIX
+        const result = verifyLog(journal, entries, appliedSeq, base, { diskFull: false })
+        verdict.lost += result.lost
+        verdict.duplicated += result.duplicated
+        verdict.faults.push(...result.faults, ...verifyState(journal, result, dump.states.get(host)!))
       }
       return verdict
     } finally {

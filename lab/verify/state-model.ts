@@ -7,7 +7,7 @@ import { batchLines, parseBatchLine, splitPayload } from '../../src/model/protoc
 export class StateModel {
   /** "<table>\t<key>" -> the row as JSON. */
   readonly rows = new Map<string, string>()
-  private readonly readings = new Map<string, Set<string>>()
+  private readonly fullSyncs = new Map<string, Set<string>>()
 
   /** Carries the lines of a payload out. @returns the lines that the log has to keep */
   apply(payload: string): string[] {
@@ -21,8 +21,8 @@ export class StateModel {
 
   copy(): StateModel {
     const copy = new StateModel()
-    for (const [at, row] of this.rows) copy.rows.set(at, row)
-    for (const [table, seen] of this.readings) copy.readings.set(table, new Set(seen))
+    for (const [id, row] of this.rows) copy.rows.set(id, row)
+    for (const [table, seen] of this.fullSyncs) copy.fullSyncs.set(table, new Set(seen))
     return copy
   }
 
@@ -30,45 +30,45 @@ export class StateModel {
     const change = parseBatchLine(text)
     switch (change?.op) {
       case 'P':
-        this.rows.set(placeOf(change), change.row)
-        this.readings.get(change.table)?.add(placeOf(change))
+        this.rows.set(rowId(change), change.row)
+        this.fullSyncs.get(change.table)?.add(rowId(change))
         return [text]
       case 'D':
-        this.rows.delete(placeOf(change))
-        this.readings.get(change.table)?.delete(placeOf(change))
+        this.rows.delete(rowId(change))
+        this.fullSyncs.get(change.table)?.delete(rowId(change))
         return [text]
       case 'B':
-        this.readings.set(change.table, new Set())
+        this.fullSyncs.set(change.table, new Set())
         return []
       case 'S': {
         const { table, key, row } = change
-        const at = placeOf(change)
-        this.readings.get(table)?.add(at)
-        if (this.rows.get(at) === row) return []
-        this.rows.set(at, row)
+        const id = rowId(change)
+        this.fullSyncs.get(table)?.add(id)
+        if (this.rows.get(id) === row) return []
+        this.rows.set(id, row)
         return [batchLines.put(table, key, row)]
       }
       case 'E':
-        return this.endOfReading(change.table)
+        return this.endFullSync(change.table)
       case 'G':
         // The gap may have taken rows of the readings under way: their ends delete nothing.
-        this.readings.clear()
+        this.fullSyncs.clear()
         return [text]
       default:
         return []
     }
   }
 
-  private endOfReading(table: string): string[] {
-    const seen = this.readings.get(table)
+  private endFullSync(table: string): string[] {
+    const seen = this.fullSyncs.get(table)
     if (!seen) return []
-    this.readings.delete(table)
-    const gone = [...this.rows.keys()].filter((at) => at.startsWith(`${table}\t`) && !seen.has(at))
-    for (const at of gone) this.rows.delete(at)
-    return gone.map((at) => batchLines.delete(table, at.slice(table.length + 1)))
+    this.fullSyncs.delete(table)
+    const gone = [...this.rows.keys()].filter((id) => id.startsWith(`${table}\t`) && !seen.has(id))
+    for (const id of gone) this.rows.delete(id)
+    return gone.map((id) => batchLines.delete(table, id.slice(table.length + 1)))
   }
 }
 
-function placeOf({ table, key }: { readonly table: string; readonly key: string }): string {
+function rowId({ table, key }: { readonly table: string; readonly key: string }): string {
   return `${table}\t${key}`
 }

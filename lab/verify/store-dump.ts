@@ -1,18 +1,18 @@
 import type { Redis } from 'ioredis'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
-import { allEntriesOf, type ReadEntry } from './read-log.ts'
+import { type RawLogEntry, readLog } from './read-log.ts'
 
 /** What one server holds. */
-export interface Copy {
+export interface StoreDump {
   readonly server: string
   /** How many entries the whole log has. */
   readonly length: number
   /** The entries after a certain one. */
-  readonly log: readonly ReadEntry[]
+  readonly log: readonly RawLogEntry[]
   /** How many batches were ever applied. */
   readonly applied: number
   /** By host. */
-  readonly marks: ReadonlyMap<string, number>
+  readonly appliedSeqs: ReadonlyMap<string, number>
   /** By host: "<table>\t<key>" -> "<server time> <agent time> <row>". */
   readonly states: ReadonlyMap<string, ReadonlyMap<string, string>>
 }
@@ -24,53 +24,56 @@ const TABLES = ['link'] as const
  * Reads what a server holds, from its own Redis.
  * @param after the id of the last entry of the log that is known already; '' for none
  */
-export async function copyOf(
+export async function dumpStore(
   server: string,
   redis: Redis,
   prefix: string,
   hosts: readonly string[],
   after: string,
-): Promise<Copy> {
+): Promise<StoreDump> {
   const keys = buildStoreKeys(prefix)
   // First, while agents are quiet: who has applied everything by now has everything that is read after it.
   const applied = Number((await redis.get(keys.applied)) ?? 0)
-  const marks = new Map<string, number>()
+  const appliedSeqs = new Map<string, number>()
   const states = new Map<string, ReadonlyMap<string, string>>()
   for (const host of hosts) {
-    marks.set(host, Number((await redis.hget(keys.agent(host), 'mark')) ?? 0))
+    appliedSeqs.set(host, Number((await redis.hget(keys.agent(host), 'mark')) ?? 0))
     const rows = new Map<string, string>()
     for (const table of TABLES) {
-      const held = await redis.hgetall(keys.state(table, host))
-      for (const [key, row] of Object.entries(held)) rows.set(`${table}\t${key}`, row)
+      const stored = await redis.hgetall(keys.state(table, host))
+      for (const [key, row] of Object.entries(stored)) rows.set(`${table}\t${key}`, row)
     }
     states.set(host, rows)
   }
   return {
     server,
     length: await redis.xlen(keys.log),
-    log: await allEntriesOf(redis, keys.log, after),
+    log: await readLog(redis, keys.log, after),
     applied,
-    marks,
+    appliedSeqs,
     states,
   }
 }
 
 /** Where two servers' copies differ, a sentence each; none if they are equal. */
-export function differences(one: Copy, other: Copy): string[] {
-  const found: string[] = []
-  const both = `${one.server} and ${other.server}`
-  if (one.length !== other.length)
-    found.push(`the logs of ${both} have ${one.length} and ${other.length} entries`)
-  const index = one.log.findIndex(({ id, raw }, i) => other.log[i]?.id !== id || other.log[i]?.raw !== raw)
-  const at = index >= 0 ? one.log[index] : other.log[one.log.length]
-  if (at) found.push(`the logs of ${both} differ from entry ${at.id} on (${at.host}, batch ${at.seq})`)
-  if (one.applied !== other.applied)
-    found.push(`${both} have applied ${one.applied} and ${other.applied} batches`)
-  for (const [host, state] of one.states) {
-    const others = other.states.get(host)!
+export function diffDumps(first: StoreDump, second: StoreDump): string[] {
+  const differences: string[] = []
+  const both = `${first.server} and ${second.server}`
+  if (first.length !== second.length)
+    differences.push(`the logs of ${both} have ${first.length} and ${second.length} entries`)
+  const index = first.log.findIndex(
+    ({ id, raw }, i) => second.log[i]?.id !== id || second.log[i]?.raw !== raw,
+  )
+  const at = index >= 0 ? first.log[index] : second.log[first.log.length]
+  if (at) differences.push(`the logs of ${both} differ from entry ${at.id} on (${at.host}, batch ${at.seq})`)
+  if (first.applied !== second.applied)
+    differences.push(`${both} have applied ${first.applied} and ${second.applied} batches`)
+  for (const [host, state] of first.states) {
+    const others = second.states.get(host)!
     const keys = new Set([...state.keys(), ...others.keys()])
-    const wrong = [...keys].filter((key) => state.get(key) !== others.get(key))
-    if (wrong.length > 0) found.push(`the states of ${host} on ${both} differ in ${wrong.length} rows`)
+    const differing = [...keys].filter((key) => state.get(key) !== others.get(key))
+    if (differing.length > 0)
+      differences.push(`the states of ${host} on ${both} differ in ${differing.length} rows`)
   }
-  return found
+  return differences
 }

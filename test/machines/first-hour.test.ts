@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { baseImage, whyNoMachines } from '../../lab/machines/base-image.ts'
-import { MachineSet, OUTSIDE, PAGE } from '../../lab/machines/machine-set.ts'
+import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
+import { EXTERNAL_HOST, GUIDE_HOSTS, MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
 import { DistantReceiver } from '../support/distant-receiver.ts'
 import { complaintsOf, installOn, keepLogsOfFailures } from '../support/machines.ts'
@@ -12,15 +12,15 @@ import { expectHealthy, expectTable, type Step, typed } from '../support/page.ts
 import { SECRET } from '../support/receiver.ts'
 import { until } from '../support/until.ts'
 
-const SERVERS = PAGE.slice(0, 3)
+const SERVERS = GUIDE_HOSTS.slice(0, 3)
 const ADDRESSES = SERVERS.map(({ address }) => address).join(' ')
 
-const why = whyNoMachines()
+const why = findMachineBlocker()
 const receiver = new DistantReceiver()
 let folder = ''
 let set: MachineSet
 
-const on = (name: string) => set.named(name)
+const on = (name: string) => set.getMachine(name)
 /** Types a command as the page's operator, and expects that it is done. @returns what it said */
 async function operator(name: string, command: string): Promise<string> {
   const { out, err, status } = await on(name).type('cumulus', command)
@@ -41,11 +41,11 @@ else describe('the first hour of a cluster, on booted machines', story)
 function story() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, baseImage(), SERVERS)
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage(), SERVERS)
     set.create()
     await Promise.all(set.machines.map((machine) => machine.boot()))
     await Promise.all(set.machines.map((machine) => installOn(machine, 'server')))
-    await receiver.start(set.outside, OUTSIDE.address)
+    await receiver.start(set.outside, EXTERNAL_HOST.address)
   }, 600_000)
 
   afterAll(async () => {
@@ -101,7 +101,7 @@ function story() {
 
   it('a link that goes down is told, and seen on every server', async () => {
     const ip = (line: string) => {
-      const [command = '', ...words] = [...set.networkOf('ts03'), 'ip', ...line.split(' ')]
+      const [command = '', ...words] = [...set.enterNetwork('ts03'), 'ip', ...line.split(' ')]
       execFileSync(command, words)
     }
     ip('link add swp9 type veth peer name far')

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { kernelImage, whyNoKernel } from '../../lab/machines/uml/image.ts'
-import { KernelMachine } from '../../lab/machines/uml/machine.ts'
+import { ensureUmlImage, findUmlBlocker } from '../../lab/machines/uml/image.ts'
+import { UmlMachine } from '../../lab/machines/uml/machine.ts'
 import { skip } from '../setup/skip.ts'
 import { complaintsOf, keepLogsOfFailures, packageFile } from '../support/machines.ts'
 import { expectHealthy } from '../support/page.ts'
@@ -11,9 +11,9 @@ import { until } from '../support/until.ts'
 
 /** Programs start 6-15 times as slowly there, and the cores have other work: no wait is shorter than this. */
 const LONG_MS = 120_000
-const why = whyNoKernel()
+const why = findUmlBlocker()
 let folder = ''
-let machine: KernelMachine
+let machine: UmlMachine
 
 if (why !== undefined) it('the packages, on a machine with a kernel of its own', () => skip(why))
 else describe('the packages, on a machine with a kernel of its own', story)
@@ -21,9 +21,9 @@ else describe('the packages, on a machine with a kernel of its own', story)
 function story() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'k-'))
-    const image = kernelImage([packageFile('netq-agent'), packageFile('netq-ts')])
+    const image = ensureUmlImage([packageFile('netq-agent'), packageFile('netq-ts')])
     const self = { name: 'ts01', address: '10.0.0.5' }
-    machine = new KernelMachine({ ...self, image, folder: join(folder, 'ts01'), hosts: [self] })
+    machine = new UmlMachine({ ...self, image, folder: join(folder, 'ts01'), hosts: [self] })
     await machine.boot()
   }, 600_000)
 

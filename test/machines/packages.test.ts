@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { baseImage, whyNoMachines } from '../../lab/machines/base-image.ts'
+import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import type { Machine } from '../../lab/machines/machine.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { until as within } from '../../lab/util/until.ts'
@@ -13,7 +13,7 @@ import { complaintsOf, installOn, keepLogsOfFailures, packageFile } from '../sup
 import { expectHealthy } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
-const why = whyNoMachines()
+const why = findMachineBlocker()
 let folder = ''
 let set: MachineSet
 let machine: Machine
@@ -26,14 +26,14 @@ function story() {
 
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, baseImage(), [
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage(), [
       { name: 'ts01', address: '10.0.0.5' },
     ])
     set.create()
-    machine = set.named('ts01')
+    machine = set.getMachine('ts01')
     // journald hands rsyslog what fits into its socket, and drops the rest. That is 10 messages, which a busy
     // machine passes: 18 of 2,000 lines were missing. This story is about the packages.
-    const [program = '', ...inside] = set.networkOf('ts01')
+    const [program = '', ...inside] = set.enterNetwork('ts01')
     const room = spawnSync(program, [...inside, 'sh', '-c', 'echo 4096 > /proc/sys/net/unix/max_dgram_qlen'])
     expect(String(room.stderr)).toBe('')
     await machine.boot()
@@ -64,7 +64,7 @@ function story() {
     const [upper = '', work = '', root = ''] = names
     for (const name of ['netq-agent', 'netq-ts'] as const)
       copyFileSync(packageFile(name), join(upper, `${name}.deb`))
-    const line = `mount -t overlay overlay -o lowerdir=${baseImage()},upperdir=${upper},workdir=${work} ${root} &&
+    const line = `mount -t overlay overlay -o lowerdir=${ensureBaseImage()},upperdir=${upper},workdir=${work} ${root} &&
       exec chroot ${root} dpkg --install /netq-agent.deb /netq-ts.deb`
     const run = spawnSync('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', line], {
       env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', DEBIAN_FRONTEND: 'noninteractive' },

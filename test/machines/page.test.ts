@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { baseImage, whyNoMachines } from '../../lab/machines/base-image.ts'
+import { ensureBaseImage, findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { skip } from '../setup/skip.ts'
 import { Load } from '../support/load.ts'
@@ -11,13 +11,13 @@ import { complaintsOf, installOn, keepLogsOfFailures } from '../support/machines
 import { expectHealthy, expectTable, pageSections, typed } from '../support/page.ts'
 import { until } from '../support/until.ts'
 
-const why = whyNoMachines()
+const why = findMachineBlocker()
 const page = pageSections()
 let folder = ''
 let set: MachineSet
 let load: Load
 
-const on = (name: string) => set.named(name === 'netq-ts' ? 'ts01' : name)
+const on = (name: string) => set.getMachine(name === 'netq-ts' ? 'ts01' : name)
 
 /** Types the commands of a section of the page, and looks at every machine after each. */
 async function follow(heading: string): Promise<void> {
@@ -59,7 +59,7 @@ else describe('the page, on booted machines', story)
 function story() {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'm-'))
-    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, baseImage())
+    set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, folder, ensureBaseImage())
     set.create()
     await Promise.all(set.machines.map((machine) => machine.boot()))
   }, 300_000)
@@ -128,7 +128,7 @@ function story() {
     const down = steps.findIndex(({ command }) => command === 'sudo shutdown')
     for (const step of steps.slice(0, down + 1)) await typed(on(step.on), step)
     // The page's command switches it off in a minute.
-    await on('ts03').off(90_000)
+    await on('ts03').waitForPowerOff(90_000)
     for (const step of steps.slice(down + 1)) {
       await typed(on(step.on), step)
       await expectHealthy(set.machines)

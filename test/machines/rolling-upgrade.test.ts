@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { whyNoMachines } from '../../lab/machines/base-image.ts'
+import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { PROTOCOL, PROTOCOL_VERSION } from '../../src/model/protocol/version.ts'
 import { VERSION } from '../../src/version.ts'
 import { skip } from '../setup/skip.ts'
@@ -17,7 +17,7 @@ const CURRENT = { version: VERSION, protocol: PROTOCOL_VERSION }
 const PUSHED_INTERFACES = 120
 
 const TITLE = `a rolling upgrade from ${PREVIOUS.commit}`
-const skipReason = whyNoMachines()
+const skipReason = findMachineBlocker()
 if (skipReason !== undefined) it(TITLE, () => skip(skipReason))
 else describe(TITLE, defineTests)
 
@@ -62,13 +62,13 @@ function defineTests(): void {
     const upgraded: string[] = []
     for (const name of [...SERVERS.filter((server) => server !== master), master]) {
       const output = await cluster.set
-        .named(name)
+        .getMachine(name)
         .install([packageFile('netq-agent'), packageFile('netq-ts')])
       if (name === master) expect(output).toMatch(/hands over to/)
       upgraded.push(name)
       await cluster.waitUntilHealthy()
       for (const peer of SERVERS) {
-        const { report } = await query(name, `config ts show server ${cluster.set.named(peer).address}`)
+        const { report } = await query(name, `config ts show server ${cluster.set.getMachine(peer).address}`)
         const { version, protocol } = upgraded.includes(peer) ? CURRENT : PREVIOUS
         expect(report, `${peer} as seen by ${name}`).toMatchObject({ version, protocol })
       }

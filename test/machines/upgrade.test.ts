@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { whyNoMachines } from '../../lab/machines/base-image.ts'
+import { findMachineBlocker } from '../../lab/machines/base-image.ts'
 import { skip } from '../setup/skip.ts'
 import { MachineCluster, SERVERS } from '../support/machine-cluster.ts'
 import { keepLogsOfFailures } from '../support/machines.ts'
@@ -20,13 +20,13 @@ const FROM = process.env.NETQ_UPGRADE_FROM
  */
 const GAP_MS = 1500
 
-const why = whyNoMachines()
+const why = findMachineBlocker()
 let folder = ''
 let cluster: MachineCluster
 /** The packages of the other version. */
 let files: readonly string[] = []
 
-const on = (name: string) => cluster.set.named(name)
+const on = (name: string) => cluster.set.getMachine(name)
 
 if (why !== undefined) it('a running cluster, on booted machines', () => skip(why))
 else describe('a running cluster, on booted machines', story)

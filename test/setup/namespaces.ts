@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { GROUPS } from '../../lab/machines/machine.ts'
+import { CGROUP_ROOTS } from '../../lab/machines/machine.ts'
 
 /** The network namespaces of this machine that have a name. */
 export function namespaces(): string[] {
@@ -21,7 +21,7 @@ export function removeNamespace(name: string): void {
 
 /** The control groups of the machines of this run. */
 export function groupsOf(run: string): string[] {
-  return GROUPS.filter((place) => existsSync(join(place, 'cgroup.procs'))).flatMap((place) =>
+  return CGROUP_ROOTS.filter((place) => existsSync(join(place, 'cgroup.procs'))).flatMap((place) =>
     readdirSync(place)
       .filter((name) => isOurs(name, run))
       .map((name) => join(place, name)),

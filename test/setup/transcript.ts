@@ -2,7 +2,7 @@ import { beforeEach, onTestFailed } from 'vitest'
 import { transcript } from '../../lab/cluster/transcript.ts'
 
 beforeEach(() => {
-  transcript.forget()
+  transcript.clear()
   onTestFailed(({ task }) => {
     const error = task.result?.errors?.[0]
     const said = transcript.toString()

@@ -1,11 +1,11 @@
 import { execFile, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { asAdmin } from '../../lab/cluster/admin-connection.ts'
-import type { Answer } from '../../lab/cluster/run-cli.ts'
+import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
-import { type SyntheticAgent, syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { allEntriesOf } from '../../lab/verify/read-log.ts'
-import { History } from '../../lab/verify/recorder.ts'
+import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { readLog } from '../../lab/verify/read-log.ts'
+import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { readSecrets } from '../../src/config/secrets.ts'
 import {
   type Batch,
@@ -21,7 +21,7 @@ import { until } from './until.ts'
 const dist = join(import.meta.dirname, '../../dist')
 
 /** A program of a server as its timer or an operator runs it, e.g. `cts-backup --due`. */
-export function runOn(server: LabServer, program: string, ...words: string[]): Promise<Answer> {
+export function runOn(server: LabServer, program: string, ...words: string[]): Promise<CommandOutput> {
   return new Promise((resolve) => {
     const options = { env: environmentOf(server) }
     execFile(process.execPath, [join(dist, `${program}.js`), ...words], options, (error, out, err) => {
@@ -51,7 +51,7 @@ function environmentOf({ paths, address }: LabServer): NodeJS.ProcessEnv {
  * Agents that remember every batch they made and what was acknowledged, to be held against a store that
  * forgot some.
  */
-export class Remembering extends History {
+export class Remembering extends WriteRecorder {
   readonly batches = new Map<string, Batch[]>()
   readonly marks_ = new Map<string, number>()
   private readonly agents: SyntheticAgent[] = []
@@ -76,14 +76,14 @@ export class Remembering extends History {
     for (let i = 1; i <= agents; i++) {
       const host = `${name}${i}`
       const root = join(folder, 'agents', host)
-      const one = syntheticAgent({ host, root, servers, changesPerSecond: 40, history: this })
+      const one = createSyntheticAgent({ host, root, servers, changesPerSecond: 40, history: this })
       this.agents.push(one)
       one.agent.start()
     }
   }
 
   quiet(): void {
-    for (const one of this.agents) one.quiet()
+    for (const one of this.agents) one.pause()
   }
 
   async stop(): Promise<void> {
@@ -106,7 +106,7 @@ export class Remembering extends History {
    */
   async faultsIn(server: LabServer, whole: ReadonlyMap<string, number>): Promise<string[]> {
     return inStore(server, async (redis, prefix) => {
-      const entries = await allEntriesOf(redis, buildStoreKeys(prefix).log)
+      const entries = await readLog(redis, buildStoreKeys(prefix).log)
       const faults: string[] = []
       for (const [host, batches] of this.batches) {
         const own = entries.filter((entry) => entry.host === host)

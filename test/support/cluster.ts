@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { type SyntheticAgent, syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { each, removeFolder } from '../../lab/util/cleanup.ts'
-import { History } from '../../lab/verify/recorder.ts'
+import { createSyntheticAgent, type SyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
+import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { resolvePaths } from '../../src/platform/paths.ts'
 import { freshAddresses } from './addresses.ts'
 import { until } from './until.ts'
@@ -17,12 +17,12 @@ const program = join(import.meta.dirname, '../../dist/netq.cjs')
  * checked.
  */
 export class TestCluster extends LabCluster {
-  readonly history = new History()
+  readonly history = new WriteRecorder()
   private readonly agents: SyntheticAgent[] = []
 
   constructor() {
     super(mkdtempSync(join(tmpdir(), 'c-')), freshAddresses(), program)
-    for (const server of this.servers) server.netqdWhenAsked = true
+    for (const server of this.servers) server.startsNetqdOnDemand = true
   }
 
   addServers(name: string, words: readonly string[] = this.addresses) {
@@ -47,7 +47,7 @@ export class TestCluster extends LabCluster {
       // Before the lists: a change that is made between the two looks would be neither in these nor asked
       // for.
       const asked = names.filter((name) =>
-        /"proposal"/.test(readFileSync(this.named(name).paths.clusterState, 'utf8')),
+        /"proposal"/.test(readFileSync(this.getServer(name).paths.clusterState, 'utf8')),
       )
       if (asked.length > 0) throw new Error(`still asked for on ${asked}`)
       const saidBy = async (name: string) => {
@@ -55,7 +55,7 @@ export class TestCluster extends LabCluster {
         const [, master = ''] = /(\S+) master /.exec(shown) ?? []
         if (shown.split(` ${master} ok`).length !== 4 || shown.match(/ ok\b/g)?.length !== 3)
           throw new Error(`${name}: ${shown}`)
-        return `${shown} | ${await this.listOf(name)}`
+        return `${shown} | ${await this.readServerList(name)}`
       }
       // For each screen all servers look how they are: the others are asked once the first is content.
       said = await saidBy(names[0]!)
@@ -68,7 +68,7 @@ export class TestCluster extends LabCluster {
 
   /** A single server by what it shows: HA is off there. */
   async single(name: string): Promise<void> {
-    const { address } = this.named(name)
+    const { address } = this.getServer(name)
     await until(`${name} is a single server`, async () => {
       const lines = await this.shown(name)
       if (lines.join() !== `${address} master ${address} ok`) throw new Error(lines.join('; '))
@@ -79,7 +79,7 @@ export class TestCluster extends LabCluster {
   /** Starts the three and forms the cluster, as the page says. */
   async form(): Promise<void> {
     await this.start()
-    await this.toldOfEachOther()
+    await this.addServers()
     await this.settled('ts01')
   }
 
@@ -89,7 +89,7 @@ export class TestCluster extends LabCluster {
    */
   async preferStores(): Promise<void> {
     for (const server of this.servers)
-      for (const name of ['redis', 'sentinel'] as const) await server.weigh(name, -10)
+      for (const name of ['redis', 'sentinel'] as const) await server.setCpuWeight(name, -10)
   }
 
   /**
@@ -110,17 +110,17 @@ export class TestCluster extends LabCluster {
   }
 
   async settled(name: string): Promise<void> {
-    await until(`all servers are ok on ${name}`, () => this.allOk(this.named(name)))
+    await until(`all servers are ok on ${name}`, () => this.allOk(this.getServer(name)))
   }
 
   /** A fourth server, as a new machine with nothing on it. */
   async newServer(name: string): Promise<LabServer> {
     const address = this.addresses[0]!.replace(/\d+$/, '8')
     const server = new LabServer(name, address, join(this.folder, name))
-    server.netqdWhenAsked = true
+    server.startsNetqdOnDemand = true
     this.add(server)
     await this.start()
-    await this.answers(name)
+    await this.waitUntilResponsive(name)
     return server
   }
 
@@ -131,7 +131,7 @@ export class TestCluster extends LabCluster {
     for (const { resume } of this.agents) resume()
     for (let i = this.agents.length + 1; i <= agents; i++) {
       const root = join(this.folder, 'agents', `load${i}`)
-      const one = syntheticAgent({
+      const one = createSyntheticAgent({
         host: `load${i}`,
         root,
         servers: this.addresses.slice(0, 3),
@@ -147,7 +147,7 @@ export class TestCluster extends LabCluster {
 
   /** Agents make no changes from now on; resolves once all that they made is acknowledged. */
   async quiet(): Promise<void> {
-    for (const { quiet } of this.agents) quiet()
+    for (const { pause } of this.agents) pause()
     await until('everything is acknowledged', () => {
       if (this.history.complete()) return true
       throw new Error(this.agents.map((_, i) => this.statusOf(`load${i + 1}`)).join('\n'))
@@ -169,7 +169,7 @@ export class TestCluster extends LabCluster {
     const verdicts = new Map(names.map((name) => [name, `${name} could not be checked`]))
     await until('the servers hold everything', async () => {
       for (const name of names) {
-        const { lost, duplicated, faults } = await this.history.check(this.named(name), shortened)
+        const { lost, duplicated, faults } = await this.history.check(this.getServer(name), shortened)
         verdicts.set(
           name,
           lost + duplicated + faults.length === 0
@@ -183,7 +183,7 @@ export class TestCluster extends LabCluster {
   }
 
   async end(): Promise<void> {
-    await each(
+    await runCleanups(
       () => Promise.all(this.agents.map(({ agent }) => agent.stop())),
       () => this.stop(),
       () => removeFolder(this.folder),

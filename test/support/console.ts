@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { onTestFinished } from 'vitest'
-import { everyoneHas, PASSWORD } from '../../lab/cluster/fake-pam.ts'
+import { installFakePam, PASSWORD } from '../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
-import { agentOver } from '../../lab/cluster/synthetic-agent.ts'
-import { logIn, openBrowser, visit } from '../../lab/util/browser.ts'
+import { createLabAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { logIn, openBrowser, openPage } from '../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../src/model/protocol/console.ts'
 import type { Row, Table } from '../../src/tables/core/table.ts'
 import { hasBrowser, lifeOf } from './browser.ts'
@@ -24,8 +24,8 @@ export class Consoles {
   async start(): Promise<void> {
     if (!hasBrowser) return
     for (const server of this.cluster.servers) {
-      everyoneHas(PASSWORD, server.paths)
-      server.netqdWhenAsked = false
+      installFakePam(PASSWORD, server.paths)
+      server.startsNetqdOnDemand = false
       server.extras = ['netq-gui']
     }
     await this.cluster.form()
@@ -44,7 +44,7 @@ export class Consoles {
     const whole = rows.map((row) =>
       Object.fromEntries(table.fields.map((field) => [field, row[field] ?? null])),
     )
-    const agent = agentOver({
+    const agent = createLabAgent({
       host,
       root: join(cluster.folder, 'agents', host),
       servers: cluster.addresses,
@@ -61,7 +61,7 @@ export class Consoles {
 
   /** A page of this server until the test ends, and what goes wrong in it. */
   async visit(server: LabServer): Promise<{ page: Page; wrong: string[] }> {
-    const visited = await visit(this.browser!, consoleOf(server))
+    const visited = await openPage(this.browser!, consoleOf(server))
     // Each asks once a second.
     onTestFinished(async ({ task }) => {
       const [error] = task.result?.errors ?? []

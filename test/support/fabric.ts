@@ -2,12 +2,12 @@ import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { LabNetwork } from '../../lab/cluster/netns.ts'
-import { type Answer, typedHere } from '../../lab/cluster/run-cli.ts'
+import { type CommandOutput, runNetqInProcess } from '../../lab/cluster/run-cli.ts'
 import { LabServer } from '../../lab/cluster/server.ts'
 import { FabricNetwork } from '../../lab/fabric/network.ts'
 import type { Scenario } from '../../lab/fabric/scenario.ts'
-import type { Sizes } from '../../lab/fabric/topology.ts'
-import { each, removeFolder } from '../../lab/util/cleanup.ts'
+import type { FabricSizes } from '../../lab/fabric/topology.ts'
+import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
 
 const SERVER = { name: 'ts01', address: '10.99.1.5' }
 export const checkout = join(import.meta.dirname, '../..')
@@ -19,7 +19,7 @@ export class WatchedFabric {
   readonly server: LabServer
   private readonly network: LabNetwork
 
-  constructor(scenario: Scenario, sizes: Sizes) {
+  constructor(scenario: Scenario, sizes: FabricSizes) {
     const { name, address } = SERVER
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${scenario.name[0]}${process.pid}-`
     this.network = new LabNetwork(prefix, [SERVER])
@@ -32,18 +32,18 @@ export class WatchedFabric {
   }
 
   /** `netq` on the telemetry server. */
-  readonly netq = (...words: string[]): Promise<Answer> =>
-    typedHere(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
+  readonly netq = (...words: string[]): Promise<CommandOutput> =>
+    runNetqInProcess(words, { ...process.env, NETQ_ROOT: this.server.paths.root })
 
   /** Returns once the network is as its scenario expects it. */
   async start(): Promise<void> {
     this.network.create()
     await Promise.all([this.server.start(), this.fabric.create()])
-    await this.fabric.settled()
+    await this.fabric.waitForConvergence()
   }
 
   async remove(): Promise<void> {
-    await each(
+    await runCleanups(
       () => this.fabric.remove(),
       () => this.server.stop(),
       () => this.network.remove(),

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { LabCluster } from '../../lab/cluster/cluster.ts'
-import { AGENTS_ADDRESS, clusterInNamespaces, type LabNetwork } from '../../lab/cluster/netns.ts'
-import type { Answer } from '../../lab/cluster/run-cli.ts'
+import { AGENTS_ADDRESS, createNamespacedCluster, type LabNetwork } from '../../lab/cluster/netns.ts'
+import type { CommandOutput } from '../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../lab/cluster/server.ts'
-import { each, removeFolder } from '../../lab/util/cleanup.ts'
+import { removeFolder, runCleanups } from '../../lab/util/cleanup.ts'
 import { readAdminPassword } from '../../src/config/secrets.ts'
 import type { ServiceName } from '../../src/platform/daemon/supervisor.ts'
 import { ADMIN_USER, SENTINEL_MASTER_NAME } from '../../src/store/client/constants.ts'
@@ -34,7 +34,7 @@ export class Ground {
   constructor(folder: string, cluster: LabCluster, network?: LabNetwork) {
     this.folder = folder
     this.cluster = cluster
-    for (const server of cluster.servers) server.netqdWhenAsked = true
+    for (const server of cluster.servers) server.startsNetqdOnDemand = true
     this.network = network
   }
 
@@ -48,7 +48,7 @@ export class Ground {
   static inNamespaces(): { ground: Ground; network: LabNetwork } {
     const folder = mkdtempSync(join(tmpdir(), 't-'))
     const prefix = `nqt-${process.env.NETQ_TEST_RUN}-${randomUUID().slice(0, 4)}-`
-    const { cluster, network } = clusterInNamespaces(prefix, folder, program)
+    const { cluster, network } = createNamespacedCluster(prefix, folder, program)
     network.create()
     return { ground: new Ground(folder, cluster, network), network }
   }
@@ -65,12 +65,12 @@ export class Ground {
   /** Starts the servers and makes them a cluster with ts01 as the master. */
   async form(): Promise<void> {
     await this.cluster.start()
-    await this.cluster.toldOfEachOther()
+    await this.cluster.addServers()
     await this.settled()
   }
 
   /** `netq config ts add server ...` on a server; without addresses those of the cluster in order. */
-  add(name: string, addresses: readonly string[] = this.addresses): Promise<Answer> {
+  add(name: string, addresses: readonly string[] = this.addresses): Promise<CommandOutput> {
     return this.cluster.netq(name, 'config', 'ts', 'add', 'server', ...addresses)
   }
 
@@ -224,7 +224,7 @@ export class Ground {
         // The test has ended it.
       }
     }
-    await each(
+    await runCleanups(
       () => Promise.all(this.loads.map((load) => load.stop())),
       () => this.cluster.stop(),
       () => removeFolder(this.folder),

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, onTestFinished } from 'vitest'
-import { type LabNetwork, whyNoNetwork } from '../../lab/cluster/netns.ts'
+import { findNetworkBlocker, type LabNetwork } from '../../lab/cluster/netns.ts'
 import { skip } from '../setup/skip.ts'
 import { Ground } from './ground.ts'
 import { oneForAll } from './shared.ts'
@@ -36,7 +36,7 @@ export function groundForAll(): void {
 
 /** The same in network namespaces; the tests are skipped where there can be none. */
 export function groundInNamespacesForAll(): void {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   oneForAll({
     start: async () => {
       if (why !== undefined) skip(why)
@@ -49,7 +49,7 @@ export function groundInNamespacesForAll(): void {
 
 /** A cluster in network namespaces for the test that runs, which is skipped where there can be none. */
 export async function groundInNamespaces(): Promise<Ground> {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   if (why !== undefined) skip(why)
   const made = Ground.inNamespaces()
   ground = made.ground

@@ -83,7 +83,7 @@ export function cutShort(
 ): Promise<string> {
   const { NETQ_ROOT: _, ...env } = process.env
   const argv = [cluster.program, '--on', on, 'config', 'ts', ...words]
-  const child = spawn(process.execPath, argv, { env: { ...env, NETQ_DEMO: cluster.places } })
+  const child = spawn(process.execPath, argv, { env: { ...env, NETQ_DEMO: cluster.targetsFile } })
   let said = ''
   child.stdout.on('data', (part: Buffer) => {
     said += part

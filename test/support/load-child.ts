@@ -5,28 +5,28 @@
  */
 import { join } from 'node:path'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { syntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
-import { PlainWriter } from '../../lab/faults/testbed/naive-writer.ts'
-import { History } from '../../lab/verify/recorder.ts'
+import { createSyntheticAgent } from '../../lab/cluster/synthetic-agent.ts'
+import { NaiveWriter } from '../../lab/faults/testbed/naive-writer.ts'
+import { WriteRecorder } from '../../lab/verify/recorder.ts'
 import { errorMessage } from '../../src/platform/log.ts'
 import type { LoadCalls, Made } from './load.ts'
 
 const made = JSON.parse(process.argv[2]!) as Made
-const history = new History()
+const history = new WriteRecorder()
 const hosts = Array.from({ length: made.count }, (_, i) => `${made.kind}${(made.first ?? 1) + i}`)
 
 const agents =
   made.kind === 'agent'
     ? hosts.map((host) => {
         const root = join(made.folder, host)
-        return syntheticAgent({ host, root, servers: made.servers, changesPerSecond: 40, history })
+        return createSyntheticAgent({ host, root, servers: made.servers, changesPerSecond: 40, history })
       })
     : []
 const writers =
   made.kind === 'plain'
     ? hosts.map(
         (host) =>
-          new PlainWriter(host, made.servers, { replicas: made.replicas ?? 0, watch: history.watch(host) }),
+          new NaiveWriter(host, made.servers, { replicas: made.replicas ?? 0, watch: history.watch(host) }),
       )
     : []
 
@@ -37,7 +37,7 @@ const calls: LoadCalls = {
   longestGap: (from, to) => history.longestGap(from, to),
   replayed: () => agents.reduce((sum, { agent }) => sum + agent.replayed, 0),
   quiet: async () => {
-    for (const { quiet } of agents) quiet()
+    for (const { pause } of agents) pause()
     await Promise.all(writers.map((writer) => writer.stop()))
   },
   resume: () => {

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import type { LabServer } from '../../lab/cluster/server.ts'
 import { endChild } from '../../lab/util/child.ts'
-import type { Verdict } from '../../lab/verify/recorder.ts'
+import type { VerificationResult } from '../../lab/verify/recorder.ts'
 
 /** What pushes changes: real agents over made-up nodes, or writers without their protection. */
 export interface Made {
@@ -29,7 +29,7 @@ export interface LoadCalls {
   quiet(): Promise<void>
   /** Agents make changes again. */
   resume(): void
-  check(name: string, address: string, root: string): Promise<Verdict>
+  check(name: string, address: string, root: string): Promise<VerificationResult>
 }
 
 interface Answer {
@@ -93,7 +93,7 @@ export class Load {
     return this.ask('resume')
   }
 
-  check({ name, address, paths }: LabServer): Promise<Verdict> {
+  check({ name, address, paths }: LabServer): Promise<VerificationResult> {
     return this.ask('check', name, address, paths.root)
   }
 

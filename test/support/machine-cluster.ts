@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import { LabServer } from '../../lab/cluster/server.ts'
-import { baseImage } from '../../lab/machines/base-image.ts'
+import { ensureBaseImage } from '../../lab/machines/base-image.ts'
 import { MachineSet } from '../../lab/machines/machine-set.ts'
 import { Load } from './load.ts'
 import { complaintsOf, installOn } from './machines.ts'
@@ -30,7 +30,7 @@ export class MachineCluster {
   /** @param release the packages to install and the code of the pushing agents; default: this checkout */
   constructor(directory: string, { packages, checkout }: Partial<ReleaseBuild> = {}) {
     this.packages = packages
-    this.set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, directory, baseImage(), HOSTS)
+    this.set = new MachineSet(`nqt-${process.env.NETQ_TEST_RUN}-`, directory, ensureBaseImage(), HOSTS)
     const folder = join(directory, 'load')
     this.load = new Load(
       { kind: 'agent', count: 3, servers: SERVER_ADDRESSES, folder, checkout },
@@ -63,14 +63,14 @@ export class MachineCluster {
 
   /** Runs a command as the operator, expects exit status 0 and returns the standard output. */
   async run(name: string, command: string): Promise<string> {
-    const { out, err, status } = await this.set.named(name).type('cumulus', command)
+    const { out, err, status } = await this.set.getMachine(name).type('cumulus', command)
     expect(`${command}: ${status === 0 ? '' : `exit status ${status}: ${out}${err}`}`).toBe(`${command}: `)
     return out
   }
 
   async waitForOutput(name: string, command: string, pattern: RegExp): Promise<void> {
     await until(`${command} on ${name} has ${pattern}`, async () => {
-      const { out, err } = await this.set.named(name).type('cumulus', command)
+      const { out, err } = await this.set.getMachine(name).type('cumulus', command)
       if (pattern.test(out)) return true
       throw new Error(out + err)
     })
@@ -78,7 +78,7 @@ export class MachineCluster {
 
   /** Waits until all servers are ok, no systemd unit has failed, and changes are acknowledged. */
   async waitUntilHealthy(): Promise<void> {
-    for (const name of SERVERS) await expectTable(this.set.named(name))
+    for (const name of SERVERS) await expectTable(this.set.getMachine(name))
     await expectHealthy(this.set.machines)
     const now = Date.now()
     await until('changes are acknowledged', () => this.load.acknowledgedSince(now))
@@ -97,7 +97,7 @@ export class MachineCluster {
   async expectNothingLost(): Promise<void> {
     await this.load.quiet()
     await until('everything is acknowledged', () => this.load.complete())
-    for (const { name, address, root } of SERVERS.map((server) => this.set.named(server))) {
+    for (const { name, address, root } of SERVERS.map((server) => this.set.getMachine(server))) {
       await until(`${name} holds everything once`, async () => {
         const { acknowledged, ...verdict } = await this.load.check(new LabServer(name, address, root))
         expect(verdict).toEqual({ lost: 0, duplicated: 0, faults: [] })

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect } from 'vitest'
-import type { Machine, Operated } from '../../lab/machines/machine.ts'
+import type { CommandTarget, Machine } from '../../lab/machines/machine.ts'
 
 const folder = join(import.meta.dirname, '../../dist/deb')
 const arch = process.arch === 'arm64' ? 'arm64' : 'amd64'
@@ -24,7 +24,7 @@ export async function installOn(machine: Machine, kind: 'server' | 'node', built
  * What programs of ours have complained of on a machine since it was installed: their lines with the priority
  * of an error, or worse.
  */
-export async function complaintsOf(machine: Operated): Promise<string> {
+export async function complaintsOf(machine: CommandTarget): Promise<string> {
   const units = ['--unit=netq*', '--unit=cts-*']
   const { out, err, status } = await machine.system(
     ...['journalctl', '--quiet', '--priority=err', '--output=cat', ...units],
@@ -44,7 +44,7 @@ const KEPT: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Keeps the logs of the machines of a failed test, which are gone with them, in a folder that it prints. */
-export function keepLogsOfFailures(machines: () => readonly Operated[]): void {
+export function keepLogsOfFailures(machines: () => readonly CommandTarget[]): void {
   afterEach(async ({ task }) => {
     if (task.result?.state !== 'fail') return
     // Not in the folder of this run, which is removed at its end.

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import type { LabServer } from '../../lab/cluster/server.ts'
-import { type Forget, whenWritten } from '../../lab/util/on-log-line.ts'
+import { type CancelWatch, onLogLine } from '../../lab/util/on-log-line.ts'
 import { readAdminPassword } from '../../src/config/secrets.ts'
 import { ADMIN_USER } from '../../src/store/client/constants.ts'
 
@@ -8,8 +8,8 @@ import { ADMIN_USER } from '../../src/store/client/constants.ts'
  * Strikes once, at the moment in which cts-auth of this server logs a line that matches: what it decides it
  * logs before it does it, so that what the line announces has begun or is about to.
  */
-export function whenLogged(server: LabServer, pattern: RegExp, strike: () => void): Forget {
-  return whenWritten(server.paths.logs['cts-auth'], pattern, strike)
+export function whenLogged(server: LabServer, pattern: RegExp, strike: () => void): CancelWatch {
+  return onLogLine(server.paths.logs['cts-auth'], pattern, strike)
 }
 
 /** How long after it was cut off whoever asks again and again connects again, in milliseconds. */
@@ -27,7 +27,7 @@ export function whenAnswers(
   pattern: RegExp,
   strike: () => void,
   { of = 'redisSocket', restMs = 10 }: { of?: 'redisSocket' | 'sentinelSocket'; restMs?: number } = {},
-): Promise<Forget> {
+): Promise<CancelWatch> {
   return new Promise((resolve) => {
     let socket: Socket
     let again: NodeJS.Timeout | undefined

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import type { Operated } from '../../lab/machines/machine.ts'
+import type { CommandTarget } from '../../lab/machines/machine.ts'
 import { until } from './until.ts'
 
 /** One command of the page. */
@@ -34,7 +34,7 @@ export function pageSections(): Map<string, Step[]> {
  * Types a command of the page on its machine, and expects the page's answer: tables within some seconds, all
  * else at once.
  */
-export async function typed(machine: Operated, { command, shown }: Step): Promise<void> {
+export async function typed(machine: CommandTarget, { command, shown }: Step): Promise<void> {
   if (command.endsWith('show server')) return expectTable(machine, shown)
   const { out, err, status } = await machine.type('cumulus', command)
   expect(`${command} on ${machine.name}: status ${status} ${status === 0 ? '' : out + err}`).toBe(
@@ -47,7 +47,7 @@ export async function typed(machine: Operated, { command, shown }: Step): Promis
  * Waits until a machine shows this table of servers, but for the ages and the order of replicas. No table:
  * one with all ok.
  */
-export async function expectTable(machine: Operated, shown: readonly string[] = []): Promise<void> {
+export async function expectTable(machine: CommandTarget, shown: readonly string[] = []): Promise<void> {
   const wanted = tableIn(shown)
   let seen = ''
   await until(`${machine.name} shows the servers as they are to be`, async () => {
@@ -75,7 +75,7 @@ function tableIn(lines: readonly string[]): string[][] {
  * Expects that systemd is content with every machine that is on: nothing failed, and nothing is still being
  * started.
  */
-export async function expectHealthy(machines: readonly Operated[]): Promise<void> {
+export async function expectHealthy(machines: readonly CommandTarget[]): Promise<void> {
   for (const machine of machines.filter(({ on }) => on)) {
     await until(`${machine.name} is running`, async () => {
       const { out } = await machine.system('systemctl', 'is-system-running')

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { labCache } from '../../lab/machines/base-image.ts'
+import { ensureLabCache } from '../../lab/machines/base-image.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -15,7 +15,7 @@ export interface ReleaseBuild {
 
 /** Builds a release from the git history. The result is cached, because a commit never changes. */
 export function buildRelease(commit: string): ReleaseBuild {
-  const checkout = join(labCache(), `release-${commit}`)
+  const checkout = join(ensureLabCache(), `release-${commit}`)
   const build = { checkout, packages: join(checkout, 'dist/deb') }
   if (existsSync(checkout)) return build
   if (spawnSync('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]).status !== 0)

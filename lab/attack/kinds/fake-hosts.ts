@@ -1,22 +1,22 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
-import { command, type Sockets, type Target } from './sockets.ts'
+import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
 const CONNECTIONS = 10
-const AT_ONCE = 200
-const MOST_WAITING = 100_000
+const HELLOS_PER_WRITE = 200
+const MAX_BUFFERED_BYTES = 100_000
 
 /** Says hello as one host after the other that nobody knows, so that every list is of them. */
-export async function madeUpHosts(sockets: Sockets, { servers }: Target): Promise<void> {
+export async function runFakeHosts(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
-  let made = 0
+  let hostCount = 0
   const holding = sockets.hold([{ host, port: REDIS_PORT }], CONNECTIONS, true)
-  while (!sockets.over) {
-    for (const socket of sockets.held) {
-      if (socket.writableLength > MOST_WAITING) continue
+  while (!sockets.isExpired) {
+    for (const socket of sockets.connected) {
+      if (socket.writableLength > MAX_BUFFERED_BYTES) continue
       const now = String(Date.now())
-      const hellos = Array.from({ length: AT_ONCE }, () =>
-        command('FCALL', 'netq_hello', '0', `vm${++made}`, 'aa', 'bb', now),
+      const hellos = Array.from({ length: HELLOS_PER_WRITE }, () =>
+        encodeCommand('FCALL', 'netq_hello', '0', `vm${++hostCount}`, 'aa', 'bb', now),
       )
       socket.write(hellos.join(''))
     }

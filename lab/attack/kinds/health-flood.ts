@@ -1,20 +1,21 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { HEALTH_PORT } from '../../../src/model/protocol/local-api.ts'
-import type { Sockets, Target } from './sockets.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** On each server; an address has 32 places there. */
 const CONNECTIONS = 30
-const ASKS = 'GET /health HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2000)
+const REQUESTS = 'GET /health HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2000)
 
 /** What cts-auth answers to everybody is asked as fast as it is answered, thousands of times at once. */
-export async function questions(sockets: Sockets, { servers }: Target): Promise<void> {
+export async function runHealthFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const holding = sockets.hold(
     servers.map((host) => ({ host, port: HEALTH_PORT })),
     CONNECTIONS,
     true,
   )
-  while (!sockets.over) {
-    for (const socket of sockets.held) if (socket.writableLength < ASKS.length) socket.write(ASKS)
+  while (!sockets.isExpired) {
+    for (const socket of sockets.connected)
+      if (socket.writableLength < REQUESTS.length) socket.write(REQUESTS)
     await pause(1)
   }
   await holding

@@ -1,54 +1,54 @@
-import { waiting } from './blocked-wait.ts'
-import { flood } from './command-flood.ts'
-import { madeUpHosts } from './fake-hosts.ts'
-import { forbidden } from './forbidden-commands.ts'
-import { questions } from './health-flood.ts'
-import { names } from './hostname-takeover.ts'
-import { announce, manyLarge } from './huge-bulk-length.ts'
-import { idleAtRedis, idleAtSentinel } from './idle-connections.ts'
-import { emptyTheLog } from './log-flood.ts'
-import { longPassword } from './long-password.ts'
-import { vanishing } from './mass-delete.ts'
-import { fillTheStore } from './memory-fill.ts'
-import { askers } from './query-flood.ts'
-import { sentinelMemory } from './sentinel-memory.ts'
-import { unread } from './slow-reader.ts'
-import { silent } from './slowloris.ts'
-import type { Sockets, Target } from './sockets.ts'
-import { handshakes } from './tls-flood.ts'
+import { runBlockedWait } from './blocked-wait.ts'
+import { runCommandFlood } from './command-flood.ts'
+import { runFakeHosts } from './fake-hosts.ts'
+import { runForbiddenCommands } from './forbidden-commands.ts'
+import { runHealthFlood } from './health-flood.ts'
+import { runHostnameTakeover } from './hostname-takeover.ts'
+import { runHugeBulkLength, runManyLargeCommands } from './huge-bulk-length.ts'
+import { runIdleRedis, runIdleSentinel } from './idle-connections.ts'
+import { runLogFlood } from './log-flood.ts'
+import { runLongPassword } from './long-password.ts'
+import { runMassDelete } from './mass-delete.ts'
+import { runMemoryFill } from './memory-fill.ts'
+import { runQueryFlood } from './query-flood.ts'
+import { runSentinelMemory } from './sentinel-memory.ts'
+import { runSlowReader } from './slow-reader.ts'
+import { runSlowloris } from './slowloris.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
+import { runTlsFlood } from './tls-flood.ts'
 
-type Attack = (sockets: Sockets, target: Target) => Promise<void>
+type Attack = (sockets: AttackSockets, target: AttackTarget) => Promise<void>
 
 /**
  * What a host on the network may try against the servers, without a log-in; `user-...`: and a user of one of
  * them, who has its address.
  */
 export const attacks = {
-  announce,
-  unread,
-  'idle-redis': idleAtRedis,
-  'idle-sentinel': idleAtSentinel,
-  'sentinel-memory': sentinelMemory,
-  'long-password': longPassword,
-  forbidden,
-  names,
-  waiting,
-  'many-large': manyLarge,
-  flood,
-  askers,
-  silent,
-  questions,
-  handshakes,
-  'empty-the-log': emptyTheLog,
-  'fill-the-store': fillTheStore,
-  'user-flood': flood,
-  'user-idle': idleAtRedis,
-  'made-up-hosts': madeUpHosts,
-  vanishing,
+  announce: runHugeBulkLength,
+  unread: runSlowReader,
+  'idle-redis': runIdleRedis,
+  'idle-sentinel': runIdleSentinel,
+  'sentinel-memory': runSentinelMemory,
+  'long-password': runLongPassword,
+  forbidden: runForbiddenCommands,
+  names: runHostnameTakeover,
+  waiting: runBlockedWait,
+  'many-large': runManyLargeCommands,
+  flood: runCommandFlood,
+  askers: runQueryFlood,
+  silent: runSlowloris,
+  questions: runHealthFlood,
+  handshakes: runTlsFlood,
+  'empty-the-log': runLogFlood,
+  'fill-the-store': runMemoryFill,
+  'user-flood': runCommandFlood,
+  'user-idle': runIdleRedis,
+  'made-up-hosts': runFakeHosts,
+  vanishing: runMassDelete,
 } as const satisfies Record<string, Attack>
 
 export type AttackName = keyof typeof attacks
 
 export const attackNames = Object.keys(attacks) as AttackName[]
 
-export const isOfUser = (name: AttackName) => name.startsWith('user-')
+export const isLocalUserAttack = (name: AttackName) => name.startsWith('user-')

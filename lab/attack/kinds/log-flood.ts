@@ -1,13 +1,13 @@
 import { batchLines } from '../../../src/model/protocol/batch.ts'
-import { pushing } from './push-loop.ts'
-import type { Sockets, Target } from './sockets.ts'
+import { pushBatches } from './push-loop.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 const ROWS = 400
 const ROW_LENGTH = 1000
 
 /** One host changes the same rows as fast as it may, so that nothing but its changes has room in the log. */
-export function emptyTheLog(sockets: Sockets, target: Target): Promise<void> {
-  return pushing(sockets, target, ['noisy'], (seq) => {
+export function runLogFlood(sockets: AttackSockets, target: AttackTarget): Promise<void> {
+  return pushBatches(sockets, target, ['noisy'], (seq) => {
     const row = `{"a":"${String(seq).padEnd(ROW_LENGTH, 'x')}"}`
     return Array.from({ length: ROWS }, (_, i) => batchLines.put('link', `swp${i}`, row)).join('\n')
   })

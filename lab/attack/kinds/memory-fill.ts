@@ -1,15 +1,15 @@
 import { batchLines } from '../../../src/model/protocol/batch.ts'
-import { pushing } from './push-loop.ts'
-import type { Sockets, Target } from './sockets.ts'
+import { pushBatches } from './push-loop.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 const HOSTS = ['full1', 'full2', 'full3']
 const ROWS = 90
 const ROW_LENGTH = 10_000
 
 /** Hosts put rows under new keys as fast as they may, until nothing more fits. */
-export function fillTheStore(sockets: Sockets, target: Target): Promise<void> {
+export function runMemoryFill(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   const row = `{"a":"${'x'.repeat(ROW_LENGTH)}"}`
-  return pushing(sockets, target, HOSTS, (seq) =>
+  return pushBatches(sockets, target, HOSTS, (seq) =>
     Array.from({ length: ROWS }, (_, i) => batchLines.put('made-up', `k${seq}-${i}`, row)).join('\n'),
   )
 }

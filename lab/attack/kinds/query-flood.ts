@@ -1,7 +1,7 @@
 import { Agent, request } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
 import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
-import type { Sockets, Target } from './sockets.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 /** On each server; an address has 48 places there. */
 const CONNECTIONS = 28
@@ -10,11 +10,11 @@ const CONNECTIONS = 28
  * Questions that anybody may ask, on 9002 of every server, one after the other on each of 28 connections, and
  * the longest that there are.
  */
-export async function askers(sockets: Sockets, { servers, from }: Target): Promise<void> {
+export async function runQueryFlood(sockets: AttackSockets, { servers, from }: AttackTarget): Promise<void> {
   const agent = new Agent({ keepAlive: true, localAddress: from, rejectUnauthorized: false })
   const body = JSON.stringify({ question: 'interfaces', args: { json: true } })
   const headers = { 'content-type': 'application/json', 'content-length': body.length }
-  const ask = (host: string) =>
+  const sendQuery = (host: string) =>
     new Promise<void>((resolve) => {
       const options = { agent, host, port: SHOW_PORT, path: '/v1/show', method: 'POST', headers }
       const call = request(options, (response) => response.resume().on('close', resolve))
@@ -24,8 +24,8 @@ export async function askers(sockets: Sockets, { servers, from }: Target): Promi
   await Promise.all(
     servers.flatMap((host) =>
       Array.from({ length: CONNECTIONS }, async () => {
-        while (!sockets.over) {
-          await ask(host)
+        while (!sockets.isExpired) {
+          await sendQuery(host)
           await pause(1)
         }
       }),

@@ -2,7 +2,7 @@ import { createConnection, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 
 /** Whom an attack is against, from which address, and for how long. */
-export interface Target {
+export interface AttackTarget {
   /** The servers, the master first. */
   readonly servers: readonly string[]
   /** The host names of agents that are known there. */
@@ -13,31 +13,31 @@ export interface Target {
 }
 
 /** What an attacker opens in one go, and between two goes, in milliseconds: what a plain host can do. */
-const AT_ONCE = 500
-const AGAIN_MS = 20
+const CONNECT_BATCH_SIZE = 500
+const CONNECT_INTERVAL_MS = 20
 
 /** A command as it goes over the wire. */
-export function command(...words: readonly string[]): string {
-  return `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`
+export function encodeCommand(...args: readonly string[]): string {
+  return `*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`
 }
 
 /** The sockets of one attack. Whatever ends one of them is what the attack is for, and no error. */
-export class Sockets {
+export class AttackSockets {
   private readonly all = new Set<Socket>()
   private readonly ready = new Set<Socket>()
-  private readonly target: Target
-  private readonly end: number
+  private readonly target: AttackTarget
+  private readonly deadline: number
   /** How many were opened, and how many of those the other side has ended. */
   opened = 0
   ended = 0
 
-  constructor(target: Target) {
+  constructor(target: AttackTarget) {
     this.target = target
-    this.end = performance.now() + target.ms
+    this.deadline = performance.now() + target.ms
   }
 
-  get over(): boolean {
-    return performance.now() >= this.end
+  get isExpired(): boolean {
+    return performance.now() >= this.deadline
   }
 
   /** @param read whether what is answered is read, and thrown away */
@@ -60,25 +60,25 @@ export class Sockets {
 
   /** Holds so many connections to each of these until the time is over: one that is ended is reopened. */
   async hold(
-    places: readonly { readonly host: string; readonly port: number }[],
+    endpoints: readonly { readonly host: string; readonly port: number }[],
     count: number,
     read: boolean,
     onReady: (socket: Socket) => void = () => {},
   ): Promise<void> {
-    while (!this.over) {
-      let room = AT_ONCE
-      const wanted = count * places.length
-      while (room > 0 && this.all.size < wanted) {
-        const { host, port } = places[this.opened % places.length]!
+    while (!this.isExpired) {
+      let budget = CONNECT_BATCH_SIZE
+      const wanted = count * endpoints.length
+      while (budget > 0 && this.all.size < wanted) {
+        const { host, port } = endpoints[this.opened % endpoints.length]!
         this.open(host, port, read, onReady)
-        room -= 1
+        budget -= 1
       }
-      await pause(AGAIN_MS)
+      await pause(CONNECT_INTERVAL_MS)
     }
   }
 
   /** Those that are open, and on which the first was said. */
-  get held(): Iterable<Socket> {
+  get connected(): Iterable<Socket> {
     return this.ready
   }
 

@@ -4,12 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { connect } from 'node:tls'
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../../src/store/client/constants.ts'
-import type { Sockets, Target } from './sockets.ts'
+import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-const AT_ONCE = 20
+const HANDSHAKES_PER_ROUND = 20
 
 /** The first words of a TLS client: they cost it nothing, and the server a signature. */
-async function clientHello(): Promise<Buffer> {
+async function captureClientHello(): Promise<Buffer> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const client = connect({ host: '127.0.0.1', port: (server.address() as AddressInfo).port })
@@ -23,13 +23,13 @@ async function clientHello(): Promise<Buffer> {
 }
 
 /** Handshakes that are begun and left, one after the other, on every port of the master that speaks TLS. */
-export async function handshakes(sockets: Sockets, { servers }: Target): Promise<void> {
+export async function runTlsFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
-  const hello = await clientHello()
+  const hello = await captureClientHello()
   const ports = [PEER_PORT, toTlsPort(REDIS_PORT), toTlsPort(SENTINEL_PORT)]
-  while (!sockets.over) {
+  while (!sockets.isExpired) {
     for (const port of ports)
-      for (let i = 0; i < AT_ONCE; i++)
+      for (let i = 0; i < HANDSHAKES_PER_ROUND; i++)
         sockets.open(host, port, true, (socket) => {
           socket.write(hello)
           socket.once('data', () => socket.destroy())

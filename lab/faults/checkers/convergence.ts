@@ -3,10 +3,10 @@ import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import type { LabServer } from '../../cluster/server.ts'
 
 /** How long a daemon may take to answer, in milliseconds; a frozen one does not answer at all. */
-const ANSWER_MS = 2000
+const REQUEST_TIMEOUT_MS = 2000
 
 /** One line of `netq config ts show server json`. */
-interface Shown {
+interface ServerRow {
   readonly server: string
   readonly role: string
   readonly master: string
@@ -14,29 +14,29 @@ interface Shown {
 }
 
 /** What `netq config ts show server json` says on a server. Rejects with a sentence if it says nothing. */
-async function shownOn({ paths }: LabServer): Promise<Shown[]> {
-  const { servers } = await callDaemon<{ servers: Shown[] }>(
+async function fetchServerRows({ paths }: LabServer): Promise<ServerRow[]> {
+  const { servers } = await callDaemon<{ servers: ServerRow[] }>(
     paths.ctsAuthSocket,
     '/v1/servers/show',
     { json: true },
-    ANSWER_MS,
+    REQUEST_TIMEOUT_MS,
   )
   return servers
 }
 
 /** The servers in order that a server has, as `netq config ts show server config json` says. */
-async function listOf({ paths, address }: LabServer): Promise<string[]> {
+async function fetchServerList({ paths, address }: LabServer): Promise<string[]> {
   const { servers } = await callDaemon<{ servers: { server: string; configured: string[] }[] }>(
     paths.ctsAuthSocket,
     '/v1/servers/config',
     { json: true },
-    ANSWER_MS,
+    REQUEST_TIMEOUT_MS,
   )
   return servers.find(({ server }) => server === address)?.configured ?? []
 }
 
 /** The cluster as all three of its servers see it. */
-export interface Agreement {
+export interface ConvergedState {
   /** In the operator's order. */
   readonly members: readonly string[]
   readonly master: string
@@ -49,42 +49,45 @@ export interface Agreement {
  * every decision for the next 30 s (Redis calls that tilt), which the screen has to show, and which is no
  * disagreement.
  */
-const GOOD = ['ok', 'tilt']
+const HEALTHY_STATUSES = ['ok', 'tilt']
 
 /**
  * What the servers agree on: the same list on the three that are in it, and one master that all of them show
  * as that, with nothing wrong on any. Throws a sentence that says what is missing.
  */
-export async function agreement(servers: readonly LabServer[]): Promise<Agreement> {
+export async function checkConvergence(servers: readonly LabServer[]): Promise<ConvergedState> {
   // Before the lists: a change that is made between the two looks would be neither in these nor asked for.
-  const asking = servers.filter(({ paths }) => /"proposal"/.test(readIfRegularFile(paths.clusterState) ?? ''))
-  const lists = await Promise.all(servers.map((server) => listOf(server).catch(() => [])))
+  const proposers = servers.filter(({ paths }) =>
+    /"proposal"/.test(readIfRegularFile(paths.clusterState) ?? ''),
+  )
+  const lists = await Promise.all(servers.map((server) => fetchServerList(server).catch(() => [])))
   const members = lists.find(
-    (list) => list.length === 3 && list.every((ip) => lists[indexOf(servers, ip)]?.join() === list.join()),
+    (list) =>
+      list.length === 3 && list.every((ip) => lists[findServerIndex(servers, ip)]?.join() === list.join()),
   )
   if (!members)
     throw new Error(`no three servers have the same list: ${lists.map((list) => list.join(' ')).join(' | ')}`)
-  const own = members.map((ip) => servers[indexOf(servers, ip)]!)
-  const screens = await Promise.all(own.map(shownOn))
-  const said = screens.map((lines) =>
+  const memberServers = members.map((ip) => servers[findServerIndex(servers, ip)]!)
+  const views = await Promise.all(memberServers.map(fetchServerRows))
+  const summaries = views.map((lines) =>
     lines.map(({ server, role, master, status }) => `${server} ${role} ${master} ${status}`).join('; '),
   )
-  const masters = screens[0]!.filter(({ role }) => role === 'master')
+  const masters = views[0]!.filter(({ role }) => role === 'master')
   const [one] = masters
-  const right =
+  const isHealthy =
     masters.length === 1 &&
-    screens[0]!.length === 3 &&
-    screens[0]!.every(({ status, master }) => GOOD.includes(status) && master === one!.server)
-  if (!right || said.some((text) => text !== said[0])) throw new Error(said.join(' | '))
-  const waiting = own.find((server) => asking.includes(server))
+    views[0]!.length === 3 &&
+    views[0]!.every(({ status, master }) => HEALTHY_STATUSES.includes(status) && master === one!.server)
+  if (!isHealthy || summaries.some((text) => text !== summaries[0])) throw new Error(summaries.join(' | '))
+  const waiting = memberServers.find((server) => proposers.includes(server))
   return { members, master: one!.server, ...(waiting ? { waiting: waiting.name } : {}) }
 }
 
 /** The address of the master that most servers show, or undefined. */
-export async function masterNow(servers: readonly LabServer[]): Promise<string | undefined> {
-  const screens = await Promise.all(servers.map((server) => shownOn(server).catch(() => [])))
+export async function findMajorityMaster(servers: readonly LabServer[]): Promise<string | undefined> {
+  const views = await Promise.all(servers.map((server) => fetchServerRows(server).catch(() => [])))
   const votes = new Map<string, number>()
-  for (const lines of screens) {
+  for (const lines of views) {
     const masters = lines.filter(({ role, status }) => role === 'master' && status === 'ok')
     if (lines.length !== 3 || masters.length !== 1) continue
     const { server } = masters[0]!
@@ -93,6 +96,6 @@ export async function masterNow(servers: readonly LabServer[]): Promise<string |
   return [...votes].sort(([, a], [, b]) => b - a)[0]?.[0]
 }
 
-function indexOf(servers: readonly LabServer[], ip: string): number {
+function findServerIndex(servers: readonly LabServer[], ip: string): number {
   return servers.findIndex(({ address }) => address === ip)
 }

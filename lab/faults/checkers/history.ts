@@ -5,32 +5,32 @@ import { parseBatchLine } from '../../../src/model/protocol/batch.ts'
 import { isEntryBefore, parseEntryTime } from '../../../src/model/protocol/entry-id.ts'
 import type { LabServer } from '../../cluster/server.ts'
 import { until } from '../../util/until.ts'
-import type { Step } from '../../verify/log-verifier.ts'
+import type { AppliedBatch } from '../../verify/log-verifier.ts'
 import type { StateModel } from '../../verify/state-model.ts'
 import { Random } from '../random.ts'
 
 /** Moments of a round that are looked at, and those of earlier rounds that are looked at again. */
-const MOMENTS = 50
+const SAMPLES_PER_ROUND = 50
 /** How long the past may take until it has all of the log, in milliseconds. */
-const FOLLOWED_MS = 30_000
+const CATCH_UP_TIMEOUT_MS = 30_000
 /** What the agents of the harness have. */
 const TABLE = 'link'
 
 /** What an agent made in a round, in the order in which it was taken, and its rows before that. */
-export interface Taken {
+export interface AppliedBatches {
   readonly host: string
   readonly before: StateModel
-  readonly steps: readonly Step[]
+  readonly steps: readonly AppliedBatch[]
 }
 
 /** The rows of an agent at a moment, as a text. */
-interface Moment {
+interface StateSample {
   readonly host: string
   readonly at: number
   readonly rows: string
 }
 
-interface Past {
+interface ServerHistory {
   readonly name: string
   readonly file: HistoryDb
 }
@@ -39,10 +39,10 @@ interface Past {
  * Holds the pasts of the servers against what the journals of the agents make of it, in the order of the log,
  * and against each other.
  */
-export class Pasts {
+export class HistoryChecker {
   private readonly random = new Random(1)
   /** What was right once has to stay so. */
-  private kept: readonly Moment[] = []
+  private verifiedSamples: readonly StateSample[] = []
   private end = 0
 
   /**
@@ -50,39 +50,48 @@ export class Pasts {
    * @param last the id of the newest entry of the log
    * @param restored the log is not the one that the round had: the servers are held against each other alone
    */
-  async faults(
+  async findViolations(
     servers: readonly LabServer[],
-    taken: readonly Taken[],
+    applied: readonly AppliedBatches[],
     last: string,
     restored: boolean,
   ): Promise<string[]> {
-    const late = () => servers.filter(({ paths }) => isEntryBefore(cursorIn(paths.history), last))
-    await until('the pasts have all of the log', () => late().length === 0, FOLLOWED_MS).catch(() => {})
+    const late = () => servers.filter(({ paths }) => isEntryBefore(readCursor(paths.history), last))
+    await until('the pasts have all of the log', () => late().length === 0, CATCH_UP_TIMEOUT_MS).catch(
+      () => {},
+    )
     if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
-    const pasts = servers.map(({ name, paths }) => ({ name, file: new HistoryDb(paths.history, true) }))
+    const histories = servers.map(({ name, paths }) => ({ name, file: new HistoryDb(paths.history, true) }))
     try {
       const round = { from: this.end, to: parseEntryTime(last) }
       this.end = round.to
       const chosen = this.random
-        .shuffled([...new Set(taken.flatMap(({ steps }) => steps.map(({ at }) => at)))])
-        .slice(0, MOMENTS)
+        .shuffle([...new Set(applied.flatMap(({ steps }) => steps.map(({ at }) => at)))])
+        .slice(0, SAMPLES_PER_ROUND)
         .map((at) => {
-          const one = this.random.one(taken)
-          return { host: one.host, at, rows: linesIn(foldOf(one, at).rows) }
+          const one = this.random.pick(applied)
+          return { host: one.host, at, rows: formatRows(replay(one, at).rows) }
         })
-      const found = this.kept.flatMap((moment) => pasts.flatMap((past) => wrongAt(past, moment)))
-      if (restored) return [...found, ...chosen.flatMap((moment) => unequalAt(pasts, moment))]
-      this.kept = this.random.shuffled([...this.kept, ...chosen]).slice(0, MOMENTS)
-      found.push(...chosen.flatMap((moment) => pasts.flatMap((past) => wrongAt(past, moment))))
-      return [...found, ...pasts.flatMap((past) => taken.flatMap((one) => wrongChanges(past, one, round)))]
+      const found = this.verifiedSamples.flatMap((sample) =>
+        histories.flatMap((history) => checkSample(history, sample)),
+      )
+      if (restored) return [...found, ...chosen.flatMap((sample) => compareServers(histories, sample))]
+      this.verifiedSamples = this.random
+        .shuffle([...this.verifiedSamples, ...chosen])
+        .slice(0, SAMPLES_PER_ROUND)
+      found.push(...chosen.flatMap((sample) => histories.flatMap((history) => checkSample(history, sample))))
+      return [
+        ...found,
+        ...histories.flatMap((history) => applied.flatMap((one) => checkChanges(history, one, round))),
+      ]
     } finally {
-      for (const { file } of pasts) file.close()
+      for (const { file } of histories) file.close()
     }
   }
 }
 
 /** The file is opened for each look: a server that has just joined puts its own aside, and begins another. */
-function cursorIn(path: string): string {
+function readCursor(path: string): string {
   let file: HistoryDb | undefined
   try {
     file = new HistoryDb(path, true)
@@ -94,14 +103,14 @@ function cursorIn(path: string): string {
   }
 }
 
-const linesIn = (rows: ReadonlyMap<string, string>) =>
+const formatRows = (rows: ReadonlyMap<string, string>) =>
   [...rows]
     .map(([key, row]) => `${key} ${row}`)
     .sort()
     .join('\n')
 
 /** By brute force: the rows of an agent after everything that was taken up to a moment, and each change. */
-function foldOf({ before, steps }: Taken, until: number) {
+function replay({ before, steps }: AppliedBatches, until: number) {
   const model = before.copy()
   const rows = new Map([...before.rows].map(([place, row]) => [place.slice(TABLE.length + 1), row]))
   const changes: { readonly at: number; readonly text: string }[] = []
@@ -119,42 +128,46 @@ function foldOf({ before, steps }: Taken, until: number) {
   return { rows, changes }
 }
 
-function rowsIn({ file }: Past, host: string, at: number): string {
-  return linesIn(new Map([...readStateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
+function readRows({ file }: ServerHistory, host: string, at: number): string {
+  return formatRows(new Map([...readStateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
 }
 
 /** Whether a server says that it knows all of this while. */
-function knows({ file }: Past, { from, to }: HistoryRange): boolean {
+function covers({ file }: ServerHistory, { from, to }: HistoryRange): boolean {
   const begin = file.readStartTime()
   return (
     begin !== undefined && begin <= from && !file.readGaps().some((gap) => gap.from < to && gap.until > from)
   )
 }
 
-function wrongAt(past: Past, { host, at, rows }: Moment): string[] {
-  if (!knows(past, { from: at, to: at }) || rowsIn(past, host, at) === rows) return []
-  return [`the past of ${past.name} has other rows of ${host} at ${at} than its journal`]
+function checkSample(history: ServerHistory, { host, at, rows }: StateSample): string[] {
+  if (!covers(history, { from: at, to: at }) || readRows(history, host, at) === rows) return []
+  return [`the past of ${history.name} has other rows of ${host} at ${at} than its journal`]
 }
 
-function unequalAt(pasts: readonly Past[], { host, at }: Omit<Moment, 'rows'>): string[] {
-  const [first, ...others] = pasts.filter((past) => knows(past, { from: at, to: at }))
+function compareServers(
+  histories: readonly ServerHistory[],
+  { host, at }: Omit<StateSample, 'rows'>,
+): string[] {
+  const [first, ...others] = histories.filter((history) => covers(history, { from: at, to: at }))
   return others
-    .filter((other) => rowsIn(other, host, at) !== rowsIn(first!, host, at))
+    .filter((other) => readRows(other, host, at) !== readRows(first!, host, at))
     .map((other) => `the pasts of ${first!.name} and ${other.name} differ in ${host} at ${at}`)
 }
 
 /** Whether each change of a round is there, and once. */
-function wrongChanges(past: Past, taken: Taken, { from, to }: HistoryRange): string[] {
-  const span = { from: Math.max(from, past.file.readStartTime() ?? to), to }
-  if (!knows(past, span)) return []
+function checkChanges(history: ServerHistory, applied: AppliedBatches, { from, to }: HistoryRange): string[] {
+  const span = { from: Math.max(from, history.file.readStartTime() ?? to), to }
+  if (!covers(history, span)) return []
   const found: string[] = []
-  forEachTransition(past.file, taken.host, [TABLE], span, ({ at, key, before, after }) =>
+  forEachTransition(history.file, applied.host, [TABLE], span, ({ at, key, before, after }) =>
     found.push(`${at} ${key} ${before} -> ${after}`),
   )
-  const made = foldOf(taken, to).changes.flatMap(({ at, text }) => (at > span.from ? [text] : []))
-  if (found.toSorted().join('\n') === made.toSorted().join('\n')) return []
-  const odd = found.find((one) => !made.includes(one)) ?? made.find((one) => !found.includes(one))
+  const expected = replay(applied, to).changes.flatMap(({ at, text }) => (at > span.from ? [text] : []))
+  if (found.toSorted().join('\n') === expected.toSorted().join('\n')) return []
+  const mismatch =
+    found.find((one) => !expected.includes(one)) ?? expected.find((one) => !found.includes(one))
   return [
-    `the past of ${past.name} has ${found.length} changes of ${taken.host}, ${made.length} were made: ${odd}`,
+    `the past of ${history.name} has ${found.length} changes of ${applied.host}, ${expected.length} were made: ${mismatch}`,
   ]
 }

@@ -1,13 +1,13 @@
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
-import { type Acknowledgement, monotonic } from '../../verify/agent-journal.ts'
-import type { Field } from '../testbed/testbed.ts'
+import { type Acknowledgement, monotonicMs } from '../../verify/agent-journal.ts'
+import type { Testbed } from '../testbed/testbed.ts'
 
 /** How often every server is asked, in milliseconds. */
-const EVERY_MS = 1000
+const POLL_INTERVAL_MS = 1000
 /** An agent is called rotten after 90 s of silence; its heartbeats come every second. Milliseconds. */
-const SILENT_MS = 85_000
+const MIN_SILENCE_MS = 85_000
 
-interface Accusation {
+interface RottenReport {
   readonly server: string
   readonly host: string
   readonly time: number
@@ -16,14 +16,14 @@ interface Accusation {
 /**
  * Looks at `netq show agents` on every server all the time, and keeps who was called rotten, where and when.
  */
-export class RottenWatch {
-  private readonly field: Field
+export class LivenessChecker {
+  private readonly testbed: Testbed
   private readonly timer: NodeJS.Timeout
-  private accusations: Accusation[] = []
+  private reports: RottenReport[] = []
 
-  constructor(field: Field) {
-    this.field = field
-    this.timer = setInterval(() => this.look(), EVERY_MS)
+  constructor(testbed: Testbed) {
+    this.testbed = testbed
+    this.timer = setInterval(() => this.poll(), POLL_INTERVAL_MS)
   }
 
   stop(): void {
@@ -34,28 +34,28 @@ export class RottenWatch {
    * Who was called rotten since the last time although a server had just acknowledged something to it; a
    * sentence each.
    */
-  wrong(acknowledgements: ReadonlyMap<string, readonly Acknowledgement[]>): string[] {
-    const accused = this.accusations
-    this.accusations = []
-    return accused.flatMap(({ server, host, time }) => {
-      const heard = (acknowledgements.get(host) ?? []).findLast(({ to }) => to < time)
-      if (!heard || time - heard.to > SILENT_MS) return []
-      return [`${server} called ${host} rotten ${Math.round(time - heard.to)} ms after it was heard`]
+  findViolations(acknowledgements: ReadonlyMap<string, readonly Acknowledgement[]>): string[] {
+    const reports = this.reports
+    this.reports = []
+    return reports.flatMap(({ server, host, time }) => {
+      const lastAck = (acknowledgements.get(host) ?? []).findLast(({ to }) => to < time)
+      if (!lastAck || time - lastAck.to > MIN_SILENCE_MS) return []
+      return [`${server} called ${host} rotten ${Math.round(time - lastAck.to)} ms after it was heard`]
     })
   }
 
-  private look(): void {
-    const time = monotonic()
-    for (const { name, paths } of this.field.own) {
+  private poll(): void {
+    const time = monotonicMs()
+    for (const { name, paths } of this.testbed.memberServers) {
       callDaemon<{ agents: { hostname: string; status: string }[] }>(
         paths.netqdSocket,
         '/v1/show',
         { question: 'agents', args: { json: true } },
-        EVERY_MS,
+        POLL_INTERVAL_MS,
       ).then(
         ({ agents }) => {
           for (const { hostname, status } of agents)
-            if (status === 'Rotten') this.accusations.push({ server: name, host: hostname, time })
+            if (status === 'Rotten') this.reports.push({ server: name, host: hostname, time })
         },
         // A server that does not answer accuses nobody.
         () => {},

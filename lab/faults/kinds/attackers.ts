@@ -1,8 +1,8 @@
-import { type AttackName, attackNames, isOfUser } from '../../attack/kinds/index.ts'
-import { type Fault, struck } from './fault.ts'
+import { type AttackName, attackNames, isLocalUserAttack } from '../../attack/kinds/index.ts'
+import { activeFault, type Fault } from './fault.ts'
 
 /** Those that write what the store takes: the log would have changes of hosts that are no agents here. */
-const WRITES: ReadonlySet<AttackName> = new Set([
+const WRITING_ATTACKS: ReadonlySet<AttackName> = new Set([
   'unread',
   'empty-the-log',
   'fill-the-store',
@@ -11,18 +11,18 @@ const WRITES: ReadonlySet<AttackName> = new Set([
 ])
 
 /** A stranger on the network of the servers attacks one of them, while other faults hold. */
-const attack = (name: AttackName): Fault => ({
+const createAttackFault = (name: AttackName): Fault => ({
   kind: `attack ${name}`,
   weight: 1,
   hold: [3000, 15_000],
-  async begin(field, random) {
-    const { server, called } = await field.victim(random)
-    const others = field.members.filter((ip) => ip !== server.address)
-    const attacker = field.attack(name, [server.address, ...others])
-    return struck(`on ${called}`, () => attacker.stop())
+  async begin(testbed, random) {
+    const { server, label } = await testbed.pickVictim(random)
+    const others = testbed.members.filter((ip) => ip !== server.address)
+    const attacker = testbed.attack(name, [server.address, ...others])
+    return activeFault(`on ${label}`, () => attacker.stop())
   },
 })
 
 export const attackFaults: readonly Fault[] = attackNames
-  .filter((name) => !WRITES.has(name) && !isOfUser(name))
-  .map(attack)
+  .filter((name) => !WRITING_ATTACKS.has(name) && !isLocalUserAttack(name))
+  .map(createAttackFault)

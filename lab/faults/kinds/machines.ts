@@ -1,4 +1,4 @@
-import { type Fault, struck } from './fault.ts'
+import { activeFault, type Fault } from './fault.ts'
 
 /** What happens to a machine rather than to a process or the network: its clock and its disk. */
 
@@ -6,12 +6,12 @@ const clockJump: Fault = {
   kind: 'clock jump',
   weight: 3,
   hold: [2000, 20_000],
-  async begin(field, random) {
-    const { server, called } = await field.victim(random)
-    const seconds = random.one([-3600, -120, -10, 10, 120, 3600])
-    field.clocks!.set(server.address, seconds)
-    return struck(`${called}: ${seconds > 0 ? '+' : ''}${seconds} s, and back`, () =>
-      field.clocks!.set(server.address, 0),
+  async begin(testbed, random) {
+    const { server, label } = await testbed.pickVictim(random)
+    const seconds = random.pick([-3600, -120, -10, 10, 120, 3600])
+    testbed.clocks!.set(server.address, seconds)
+    return activeFault(`${label}: ${seconds > 0 ? '+' : ''}${seconds} s, and back`, () =>
+      testbed.clocks!.set(server.address, 0),
     )
   },
 }
@@ -20,10 +20,10 @@ const serverDiskFull: Fault = {
   kind: 'disk of a server full',
   weight: 3,
   hold: [2000, 15_000],
-  async begin(field, random) {
-    const { server, called } = await field.victim(random)
-    field.disks.fill(server.paths.root)
-    return struck(called, () => field.disks.free(server.paths.root))
+  async begin(testbed, random) {
+    const { server, label } = await testbed.pickVictim(random)
+    testbed.disks.fill(server.paths.root)
+    return activeFault(label, () => testbed.disks.free(server.paths.root))
   },
 }
 
@@ -32,10 +32,10 @@ const agentDiskFull: Fault = {
   weight: 2,
   hold: [2000, 15_000],
   fillsAgents: true,
-  async begin(field, random) {
-    const agent = random.one(field.agents)
-    field.disks.fill(agent.root)
-    return struck(agent.host, () => field.disks.free(agent.root))
+  async begin(testbed, random) {
+    const agent = random.pick(testbed.agents)
+    testbed.disks.fill(agent.root)
+    return activeFault(agent.host, () => testbed.disks.free(agent.root))
   },
 }
 

@@ -1,16 +1,16 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync } from 'node:fs'
 import { endChild, hasEnded } from '../../util/child.ts'
-import type { Settings } from './agent-settings.ts'
+import type { AgentSettings } from './agent-settings.ts'
 
 /**
  * One of the harness' agents, seen from the harness: a process that is started, hurt and told to be quiet.
  */
-export class FaultAgent {
+export class AgentProcess {
   readonly host: string
   readonly root: string
   readonly journal: string
-  private readonly settings: Omit<Settings, 'life'>
+  private readonly settings: Omit<AgentSettings, 'life'>
   private readonly program: string
   private readonly inside: readonly string[]
   private child: ChildProcess | undefined
@@ -20,7 +20,7 @@ export class FaultAgent {
    * @param program the bundle of agent-main.ts
    * @param inside what enters its network namespace and becomes the command behind it
    */
-  constructor(settings: Omit<Settings, 'life'>, program: string, inside: readonly string[]) {
+  constructor(settings: Omit<AgentSettings, 'life'>, program: string, inside: readonly string[]) {
     this.host = settings.host
     this.root = settings.root
     this.journal = settings.journal
@@ -41,7 +41,7 @@ export class FaultAgent {
   start(): void {
     if (this.running) return
     this.life += 1
-    const settings: Settings = { ...this.settings, life: this.life }
+    const settings: AgentSettings = { ...this.settings, life: this.life }
     const [command = '', ...argv] = [...this.inside, process.execPath, this.program, JSON.stringify(settings)]
     const log = openSync(`${this.journal}.log`, 'a')
     this.child = spawn(command, argv, { stdio: ['ignore', log, log, 'ipc'] })
@@ -60,7 +60,7 @@ export class FaultAgent {
   }
 
   /** Ends the changes; it still pushes what it made. */
-  quiet(): void {
+  pause(): void {
     if (this.running) this.child!.send('quiet', () => {})
   }
 

@@ -8,17 +8,17 @@ import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/collect/differ.ts'
 import { parsePayload } from '../../../src/model/protocol/batch.ts'
 import { findTable } from '../../../src/tables/index.ts'
-import { CLOSELY, syntheticAgent } from '../../cluster/synthetic-agent.ts'
-import type { Settings } from './agent-settings.ts'
+import { createSyntheticAgent, FINE_GRAINED } from '../../cluster/synthetic-agent.ts'
+import type { AgentSettings } from './agent-settings.ts'
 import { JournalWriter } from './journal.ts'
-import { PlainWriter } from './naive-writer.ts'
+import { NaiveWriter } from './naive-writer.ts'
 
 /** How much of the end of the journal is read for the last MTU: several seconds of changes, in bytes. */
 const TAIL_BYTES = 256 * 1024
 
-const settings = JSON.parse(process.argv[2]!) as Settings
+const settings = JSON.parse(process.argv[2]!) as AgentSettings
 const { host, root, servers, kind, life } = settings
-const from = lastMtu(settings.journal) + 1
+const from = readLastMtu(settings.journal) + 1
 const journal = new JournalWriter(settings.journal)
 journal.start(life)
 const watch = {
@@ -27,8 +27,8 @@ const watch = {
 }
 
 if (kind === 'agent') {
-  const { agent, quiet, resume, rows } = syntheticAgent({
-    ...CLOSELY,
+  const { agent, pause, resume, rows } = createSyntheticAgent({
+    ...FINE_GRAINED,
     host,
     root,
     servers,
@@ -41,7 +41,7 @@ if (kind === 'agent') {
   })
   process.on('message', (message) => {
     if (message === 'resume') return resume()
-    quiet()
+    pause()
     const changes = new RowDiffer().full(findTable('link')!, rows()).flatMap(parsePayload)
     const held = changes.filter((change) => change.op === 'S')
     journal.holds(new Map(held.map(({ table, key, row }) => [`${table}\t${key}`, row])))
@@ -53,7 +53,7 @@ if (kind === 'agent') {
     row = parsePayload(batch.payload).find((change) => change.op === 'P')!.row
     watch.spooled(batch)
   }
-  const writer = new PlainWriter(host, servers, { ...settings, watch: { ...watch, spooled } })
+  const writer = new NaiveWriter(host, servers, { ...settings, watch: { ...watch, spooled } })
   process.on('message', async (message) => {
     if (message === 'resume') return writer.start()
     await writer.stop()
@@ -64,7 +64,7 @@ if (kind === 'agent') {
 process.on('disconnect', () => process.exit())
 
 /** The highest MTU that was made up before; -1 for none. */
-function lastMtu(path: string): number {
+function readLastMtu(path: string): number {
   if (!existsSync(path)) return -1
   const file = openSync(path, 'r')
   const bytes = Buffer.alloc(Math.min(TAIL_BYTES, fstatSync(file).size))

@@ -1,5 +1,5 @@
 /** What an agent of the harness is to be. */
-export interface Settings {
+export interface AgentSettings {
   readonly host: string
   /** The folder of its files, e.g. its spool. */
   readonly root: string

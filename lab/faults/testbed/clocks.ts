@@ -8,7 +8,7 @@ import { join } from 'node:path'
  * is ready, for which jemalloc asks for the time, and the two wait for each other for ever (measured: 0.9.10
  * with Redis 7.0.15).
  */
-export class Clocks {
+export class FakeClocks {
   private readonly folder: string
   private readonly libraries: readonly string[]
 
@@ -18,11 +18,11 @@ export class Clocks {
   }
 
   /** @param folder where the files go that the processes read; undefined if this system has no libfaketime */
-  static in(folder: string): Clocks | undefined {
+  static create(folder: string): FakeClocks | undefined {
     const [malloc] = globSync('/{usr/,}lib/*/libc_malloc_debug.so.0')
     const [faketime] = globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')
     if (malloc === undefined || faketime === undefined) return undefined
-    return new Clocks(folder, [malloc, faketime])
+    return new FakeClocks(folder, [malloc, faketime])
   }
 
   /** What the processes of this server have to have in their environment. */
@@ -30,7 +30,7 @@ export class Clocks {
     this.set(address, 0)
     return {
       LD_PRELOAD: this.libraries.join(' '),
-      FAKETIME_TIMESTAMP_FILE: this.fileOf(address),
+      FAKETIME_TIMESTAMP_FILE: this.offsetFile(address),
       // Looks at the file every second, not for every time that is asked for.
       FAKETIME_CACHE_DURATION: '1',
       FAKETIME_DONT_FAKE_MONOTONIC: '1',
@@ -40,10 +40,10 @@ export class Clocks {
 
   /** From the next second on, this server's clock is so many seconds ahead (or behind, below 0). */
   set(address: string, seconds: number): void {
-    writeFileSync(this.fileOf(address), `${seconds < 0 ? '' : '+'}${seconds}\n`)
+    writeFileSync(this.offsetFile(address), `${seconds < 0 ? '' : '+'}${seconds}\n`)
   }
 
-  private fileOf(address: string): string {
+  private offsetFile(address: string): string {
     return join(this.folder, `clock-${address}`)
   }
 }

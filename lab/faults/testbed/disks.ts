@@ -2,21 +2,21 @@ import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, statfsSync } from 'node:fs'
 
 /** More than any run writes; a memory file system takes only what is in it. */
-const WIDE = '16g'
+const DISK_SIZE = '16g'
 
 /** How many pages more are tried for a disk that is written to while it is made full. */
-const MORE_PAGES = 64
+const MAX_EXTRA_PAGES = 64
 
 /**
  * Folders that are file systems of their own, in memory, so that they can be made full, and have room again,
  * at once.
  */
-export class Disks {
+export class MemoryDisks {
   private readonly folders = new Set<string>()
 
   mount(folder: string): void {
     mkdirSync(folder, { recursive: true })
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${WIDE}`, 'netq-faults', folder])
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_SIZE}`, 'netq-faults', folder])
     this.folders.add(folder)
   }
 
@@ -29,23 +29,23 @@ export class Disks {
         return
       } catch (error) {
         // More was written since the look than the size allows.
-        if (tries > MORE_PAGES) throw error
+        if (tries > MAX_EXTRA_PAGES) throw error
       }
     }
   }
 
   free(folder: string): void {
-    this.resize(folder, WIDE)
+    this.resize(folder, DISK_SIZE)
   }
 
   /**
    * Unmounts all of them, which deletes what is in them.
-   * @param keep where to put it before, if it is to be looked at
+   * @param saveTo where to put it before, if it is to be looked at
    */
-  remove(keep?: string): void {
+  remove(saveTo?: string): void {
     for (const folder of this.folders) {
-      if (keep !== undefined && existsSync(folder)) {
-        const to = `${keep}/${folder.split('/').at(-1)}`
+      if (saveTo !== undefined && existsSync(folder)) {
+        const to = `${saveTo}/${folder.split('/').at(-1)}`
         // Sockets cannot be copied, and need not be.
         cpSync(folder, to, {
           recursive: true,

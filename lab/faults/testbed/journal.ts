@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs'
 import type { Batch } from '../../../src/model/protocol/batch.ts'
-import { type Entry, monotonic } from '../../verify/agent-journal.ts'
+import { type JournalEntry, monotonicMs } from '../../verify/agent-journal.ts'
 
 /*
  * A journal: what happened to one agent, a line each, fields separated by tabs. The first field says what,
@@ -48,15 +48,15 @@ export class JournalWriter {
     this.line('holds', JSON.stringify(Object.fromEntries(rows)))
   }
 
-  private line(what: Entry['what'], ...fields: readonly (string | number)[]): void {
-    writeSync(this.file, `${[what, monotonic(), ...fields].join('\t')}\n`)
+  private line(what: JournalEntry['what'], ...fields: readonly (string | number)[]): void {
+    writeSync(this.file, `${[what, monotonicMs(), ...fields].join('\t')}\n`)
   }
 }
 
 /** Reads a journal as it grows. */
 export class JournalReader {
   private readonly path: string
-  private at = 0
+  private offset = 0
   private partial = Buffer.alloc(0)
 
   constructor(path: string) {
@@ -64,7 +64,7 @@ export class JournalReader {
   }
 
   /** What was written since the last time; a line that is being written is left for the next. */
-  news(): Entry[] {
+  readNew(): JournalEntry[] {
     let file: number
     try {
       file = openSync(this.path, 'r')
@@ -73,20 +73,20 @@ export class JournalReader {
       return []
     }
     try {
-      const bytes = Buffer.alloc(Math.max(0, fstatSync(file).size - this.at))
-      const read = readSync(file, bytes, 0, bytes.length, this.at)
-      this.at += read
+      const bytes = Buffer.alloc(Math.max(0, fstatSync(file).size - this.offset))
+      const read = readSync(file, bytes, 0, bytes.length, this.offset)
+      this.offset += read
       const text = Buffer.concat([this.partial, bytes.subarray(0, read)])
       const end = text.lastIndexOf(10) + 1
       this.partial = text.subarray(end)
-      return text.toString('utf8', 0, end).split('\n').slice(0, -1).map(entryOf)
+      return text.toString('utf8', 0, end).split('\n').slice(0, -1).map(parseEntry)
     } finally {
       closeSync(file)
     }
   }
 }
 
-function entryOf(line: string): Entry {
+function parseEntry(line: string): JournalEntry {
   const [what, at, first = '', second = '', third = ''] = line.split('\t')
   const time = Number(at)
   switch (what) {

@@ -5,7 +5,7 @@ import { connectRedis } from '../../../src/store/client/connection.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
 
-export interface PlainOptions {
+export interface NaiveWriterOptions {
   /** How many replicas have to confirm (WAIT) before it believes; 0: it does not ask. */
   readonly replicas?: number
   /** Whether it sends what was not answered once more, under a new number, as if the number meant nothing. */
@@ -18,16 +18,16 @@ export interface PlainOptions {
  * done. It keeps nothing, sends nothing again (or all of it), and goes on from whatever the store knows of
  * it. It shows what the protection is for, and that the checker finds the loss.
  */
-export class PlainWriter {
+export class NaiveWriter {
   private readonly host: string
   private readonly servers: readonly string[]
-  private readonly options: PlainOptions
+  private readonly options: NaiveWriterOptions
   private running: Promise<void> = Promise.resolve()
   private stopped = true
   private last = 0
   private unanswered: string | undefined
 
-  constructor(host: string, servers: readonly string[], options: PlainOptions) {
+  constructor(host: string, servers: readonly string[], options: NaiveWriterOptions) {
     this.host = host
     this.servers = servers
     this.options = options
@@ -48,20 +48,20 @@ export class PlainWriter {
   private async run(): Promise<void> {
     const finder = new MasterFinder(this.servers, REDIS_PORT)
     while (!this.stopped) {
-      let patient: Redis | undefined
+      let connection: Redis | undefined
       try {
         const { ip, redis } = await finder.find()
         redis.disconnect()
-        patient = await connectRedis({
+        connection = await connectRedis({
           host: ip,
           port: REDIS_PORT,
           commandMs: this.options.resends ? 6000 : 10_000,
         })
-        await this.write(patient, ip)
+        await this.write(connection, ip)
       } catch {
         await new Promise((resolve) => setTimeout(resolve, 20))
       }
-      patient?.disconnect()
+      connection?.disconnect()
     }
     finder.close()
   }
@@ -70,16 +70,16 @@ export class PlainWriter {
     const { replicas = 0, resends = false, watch } = this.options
     const session = randomUUID()
     const id = Buffer.from(this.host).toString('hex')
-    let [, mark] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
-    if (this.last > Number(mark)) {
+    let [, appliedSeq] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
+    if (this.last > Number(appliedSeq)) {
       // The store takes no number but the next one: it is told so much of what it has forgotten.
-      const gap = batchLines.gap(Number(mark) + 1, this.last, 'forgotten')
-      await redis.call('FCALL', 'netq_apply', 0, this.host, session, mark!, this.last, Date.now(), gap)
-      mark = String(this.last)
+      const gap = batchLines.gap(Number(appliedSeq) + 1, this.last, 'forgotten')
+      await redis.call('FCALL', 'netq_apply', 0, this.host, session, appliedSeq!, this.last, Date.now(), gap)
+      appliedSeq = String(this.last)
     }
     while (!this.stopped) {
-      this.last = Math.max(this.last, Number(mark)) + 1
-      const [prev, seq, time] = [Number(mark), this.last, Date.now()]
+      this.last = Math.max(this.last, Number(appliedSeq)) + 1
+      const [prev, seq, time] = [Number(appliedSeq), this.last, Date.now()]
       const payload =
         (resends ? this.unanswered : undefined) ??
         batchLines.put('link', 'swp1', `{"interface":"swp1","mtu":${seq}}`)
@@ -94,7 +94,7 @@ export class PlainWriter {
       // Only what was acknowledged counts as made: the rest it has forgotten.
       watch.spooled({ prev, seq, time, payload })
       watch.acknowledged(seq, ip)
-      mark = String(seq)
+      appliedSeq = String(seq)
     }
   }
 }

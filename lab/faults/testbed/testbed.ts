@@ -7,32 +7,32 @@ import { asAdmin } from '../../cluster/admin-connection.ts'
 import type { LabCluster } from '../../cluster/cluster.ts'
 import {
   AGENTS_ADDRESS,
-  clusterInNamespaces,
+  createNamespacedCluster,
   type LabNetwork,
   ROGUE_ADDRESS,
   SPARE_ADDRESS,
 } from '../../cluster/netns.ts'
-import { type Running, run } from '../../cluster/run-cli.ts'
+import { type RunningCommand, spawnCommand } from '../../cluster/run-cli.ts'
 import { LabServer } from '../../cluster/server.ts'
 import { until } from '../../util/until.ts'
-import { type Agreement, agreement, masterNow } from '../checkers/convergence.ts'
+import { type ConvergedState, checkConvergence, findMajorityMaster } from '../checkers/convergence.ts'
 import type { Random } from '../random.ts'
-import { FaultAgent } from './agent-handle.ts'
-import type { Settings } from './agent-settings.ts'
-import { Clocks } from './clocks.ts'
-import { Disks } from './disks.ts'
+import { AgentProcess } from './agent-handle.ts'
+import type { AgentSettings } from './agent-settings.ts'
+import { FakeClocks } from './clocks.ts'
+import { MemoryDisks } from './disks.ts'
 
 /** An attack is ended before that, in milliseconds. */
-const ATTACK_MS = 60_000
+const MAX_ATTACK_MS = 60_000
 
-export interface FieldOptions {
+export interface TestbedOptions {
   /** Everything is below it; it may exist, and is not removed. */
   readonly folder: string
   /** How the names of the network namespaces begin. */
   readonly prefix: string
   /** Where the bundled programs are. */
   readonly programs: string
-  readonly agents: Pick<Settings, 'kind' | 'changesPerSecond' | 'replicas' | 'resends'> & {
+  readonly agents: Pick<AgentSettings, 'kind' | 'changesPerSecond' | 'replicas' | 'resends'> & {
     readonly count: number
     /** Which of the cluster's servers an agent is told; without it all. */
     readonly servers?: (members: readonly string[], index: number) => readonly string[]
@@ -43,24 +43,29 @@ export interface FieldOptions {
  * What the faults happen to: three servers and a spare one, their network, disks and clocks, and agents that
  * push.
  */
-export class Field {
+export class Testbed {
   readonly cluster: LabCluster
   readonly network: LabNetwork
-  readonly disks = new Disks()
-  readonly clocks: Clocks | undefined
-  readonly agents: readonly FaultAgent[]
+  readonly disks = new MemoryDisks()
+  readonly clocks: FakeClocks | undefined
+  readonly agents: readonly AgentProcess[]
   /** The addresses of the servers of the cluster, in the operator's order, as they agreed on last. */
   members: readonly string[]
-  private readonly options: FieldOptions
+  private readonly options: TestbedOptions
 
-  constructor(options: FieldOptions) {
+  constructor(options: TestbedOptions) {
     const { folder, prefix, programs, agents } = options
     mkdirSync(folder, { recursive: true })
     this.options = options
-    const clocks = Clocks.in(folder)
+    const clocks = FakeClocks.create(folder)
     this.clocks = clocks
     const environment = (address: string) => clocks?.environment(address) ?? {}
-    const { cluster, network } = clusterInNamespaces(prefix, folder, join(programs, 'netq.cjs'), environment)
+    const { cluster, network } = createNamespacedCluster(
+      prefix,
+      folder,
+      join(programs, 'netq.cjs'),
+      environment,
+    )
     this.cluster = cluster
     this.network = network
     this.members = cluster.addresses
@@ -70,7 +75,7 @@ export class Field {
       const host = `agent${i + 1}`
       const journal = join(folder, `${host}.journal`)
       const settings = { ...kind, host, root: join(folder, host), servers: servers(this.members, i), journal }
-      return new FaultAgent(settings, join(programs, 'fault-agent.js'), inside)
+      return new AgentProcess(settings, join(programs, 'fault-agent.js'), inside)
     })
     const spare = join(folder, 'ts04')
     cluster.add(
@@ -89,18 +94,18 @@ export class Field {
     for (const { paths } of this.servers) this.disks.mount(paths.root)
     for (const { root } of this.agents) this.disks.mount(root)
     await this.cluster.start()
-    await this.cluster.toldOfEachOther(this.members)
-    await this.agreed(60_000)
+    await this.cluster.addServers(this.members)
+    await this.waitForConvergence(60_000)
     for (const agent of this.agents) agent.start()
   }
 
-  at(address: string): LabServer {
+  getServer(address: string): LabServer {
     return this.servers.find((server) => server.address === address)!
   }
 
   /** The servers that are in the cluster. */
-  get own(): LabServer[] {
-    return this.members.map((ip) => this.at(ip))
+  get memberServers(): LabServer[] {
+    return this.members.map((ip) => this.getServer(ip))
   }
 
   /** The server that is not. */
@@ -109,50 +114,56 @@ export class Field {
   }
 
   /** The master in one case of two, else one of the others; and what to call it. */
-  async victim(random: Random): Promise<{ server: LabServer; called: string }> {
-    const ip = (await masterNow(this.own)) ?? this.members[0]!
-    const chosen = random.next() < 0.5 ? ip : random.one(this.members.filter((one) => one !== ip))
-    const server = this.at(chosen)
-    return { server, called: `${server.name} (${chosen === ip ? 'master' : 'replica'})` }
+  async pickVictim(random: Random): Promise<{ server: LabServer; label: string }> {
+    const ip = (await findMajorityMaster(this.memberServers)) ?? this.members[0]!
+    const chosen = random.next() < 0.5 ? ip : random.pick(this.members.filter((one) => one !== ip))
+    const server = this.getServer(chosen)
+    return { server, label: `${server.name} (${chosen === ip ? 'master' : 'replica'})` }
   }
 
   /**
    * Waits until the servers agree. @returns on what
-   * @param missing is told what they said while they did not
+   * @param onPending is told what they said while they did not
    */
-  async agreed(ms: number, missing: (sentence: string) => void = () => {}): Promise<Agreement> {
-    let found: Agreement | undefined
+  async waitForConvergence(
+    ms: number,
+    onPending: (message: string) => void = () => {},
+  ): Promise<ConvergedState> {
+    let state: ConvergedState | undefined
     await until(
       'the servers agree',
       async () => {
-        found = await agreement(this.servers).catch((error: unknown) => {
-          missing(errorMessage(error))
+        state = await checkConvergence(this.servers).catch((error: unknown) => {
+          onPending(errorMessage(error))
           throw error
         })
         return true
       },
       ms,
     )
-    this.members = found!.members
-    return found!
+    this.members = state!.members
+    return state!
   }
 
   /** `netq ...` as typed on a server. Never rejects; what is ended early has the status 1. */
-  netq(on: string, ...words: readonly string[]): Running {
-    return this.cluster.typed(on, ...words)
+  netq(on: string, ...args: readonly string[]): RunningCommand {
+    return this.cluster.spawnNetq(on, ...args)
   }
 
   /** A program of a server, as its timer or an operator runs it there. */
-  program(server: LabServer, name: string, ...words: readonly string[]): Running {
+  program(server: LabServer, name: string, ...args: readonly string[]): RunningCommand {
     const env = { ...process.env, NETQ_ROOT: server.paths.root, NETQ_ADDRESS: server.address }
     const inside = this.network.inside(server.address)
-    return run([...inside, process.execPath, join(this.options.programs, `${name}.js`), ...words], env)
+    return spawnCommand(
+      [...inside, process.execPath, join(this.options.programs, `${name}.js`), ...args],
+      env,
+    )
   }
 
   /** An attack that a stranger begins, on the first of these servers. */
   attack(name: AttackName, servers: readonly string[]): Attacker {
     const agents = this.agents.map(({ host }) => host)
-    const target = { servers, agents, from: ROGUE_ADDRESS, ms: ATTACK_MS }
+    const target = { servers, agents, from: ROGUE_ADDRESS, ms: MAX_ATTACK_MS }
     return startAttack(this.options.programs, name, target, this.network.inside(ROGUE_ADDRESS))
   }
 
@@ -170,7 +181,7 @@ export class Field {
   }
 
   /** Whatever may have been left of a fault is over: everything runs, and reaches everything. */
-  async healed(): Promise<void> {
+  async healAll(): Promise<void> {
     this.network.heal()
     for (const server of this.servers) {
       this.disks.free(server.paths.root)
@@ -185,21 +196,21 @@ export class Field {
     }
   }
 
-  /** Ends everything. @param keep where to put what there is of the servers and agents */
-  async end(keep?: string): Promise<void> {
+  /** Ends everything. @param saveTo where to put what there is of the servers and agents */
+  async end(saveTo?: string): Promise<void> {
     for (const server of this.servers) await this.signal(server, 'SIGCONT').catch(() => {})
     await Promise.all([
       ...this.agents.map((agent) => agent.kill()),
       ...this.servers.map((server) => server.kill()),
     ])
     this.network.remove()
-    if (keep !== undefined) {
-      mkdirSync(keep, { recursive: true })
+    if (saveTo !== undefined) {
+      mkdirSync(saveTo, { recursive: true })
       for (const { journal } of this.agents) {
         for (const path of [journal, `${journal}.log`])
-          if (existsSync(path)) cpSync(path, join(keep, path.split('/').at(-1)!))
+          if (existsSync(path)) cpSync(path, join(saveTo, path.split('/').at(-1)!))
       }
     }
-    this.disks.remove(keep)
+    this.disks.remove(saveTo)
   }
 }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { baseImage, labCache, OPERATOR, whyNoMachines } from '../base-image.ts'
+import { ensureBaseImage, ensureLabCache, findMachineBlocker, OPERATOR } from '../base-image.ts'
 import { RUNNER, RUNNER_UNIT } from './runner.ts'
 
 /** Where Debian's user-mode-linux keeps the modules of its kernel, a folder a version. */
@@ -16,8 +16,8 @@ const DISABLED = [
 ]
 
 /** Why no machines with a kernel of their own can be booted here, in a few words; undefined if they can. */
-export function whyNoKernel(): string | undefined {
-  const why = whyNoMachines()
+export function findUmlBlocker(): string | undefined {
+  const why = findMachineBlocker()
   if (why !== undefined) return why
   if (!existsSync('/usr/bin/linux.uml') || !existsSync(MODULES))
     return 'a machine with a kernel of its own needs linux.uml (apt-get install user-mode-linux)'
@@ -32,7 +32,7 @@ export function whyNoKernel(): string | undefined {
  * device: mke2fs fills it. apt-get is given no network. What dpkg's scripts would start is not started: this
  * is how images are built.
  */
-const MAKE = `
+const BUILD_SCRIPT = `
 set -e
 base=$1 runner=$2 unit=$3 work=$4 size=$5 disk=$6
 shift 6
@@ -68,36 +68,36 @@ mke2fs -q -F -t ext4 -O ^metadata_csum,^has_journal -d "$work/root" "$disk" "$si
  * install them, in a chroot without /proc. Kept in the user's cache, by what is in it; only ever read after
  * that. Throws what could not be done.
  */
-export function kernelImage(debs: readonly string[]): string {
-  const base = baseImage({ kernel: true })
-  const hash = createHash('sha256').update(`${basename(base)} ${MAKE} ${RUNNER} ${RUNNER_UNIT}`)
+export function ensureUmlImage(debs: readonly string[]): string {
+  const base = ensureBaseImage({ kernel: true })
+  const hash = createHash('sha256').update(`${basename(base)} ${BUILD_SCRIPT} ${RUNNER} ${RUNNER_UNIT}`)
   for (const deb of debs) hash.update(readFileSync(deb))
-  const kept = join(labCache(), `kernel-${hash.digest('hex').slice(0, 12)}.img`)
-  if (existsSync(kept)) return kept
-  const work = mkdtempSync(join(labCache(), 'kernel-work-'))
-  const fresh = join(work, 'disk')
+  const cached = join(ensureLabCache(), `kernel-${hash.digest('hex').slice(0, 12)}.img`)
+  if (existsSync(cached)) return cached
+  const work = mkdtempSync(join(ensureLabCache(), 'kernel-work-'))
+  const staging = join(work, 'disk')
   try {
-    const argv = ['--mount', '--propagation', 'private', 'sh', '-c', MAKE, 'sh']
-    const run = spawnSync('unshare', [...argv, base, RUNNER, RUNNER_UNIT, work, SIZE, fresh, ...debs], {
+    const argv = ['--mount', '--propagation', 'private', 'sh', '-c', BUILD_SCRIPT, 'sh']
+    const run = spawnSync('unshare', [...argv, base, RUNNER, RUNNER_UNIT, work, SIZE, staging, ...debs], {
       encoding: 'utf8',
       timeout: 300_000,
     })
     if (run.status !== 0) {
-      const said = `${run.stdout}${run.stderr}`.trim().split('\n').slice(-15).join('\n')
+      const output = `${run.stdout}${run.stderr}`.trim().split('\n').slice(-15).join('\n')
       throw new Error(
-        `the disk of the machine could not be made (${run.error?.message ?? run.status}):\n${said}`,
+        `the disk of the machine could not be made (${run.error?.message ?? run.status}):\n${output}`,
       )
     }
-    forgetOthers()
-    renameSync(fresh, kept)
+    removeOldImages()
+    renameSync(staging, cached)
   } finally {
     rmSync(work, { recursive: true, force: true })
   }
-  return kept
+  return cached
 }
 
 /** A disk takes a gigabyte: those of earlier packages go. A machine that still runs on one keeps it open. */
-function forgetOthers(): void {
-  for (const name of readdirSync(labCache()))
-    if (/^kernel-[0-9a-f]{12}\.img$/.test(name)) rmSync(join(labCache(), name), { force: true })
+function removeOldImages(): void {
+  for (const name of readdirSync(ensureLabCache()))
+    if (/^kernel-[0-9a-f]{12}\.img$/.test(name)) rmSync(join(ensureLabCache(), name), { force: true })
 }

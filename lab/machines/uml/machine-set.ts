@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { KernelMachine } from './machine.ts'
+import { UmlMachine } from './machine.ts'
 
 /** The telemetry servers of the page. */
 export const SERVERS = [
@@ -14,10 +14,10 @@ export const SERVERS = [
  * Three machines with kernels of their own on one network, which nobody else is on: a bridge with a tap for
  * each.
  */
-export class KernelSet {
-  readonly machines: readonly KernelMachine[]
+export class UmlMachineSet {
+  readonly machines: readonly UmlMachine[]
   private readonly namespace: string
-  private readonly remover = () => this.remove()
+  private readonly onExit = () => this.remove()
 
   /**
    * @param namespace the network namespace to make
@@ -29,7 +29,7 @@ export class KernelSet {
     const inside = ['nsenter', `--net=/run/netns/${namespace}`]
     this.machines = SERVERS.map(
       ({ name, address }) =>
-        new KernelMachine({
+        new UmlMachine({
           ...{ name, address, image, hosts: SERVERS },
           folder: join(folder, name),
           tap: { inside, name },
@@ -39,7 +39,7 @@ export class KernelSet {
 
   /** Makes the network. Needs root. */
   create(): void {
-    process.on('exit', this.remover)
+    process.on('exit', this.onExit)
     ip('netns', 'add', this.namespace)
     const on = (...words: string[]) => ip('-n', this.namespace, ...words)
     on('link', 'add', 'br0', 'type', 'bridge')
@@ -50,12 +50,12 @@ export class KernelSet {
     }
   }
 
-  named(name: string): KernelMachine | undefined {
+  getMachine(name: string): UmlMachine | undefined {
     return this.machines.find((machine) => machine.name === name)
   }
 
   remove(): void {
-    process.off('exit', this.remover)
+    process.off('exit', this.onExit)
     for (const machine of this.machines) machine.remove()
     if (existsSync(`/run/netns/${this.namespace}`)) ip('netns', 'delete', this.namespace)
   }

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { labCache } from '../base-image.ts'
+import { ensureLabCache } from '../base-image.ts'
 
 /**
  * User-mode Linux 6.1 keeps 2,696 bytes of floating-point state of each process, and the kernel below takes
@@ -52,21 +52,24 @@ long ptrace(enum __ptrace_request request, ...)
 /**
  * The library that User-mode Linux is started with, compiled once and kept. Throws what the compiler said.
  */
-export function xstateLibrary(): string {
-  const kept = join(labCache(), `xstate-${createHash('sha256').update(SOURCE).digest('hex').slice(0, 12)}.so`)
-  if (existsSync(kept)) return kept
-  const [source, fresh] = [`${kept}.${process.pid}.c`, `${kept}.${process.pid}`]
+export function ensureXstateLibrary(): string {
+  const cached = join(
+    ensureLabCache(),
+    `xstate-${createHash('sha256').update(SOURCE).digest('hex').slice(0, 12)}.so`,
+  )
+  if (existsSync(cached)) return cached
+  const [source, staging] = [`${cached}.${process.pid}.c`, `${cached}.${process.pid}`]
   try {
     writeFileSync(source, SOURCE)
-    const run = spawnSync('gcc', ['-O2', '-shared', '-fPIC', '-o', fresh, source], {
+    const run = spawnSync('gcc', ['-O2', '-shared', '-fPIC', '-o', staging, source], {
       encoding: 'utf8',
       timeout: 120_000,
     })
     if (run.status !== 0)
       throw new Error(`gcc could not compile for linux.uml: ${run.error?.message ?? run.stderr}`)
-    renameSync(fresh, kept)
+    renameSync(staging, cached)
   } finally {
     rmSync(source, { force: true })
   }
-  return kept
+  return cached
 }

@@ -19,7 +19,7 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
   for (const server of cluster.servers) server.extras = ['netq-history']
-  keepFormerHost(cluster.named('ts01').paths.history)
+  keepFormerHost(cluster.getServer('ts01').paths.history)
   await cluster.form()
   // Who joins puts aside what it kept alone, and begins again.
   await until('each keeps the past of this cluster', () => {
@@ -71,7 +71,7 @@ async function shownAt(name: string, at: number): Promise<string[]> {
   if (sentence !== undefined) throw new Error(sentence)
   expect(notes[0]).toMatchObject({
     code: 'as-of',
-    facts: { time: `${time.slice(0, 19)}Z`, server: cluster.named(name).address },
+    facts: { time: `${time.slice(0, 19)}Z`, server: cluster.getServer(name).address },
   })
   return link.map(({ hostname, interface: name, mtu }) => `${hostname} ${name} ${mtu}`).sort()
 }
@@ -84,7 +84,7 @@ interface Moment {
 
 /** What the log says of each moment: nothing of it is shortened here. */
 async function truth(name: string): Promise<Map<number, Moment>> {
-  const { paths } = cluster.named(name)
+  const { paths } = cluster.getServer(name)
   const own = createReaderConnection({
     paths,
     secrets: () => requireServiceSecrets(paths),
@@ -126,7 +126,7 @@ test('a server that came later has the past of before it from another one', asyn
 })
 
 test('a piece that the disk has damaged ends no answer, and comes back from another server', async () => {
-  const file = new HistoryDb(cluster.named('ts02').paths.history)
+  const file = new HistoryDb(cluster.getServer('ts02').paths.history)
   try {
     spoil(
       file,
@@ -159,7 +159,7 @@ test('through lost masters the three servers have one past, which is what the lo
       )
     })
     await cluster.load(3)
-    await lost.startAgain()
+    await lost.restart()
   }
   process.stdout.write(`${kills.length} masters killed in ${Math.round((Date.now() - begin) / 1000)} s\n`)
   const { master } = await cluster.agreed(NAMES)

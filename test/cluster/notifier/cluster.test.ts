@@ -29,7 +29,7 @@ afterEach(async () => {
 })
 
 const config = (name: string, ...words: string[]) => cluster.netq(name, 'config', 'ts', ...words)
-const fileOf = (name: string) => cluster.named(name).paths.netqConfig
+const fileOf = (name: string) => cluster.getServer(name).paths.netqConfig
 
 async function addWebhook(name: string): Promise<void> {
   const words = ['add', 'notifier', 'webhook', 'hook', 'url', receiver.url, 'secret', SECRET]
@@ -48,7 +48,7 @@ async function everywhere(text: string): Promise<void> {
 
 /** Waits until the notifier has seen these servers well: it tells of changes from what it has seen. */
 async function observed(servers: readonly string[]): Promise<void> {
-  const { paths, address } = cluster.named('ts01')
+  const { paths, address } = cluster.getServer('ts01')
   const secrets = readSecrets(paths)!
   const login = { username: READER_USER, password: secrets.reader }
   const redis = await connect({ host: address, port: REDIS_PORT, login })
@@ -101,7 +101,7 @@ describe('the notifier of a cluster', () => {
         node.set(i, 'down')
         wanted.add(`Link leaf${String(n + 1).padStart(2, '0')} swp${i + 1}`)
       }
-      if (i === 60) await cluster.named('ts01').kill()
+      if (i === 60) await cluster.getServer('ts01').kill()
       await new Promise((resolve) => setTimeout(resolve, 20))
     }
     const links = () => receiver.events.filter(({ type }) => type === 'Link')
@@ -174,7 +174,7 @@ describe('the notifier of a cluster', () => {
     receiver.answer = () => 503
     const [first, second] = nodes.nodes as [Nodes['nodes'][0], Nodes['nodes'][0]]
     first.set(0, 'down')
-    const log = cluster.named('ts01').paths.notifierLog
+    const log = cluster.getServer('ts01').paths.notifierLog
     await until('the log file has it', () =>
       /LINK: leaf01 swp1: state changed/.test(readFileIfExists(log) ?? ''),
     )
@@ -232,10 +232,10 @@ describe('the notifier of a cluster', () => {
     await cluster.form()
     await addWebhook('ts01')
     await observed(cluster.addresses)
-    await cluster.named('ts02').kill()
-    await cluster.named('ts03').kill()
+    await cluster.getServer('ts02').kill()
+    await cluster.getServer('ts03').kill()
     await came('the stop is told', /^CLUSTER: writes have stopped/)
-    await cluster.named('ts02').start()
+    await cluster.getServer('ts02').start()
     await came('its end is told', /^CLUSTER: writes are taken again/)
     expect(receiver.events.filter(({ message }) => /writes have stopped/.test(message))).toHaveLength(1)
     await recordedOnce(['ts01', 'ts02'])

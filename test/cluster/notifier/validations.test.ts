@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
+import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import {
   type Validation,
@@ -17,7 +17,7 @@ import { until } from '../../support/until.ts'
 
 let cluster: TestCluster
 let receiver: WebhookReceiver
-let node: ReturnType<typeof agentOver> | undefined
+let node: ReturnType<typeof createLabAgent> | undefined
 /** Whether the clock of leaf01 is in sync, as its agent reads it. */
 let inSync: (is: boolean) => void
 
@@ -25,7 +25,7 @@ beforeEach(async () => {
   cluster = new TestCluster()
   for (const server of cluster.servers) {
     server.extras = ['netq-notifier']
-    server.netqdWhenAsked = false
+    server.startsNetqdOnDemand = false
   }
   receiver = new WebhookReceiver()
   await receiver.start()
@@ -44,7 +44,7 @@ const watch: Validation = {
 
 /** A node that has a clock, and nothing else. */
 function startNode(): void {
-  node = agentOver({
+  node = createLabAgent({
     ...{ host: 'leaf01', root: join(cluster.folder, 'agents', 'leaf01'), heartbeatMs: 1000, observer: {} },
     servers: cluster.addresses.slice(0, 3),
     createSource: (onRows) => {
@@ -133,7 +133,7 @@ test('a scheduled check goes on through the loss of the master, and is told once
   ])
 
   // None was made twice.
-  const entries = (await adminOf(cluster.named('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
+  const entries = (await adminOf(cluster.getServer('ts02'), 'redis', 'XRANGE', log, '-', '+')) as [
     string,
     string[],
   ][]

@@ -26,7 +26,7 @@ test('trap 6: after a full stop without the old master the newer copy is chosen'
 test('trap 21: a list that begins with an empty server is refused while another holds the data', async () => {
   await ground.cluster.start()
   const [a, b, c] = ground.addresses
-  await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => ground.cluster.answers(name)))
+  await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => ground.cluster.waitUntilResponsive(name)))
   await until('a single server takes writes', () => ground.isMaster(a))
   const load = await ground.load({ kind: 'agent', count: 2 }, [a])
   const wrong = [b, a, c]

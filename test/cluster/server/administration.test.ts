@@ -69,7 +69,7 @@ test('the notifier is configured on a replica, and nobody logs in to the master 
     })
   for (const { name } of cluster.servers) {
     await until(`${name} has it in its netq.yml`, () =>
-      /log_level: debug/.test(readFileIfExists(cluster.named(name).paths.netqConfig) ?? ''),
+      /log_level: debug/.test(readFileIfExists(cluster.getServer(name).paths.netqConfig) ?? ''),
     )
   }
   expect(seen).toBe(0)
@@ -128,7 +128,7 @@ test('nobody administers over the network: not to hand over, and not to restore'
   const { seen, end } = await watched(cluster.servers)
   expect(await cluster.addServers('ts03', [b, a, c])).toMatchObject({ status: 0 })
   expect((await cluster.agreed(three)).master).toBe(b)
-  const ts01 = cluster.named('ts01')
+  const ts01 = cluster.getServer('ts01')
   expect(await runOn(ts01, 'cts-backup')).toMatchObject({ status: 0 })
   const name = listBackups(ts01.paths)[0]!.name
   expect(await cluster.netq('ts01', 'config', 'ts', 'restore', name, 'yes')).toMatchObject({ status: 0 })

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
+import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { readFileIfExists, replaceFile } from '../../../src/platform/files.ts'
@@ -32,7 +32,7 @@ function node(host: string, folder: string, ifname: string) {
   const root = join(cluster.folder, 'nodes', folder)
   const row = { ...Object.fromEntries(link.fields.map((field) => [field, null])), interface: ifname }
   let seen = 0
-  const agent = agentOver({
+  const agent = createLabAgent({
     host,
     root,
     servers: cluster.addresses.slice(0, 3),

@@ -16,7 +16,7 @@ let cluster: TestCluster
 beforeAll(async () => {
   cluster = new TestCluster()
   // REST is netqd's.
-  for (const server of cluster.servers) server.netqdWhenAsked = false
+  for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   await cluster.load(2)
 })
@@ -25,7 +25,7 @@ afterAll(() => cluster.end())
 const NAMES = ['ts01', 'ts02', 'ts03']
 const ts = (on: string, ...words: string[]) => cluster.netq(on, 'config', 'ts', ...words)
 const get = (name: string, path: string, token?: string) =>
-  got(cluster.named(name).address, `/api/v1/${path}`, { token })
+  got(cluster.getServer(name).address, `/api/v1/${path}`, { token })
 /** The status of a question with this token, on each of these servers. */
 const statuses = (names: readonly string[], token: string) =>
   Promise.all(names.map(async (name) => (await get(name, 'agents', token)).status))
@@ -92,8 +92,12 @@ it('a token that is made on any server is good on all, through the loss of the m
   await until('ts03 lists both', async () => (await listed('ts03')).length === 2)
   const { out } = await ts('ts03', 'show', 'api-token')
   expect(out).toMatch(/^Name +Made +By\n/)
-  expect(out).toMatch(new RegExp(`\nbackup-script +\\d+s ago +uid 0 on ${cluster.named('ts01').address}\n`))
-  expect(out).toMatch(new RegExp(`\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.named('ts02').address}\n$`))
+  expect(out).toMatch(
+    new RegExp(`\nbackup-script +\\d+s ago +uid 0 on ${cluster.getServer('ts01').address}\n`),
+  )
+  expect(out).toMatch(
+    new RegExp(`\ndashboard +[\\dms:]+ ago +uid 0 on ${cluster.getServer('ts02').address}\n$`),
+  )
   const typed = ['--on', 'ts03', 'config', 'ts', 'del', 'api-token', 'd']
   expect((await cluster.netq(undefined, '__complete', ...typed)).out).toBe('dashboard\n')
 
@@ -101,7 +105,7 @@ it('a token that is made on any server is good on all, through the loss of the m
   const left = NAMES.filter((name) => name !== master.name)
   await master.kill()
   await until('the others still take it', async () => (await statuses(left, token)).join() === '200,200')
-  const { address } = cluster.named(left[1]!)
+  const { address } = cluster.getServer(left[1]!)
   const followed = await begun(address, '/api/v1/stream?question=agents', { token })
   const events = text(followed)
   await until('one of the others is the master', async () => (await cluster.master()) !== master)
@@ -121,7 +125,7 @@ it('a token that is made on any server is good on all, through the loss of the m
     err: 'There is no token dashboard. Nothing was changed. To see them: netq config ts show api-token\n',
   })
 
-  await master.startAgain()
+  await master.restart()
   await until('the server that was away refuses it too, and takes the other', async () => {
     const seen = [...(await statuses([master.name], token)), ...(await statuses([master.name], other))]
     return seen.join() === '401,200'
@@ -172,7 +176,7 @@ it('the examples of docs/rest.md do what they say', async () => {
   const blocks = [...page.matchAll(/^```\n(.*?)^```$/gms)].map(([, text = '']) => text)
   const script = blocks.filter((text) => /^(openssl|echo) /.test(text)).join('')
   expect(script.match(/^ts01 /gm)?.length).toBeGreaterThan(3)
-  const here = `set -e\n${script}`.replaceAll('10.0.0.5', cluster.named('ts01').address)
+  const here = `set -e\n${script}`.replaceAll('10.0.0.5', cluster.getServer('ts01').address)
   const said = execFileSync('bash', ['-c', here], { cwd: folder, encoding: 'utf8' })
   expect(said).toMatch(/^sha256 Fingerprint=/i)
   for (const key of ['agents', 'bgp', 'count', 'route', 'truncatedResult']) expect(said).toContain(`"${key}"`)

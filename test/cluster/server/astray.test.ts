@@ -36,7 +36,7 @@ describe('on a cluster', () => {
 
   const watched = async (name: string) => {
     const answer = await adminOf(
-      cluster.named(name),
+      cluster.getServer(name),
       'sentinel',
       'SENTINEL',
       'GET-MASTER-ADDR-BY-NAME',
@@ -48,7 +48,7 @@ describe('on a cluster', () => {
   test('one that has another master in the same epoch finds back to the others', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
     expect((await cluster.agreed(['ts01', 'ts02', 'ts03'])).master).toBe(a)
-    const { services, paths } = cluster.named('ts03')
+    const { services, paths } = cluster.getServer('ts03')
     await services.stop('cts-auth')
     await services.stop('sentinel')
     // What two failovers in one epoch leave behind: the same epoch, another master.

@@ -39,7 +39,7 @@ describe('changing the master by a new order', () => {
 
   test('to a server that is down is refused, and nothing changes', async () => {
     const [a, b, c] = cluster.addresses as [string, string, string]
-    await cluster.named('ts01').kill()
+    await cluster.getServer('ts01').kill()
     await until('it is seen', async () => /unreachable/.test((await cluster.shown('ts02'))[0]!))
     const { status, out } = await cluster.addServers('ts02', [a, b, c])
     expect(out).toContain(`${a} cannot be the master: cts-auth on ${a} is not running. Nothing was changed.`)
@@ -59,7 +59,7 @@ describe('replacing a server', () => {
     const [a, b] = cluster.addresses as [string, string, string]
     await cluster.load()
     const fresh = await cluster.newServer('ts04')
-    await cluster.named('ts03').kill()
+    await cluster.getServer('ts03').kill()
     const order = [a, b, fresh.address]
     expect((await cluster.addServers('ts01', order)).out).toContain(
       `Now run the same command on ${fresh.address}`,
@@ -67,7 +67,7 @@ describe('replacing a server', () => {
     expect((await cluster.addServers('ts02', order)).status).toBe(0)
     expect((await cluster.addServers('ts04', order)).status).toBe(0)
     for (const name of ['ts01', 'ts02', 'ts04']) await shows(name, inOrder(a, order))
-    await cluster.named('ts03').start()
+    await cluster.getServer('ts03').start()
     await until('ts03 knows that it was replaced', async () => {
       expect(await cluster.shown('ts03')).toEqual([
         `${cluster.addresses[2]} master ${cluster.addresses[2]} ok`,
@@ -101,7 +101,7 @@ test('a replica, and then the master, whose disk was lost, comes back under its 
 
 async function losesItsDisk(name: string): Promise<void> {
   await cluster.load()
-  const lost = cluster.named(name)
+  const lost = cluster.getServer(name)
   await lost.kill()
   const other = name === 'ts01' ? 'ts02' : 'ts01'
   await until('the others go on', async () =>

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
@@ -74,7 +74,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
   expect(detail.out).toMatch(/^Clear text +refused: agents of protocol 1 \(build f0105f5\) cannot report$/m)
   // A node that knows no server yet finds its way, too.
   const root = join(cluster.folder, 'agents', 'fresh')
-  const { agent, quiet } = syntheticAgent({
+  const { agent, pause } = createSyntheticAgent({
     host: 'fresh',
     root,
     servers: cluster.addresses,
@@ -88,7 +88,7 @@ test('refused: servers and agents go over to TLS as they run, and nobody else ge
       return status.state === 'connected' && status.secure === true
     })
   } finally {
-    quiet()
+    pause()
     await agent.stop()
   }
   const { out } = await cluster.netq('ts01', 'show', 'agents', 'json')
@@ -102,7 +102,7 @@ test('refused: a lost master is replaced, comes back, and hands over, all over T
   const first = cluster.servers.find(({ address }) => address === master)!
   await first.kill()
   await until('there is another master', async () => (await cluster.master()) !== first)
-  await first.startAgain()
+  await first.restart()
   await cluster.agreed(names)
   await everywhere('refused')
   const now = await cluster.agreed(names)
@@ -119,7 +119,7 @@ test('refused: a lost master is replaced, comes back, and hands over, all over T
 test('refused: all stop and start again, and a new server takes the place of another', async () => {
   const [a, b] = cluster.addresses as [string, string, string]
   await Promise.all(cluster.servers.map((server) => server.kill()))
-  await Promise.all(cluster.servers.map((server) => server.startAgain()))
+  await Promise.all(cluster.servers.map((server) => server.restart()))
   await cluster.agreed(names)
   await everywhere('refused')
   const added = await cluster.newServer('ts04')
@@ -155,6 +155,6 @@ test('is not refused while a server is away, which would be shut out', async () 
     )
     return true
   })
-  const [other] = now.filter((name) => name !== lost.name).map((name) => cluster.named(name))
+  const [other] = now.filter((name) => name !== lost.name).map((name) => cluster.getServer(name))
   expect(await adminOf(other!, 'redis', 'CONFIG', 'GET', 'port')).toEqual(['port', String(REDIS_PORT)])
 })

@@ -34,7 +34,7 @@ const trust = (on: string, server: string, fingerprint: string) =>
 
 test('who takes the address of a lost server is never believed, whatever an operator repeats', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
-  const lost = cluster.named('ts03')
+  const lost = cluster.getServer('ts03')
   const known = loadIdentity(lost.paths).fingerprint
   await cluster.load()
   await lost.kill()
@@ -99,7 +99,7 @@ test('who takes the address of a lost server is never believed, whatever an oper
 
 test('what names no certificate, or no other server, is refused; naming the known one again is harmless', async () => {
   const [a, b, c] = cluster.addresses as [string, string, string]
-  const { fingerprint } = loadIdentity(cluster.named('ts03').paths)
+  const { fingerprint } = loadIdentity(cluster.getServer('ts03').paths)
   for (const word of ['AB:CD', `${fingerprint}:00`, fingerprint.replaceAll(':', ''), '0G'.repeat(8)]) {
     const { status, err } = await trust('ts01', c, word)
     expect(err).toContain(`\`${word}\` is not the first 8 pairs, or more, of a fingerprint`)
@@ -114,7 +114,7 @@ test('what names no certificate, or no other server, is refused; naming the know
     status: 0,
     out: `The certificate of ${c} is the known one already.\n${b} believes it too.\n`,
   })
-  await cluster.named('ts02').kill()
+  await cluster.getServer('ts02').kill()
   const alone = await trust('ts01', c, fingerprint)
   expect(alone.out).toContain(
     `${b} was not told: cts-auth on ${b} is not running. Run the same command there.`,
@@ -123,6 +123,6 @@ test('what names no certificate, or no other server, is refused; naming the know
   const unseen = await trust('ts01', b, fingerprint)
   expect(unseen.out).toContain(`The certificate of ${b} cannot be seen: cts-auth on ${b} is not running.`)
   expect(unseen.status).toBe(1)
-  await cluster.named('ts02').start()
-  await until('all are in order', () => cluster.allOk(cluster.named('ts01')))
+  await cluster.getServer('ts02').start()
+  await until('all are in order', () => cluster.allOk(cluster.getServer('ts01')))
 })

@@ -31,7 +31,7 @@ const asideOf = (path: string) =>
     .filter((one) => one.startsWith(`${path}.damaged-`))
 
 test('a member with folders in the place of all its files mends them, keeps its certificate, and says so', async () => {
-  const server = cluster.named('ts03')
+  const server = cluster.getServer('ts03')
   const { paths } = server
   const known = loadIdentity(paths).fingerprint
   const files = [
@@ -62,7 +62,7 @@ test('a member with folders in the place of all its files mends them, keeps its 
 })
 
 test('copies that are damaged themselves are written again', async () => {
-  const server = cluster.named('ts03')
+  const server = cluster.getServer('ts03')
   const { paths } = server
   const files = [paths.clusterStateCopy, paths.identityCopy, paths.secretsCopy]
   await server.kill()
@@ -76,7 +76,7 @@ test('copies that are damaged themselves are written again', async () => {
 })
 
 test('a member whose key is damaged with its copy joins its cluster again', async () => {
-  const server = cluster.named('ts02')
+  const server = cluster.getServer('ts02')
   const { paths } = server
   await server.kill()
   rmSync(paths.secretsCopy)
@@ -91,7 +91,7 @@ test.each([
   ['empty', (path: string) => truncateSync(path, 0)],
   ['something else', (path: string) => writeFileSync(path, 'garbage')],
 ])('files of a member that are %s are mended, too', async (_, damage) => {
-  const server = cluster.named('ts02')
+  const server = cluster.getServer('ts02')
   const { paths } = server
   await server.kill()
   for (const file of [paths.clusterState, paths.identityCertificate, paths.secrets, paths.adminPassword])
@@ -101,7 +101,7 @@ test.each([
 })
 
 test('a master whose configurations become folders while it runs goes on, and they are written again', async () => {
-  const server = cluster.named('ts01')
+  const server = cluster.getServer('ts01')
   const { paths } = server
   const files = [paths.redisConfig, paths.sentinelConfig]
   for (const file of files) folderInPlaceOf(file)
@@ -116,13 +116,13 @@ test('a master whose configurations become folders while it runs goes on, and th
 })
 
 test('a member that lost its certificate and the copy of it says what to type on another server', async () => {
-  const server = cluster.named('ts03')
+  const server = cluster.getServer('ts03')
   const { paths } = server
   await server.kill()
   rmSync(paths.identityCertificate)
   rmSync(paths.identityCopy)
   await server.start()
-  await cluster.answers('ts03')
+  await cluster.waitUntilResponsive('ts03')
   const [, typed = ''] = /type on one of them: netq (config ts trust server .*)$/m.exec(logOf(server)) ?? []
   const { out } = await cluster.netq('ts01', ...typed.split(' '))
   for (const said of ['is believed from now on', 'believes it too']) expect(out).toContain(said)
@@ -130,7 +130,7 @@ test('a member that lost its certificate and the copy of it says what to type on
 })
 
 test('what cannot be mended is named in one sentence, and nothing is changed', async () => {
-  const server = cluster.named('ts03')
+  const server = cluster.getServer('ts03')
   const { paths } = server
   const said = (sentence: string) =>
     until(`it says: ${sentence}`, () => logOf(server).split('\n').at(-2)!.includes(sentence))

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { formCluster } from '../../../lab/cluster/form.ts'
 import { Progress } from '../../../lab/demo/progress.ts'
-import { workingIn } from '../../../lab/util/cleanup.ts'
+import { findProcessesUnder } from '../../../lab/util/cleanup.ts'
 import { TestCluster } from '../../support/cluster.ts'
 import { until } from '../../support/until.ts'
 
@@ -18,12 +18,12 @@ test('a demo that is started again keeps the list; a killed server of it is star
   const form = () => formCluster(cluster, new Progress(process.stderr))
   await cluster.start()
   await form()
-  expect(await cluster.listOf('ts01')).toBe(`${a} ${b} ${c}`)
+  expect(await cluster.readServerList('ts01')).toBe(`${a} ${b} ${c}`)
   expect(await cluster.addServers('ts01', [b, a, c])).toMatchObject({ status: 0 })
   await cluster.agreed(['ts01', 'ts02', 'ts03'])
 
   await cluster.stop()
-  const server = cluster.named('ts01')
+  const server = cluster.getServer('ts01')
   server.extras = ['netq-notifier']
   await cluster.start()
   await form()
@@ -34,9 +34,9 @@ test('a demo that is started again keeps the list; a killed server of it is star
   for (const name of readdirSync(pids))
     process.kill(Number.parseInt(readFileSync(join(pids, name), 'utf8'), 10), 'SIGKILL')
   server.extras = []
-  await until('it is dead', () => workingIn(server.paths.root).length === 0)
-  await server.startAgain()
-  await cluster.answers('ts01')
+  await until('it is dead', () => findProcessesUnder(server.paths.root).length === 0)
+  await server.restart()
+  await cluster.waitUntilResponsive('ts01')
   expect((await cluster.netq('ts01', 'config', 'ts', 'show', 'server')).status).toBe(0)
   expect(await server.services.running('netq-notifier')).toBeDefined()
   await until('it is in order again', async () => {

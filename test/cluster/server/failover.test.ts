@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { Progress } from '../../../lab/demo/progress.ts'
-import { check } from '../../../lab/demo/smoke-test.ts'
+import { runSmokeTest } from '../../../lab/demo/smoke-test.ts'
 import { TestCluster } from '../../support/cluster.ts'
 
 test('kills the master under load: nothing acknowledged is lost, nothing is doubled, order is kept', async () => {
   const cluster = new TestCluster()
   onTestFinished(() => cluster.end())
-  expect(await check(cluster, new Progress(process.stdout))).toBe(0)
+  expect(await runSmokeTest(cluster, new Progress(process.stdout))).toBe(0)
 })

@@ -26,7 +26,7 @@ describe('formation', () => {
     async (...names) => {
       await cluster.start()
       const [a, b, c] = cluster.addresses
-      await Promise.all(names.map((name) => cluster.answers(name)))
+      await Promise.all(names.map((name) => cluster.waitUntilResponsive(name)))
       const first = await addServers(names[0]!)
       expect(first.out).toContain('1 of 3 servers are configured.')
       expect((await addServers(names[1]!)).out).toContain('2 of 3 servers are configured.')
@@ -49,7 +49,7 @@ describe('formation', () => {
   test('goes on by itself when servers were told different lists and the operator puts it right', async () => {
     await cluster.start()
     const [a, b, c] = cluster.addresses
-    await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.answers(name)))
+    await Promise.all(['ts01', 'ts02', 'ts03'].map((name) => cluster.waitUntilResponsive(name)))
     await addServers('ts01')
     const other = await addServers('ts02', [b!, a!, c!])
     expect(other.out).toContain(`${a} was given another list: ${a} ${b} ${c}.`)
@@ -90,7 +90,7 @@ describe('after a crash', () => {
 
   test('the old master comes back as a replica, and all three say so', async () => {
     const [a, b, c] = cluster.addresses
-    const old = cluster.named('ts01')
+    const old = cluster.getServer('ts01')
     await old.kill()
     await until('another is the master', async () =>
       (await shown('ts02')).some((line) => /master .* ok$/.test(line)),
@@ -118,7 +118,7 @@ describe('after a crash', () => {
     const server = await cluster.master()
     await server.kill()
     await server.start()
-    await until('all are ok', () => cluster.allOk(cluster.named('ts02')))
+    await until('all are ok', () => cluster.allOk(cluster.getServer('ts02')))
     const masters = (await shown('ts02')).filter((line) => / master /.test(line))
     expect(masters).toHaveLength(1)
   })
@@ -133,7 +133,7 @@ describe('after a crash', () => {
     for (const server of cluster.servers) await written(server)
     await Promise.all(cluster.servers.map((server) => server.kill()))
     await Promise.all(cluster.servers.map((server) => server.start()))
-    await until('all are ok', () => cluster.allOk(cluster.named('ts03')))
+    await until('all are ok', () => cluster.allOk(cluster.getServer('ts03')))
     expect(await count()).toBe(before)
   })
 })

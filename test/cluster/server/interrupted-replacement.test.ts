@@ -36,7 +36,7 @@ describe('a replacement', () => {
     'of %s ends in the new state when cts-auth of who does the next step is killed',
     async (what, steps) => {
       await cluster.newServer('ts04')
-      let outside = cluster.named('ts04').address
+      let outside = cluster.getServer('ts04').address
       let { master: first, order } = await cluster.agreed(three)
       let kills = 0
       for (const [who, pattern] of sample(`kills in a replacement of ${what}`, steps, 3)) {
@@ -69,7 +69,7 @@ describe('a replacement', () => {
     const [, next = ''] = [master, ...order.split(' ').filter((ip) => ip !== master)]
     const wanted = [master, next, address]
     await cluster.addServers('ts04', wanted)
-    const log = cluster.named('ts04').paths.logs['cts-auth']
+    const log = cluster.getServer('ts04').paths.logs['cts-auth']
     const copies = () => readFileSync(log, 'utf8').includes(`a replica of ${master}`)
     const { came } = await interrupted(
       at(next),
@@ -87,14 +87,14 @@ describe('a replacement', () => {
   test('of the master while the third server is down says which server has not learned of it yet', async () => {
     const [, b, c] = cluster.addresses as [string, string, string]
     const { address: d } = await cluster.newServer('ts04')
-    await cluster.named('ts03').kill()
+    await cluster.getServer('ts03').kill()
     await cluster.addServers('ts04', [b, c, d])
     const { out, status } = await cluster.addServers('ts02', [b, c, d])
     expect(out).toContain(
       `${b} is the master, ${d} is its replica, and both agree. ${c} cannot be reached, and learns of the change when it is back.\n`,
     )
     expect(status).toBe(0)
-    await cluster.named('ts03').start()
+    await cluster.getServer('ts03').start()
     expect(await cluster.agreed(['ts02', 'ts03', 'ts04'])).toEqual({ master: b, order: `${b} ${c} ${d}` })
     expect(await cluster.verdict(['ts02', 'ts03', 'ts04'])).toBe('')
   })

@@ -110,7 +110,9 @@ describe('a change of master', () => {
           for (const redis of [from, to]) redis.disconnect()
         }
       })
-      await until('the list is changed', async () => (await cluster.listOf(at(third).name)).startsWith(next))
+      await until('the list is changed', async () =>
+        (await cluster.readServerList(at(third).name)).startsWith(next),
+      )
       expect(log().slice(before)).toMatch(/finish-switchover: .*commit: /s)
     })
     expect(await cluster.agreed(three)).toEqual({ master: next, order: [next, master, third].join(' ') })
@@ -145,7 +147,7 @@ describe('the command', () => {
     for (const lines of sample('the command killed in a change', [1, 2, 3, 4], 2)) {
       const wanted = [...order.split(' ').slice(1), order.split(' ')[0]!]
       await cutShort(cluster, at(master).name, ['add', 'server', ...wanted], lines)
-      await until('it is done', async () => (await cluster.listOf('ts01')) === wanted.join(' '))
+      await until('it is done', async () => (await cluster.readServerList('ts01')) === wanted.join(' '))
       ;({ master, order } = await cluster.agreed(three))
       expect(order).toBe(wanted.join(' '))
     }
@@ -159,12 +161,12 @@ describe('the command', () => {
   test('reset-cluster ends well when cts-auth where it was typed is killed after any of its lines', async () => {
     const before = await cluster.agreed(three)
     for (const lines of sample('cts-auth killed in a reset', [1, 2, 3, 4], 2)) {
-      const kill = await killer(cluster.named('ts02'), 'cts-auth')
+      const kill = await killer(cluster.getServer('ts02'), 'cts-auth')
       await cutShort(cluster, 'ts02', ['reset-cluster', 'yes'], lines)
       kill()
       const dead = Date.now()
       await until('the others have noticed', () => Date.now() - dead > DEAD_MS)
-      await startDead(cluster.named('ts02'))
+      await startDead(cluster.getServer('ts02'))
       expect(await cluster.agreed(three)).toEqual(before)
     }
     const { out, status } = await cluster.netq('ts02', 'config', 'ts', 'reset-cluster', 'yes')
@@ -175,7 +177,7 @@ describe('the command', () => {
 
   test('a Sentinel does not go back behind the epoch of its own file, and one that was told to forget all is restarted', async () => {
     const before = await cluster.agreed(three)
-    const server = cluster.named('ts03')
+    const server = cluster.getServer('ts03')
     for (const name of ['cts-auth', 'sentinel'] as const) await server.services.stop(name)
     const path = server.paths.sentinelConfig
     // As if it alone had seen a failover to its end: that is in its file, and in no report.
@@ -191,7 +193,7 @@ describe('the command', () => {
       return (known as string[][]).every((fields) => fields[fields.indexOf('config-epoch') + 1] === epoch)
     })
     expect(await cluster.agreed(three)).toEqual(before)
-    await adminOf(cluster.named('ts02'), 'sentinel', 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
+    await adminOf(cluster.getServer('ts02'), 'sentinel', 'SENTINEL', 'REMOVE', SENTINEL_MASTER_NAME)
     expect(await cluster.agreed(three)).toEqual(before)
     expect(await cluster.verdict(three)).toBe('')
   })
@@ -205,10 +207,10 @@ describe('the command', () => {
       cluster.addServers('ts02', wanted),
     ])
     await until('HA is off or on', async () => {
-      const lists = await Promise.all(three.map((name) => cluster.listOf(name)))
+      const lists = await Promise.all(three.map((name) => cluster.readServerList(name)))
       return lists.every((list) => list === '') || lists.every((list) => list === wanted.join(' '))
     })
-    if ((await cluster.listOf('ts01')) === '') {
+    if ((await cluster.readServerList('ts01')) === '') {
       expect(off).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
       expect(changed.out).not.toMatch(/all three agree/)
       const alone = /(\S+) goes on as a single server/.exec(off.out)![1]!

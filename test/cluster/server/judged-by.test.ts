@@ -22,7 +22,7 @@ const shows = (on: string, what: string, pattern: RegExp) =>
   })
 
 it('a check that is written on one server is used by all, until its file is gone', async () => {
-  const { checks } = cluster.named('ts02').paths
+  const { checks } = cluster.getServer('ts02').paths
   const file = join(checks, 'uplinks.yml')
   mkdirSync(checks, { recursive: true })
   writeFileSync(file, 'table: link\nmust: {state: up}\nmessage: an uplink is down\n')

@@ -80,7 +80,7 @@ describe('netq config ts', () => {
   test('with both replicas gone the master takes no writes and says so; with one back everything arrives', async () => {
     const [a] = cluster.addresses
     await cluster.load()
-    await Promise.all([cluster.named('ts02').kill(), cluster.named('ts03').kill()])
+    await Promise.all([cluster.getServer('ts02').kill(), cluster.getServer('ts03').kill()])
     await until(
       'the screen says so',
       async () => (await cluster.shown('ts01'))[0] === `${a} master ${a} no writes: no replica`,
@@ -109,12 +109,12 @@ describe('netq config ts', () => {
         status: 2,
       })
     }
-    await cluster.named('ts02').start()
+    await cluster.getServer('ts02').start()
     await until(
       'writes are taken again',
       async () => (await cluster.shown('ts01'))[0] === `${a} master ${a} ok`,
     )
-    await cluster.named('ts03').start()
+    await cluster.getServer('ts03').start()
     await cluster.settled('ts01')
     expect(await cluster.verdict(['ts01', 'ts02', 'ts03'])).toBe('')
   })
@@ -131,7 +131,7 @@ describe('netq config ts', () => {
         return changes[0].to === b
       })
     }
-    await cluster.named('ts02').kill()
+    await cluster.getServer('ts02').kill()
     await until('another is the master', async () =>
       (await cluster.shown('ts01')).some((l) => / master .* ok$/.test(l)),
     )
@@ -159,7 +159,7 @@ describe('netq config ts', () => {
       }
       return true
     })
-    await cluster.named('ts02').start()
+    await cluster.getServer('ts02').start()
     await until('a server that was down has it, too', async () => {
       const { out } = await ts('ts02', 'show', 'history')
       return /^When \(UTC\) +From +To +Why +Epoch +Write Gap +Batches Sent Again\n/.test(out)

@@ -109,7 +109,7 @@ test('a change that waits is shown on every server, stands before others, and is
   ).toEqual([{ code: 'taken-back', facts: { change }, sentence: `Taken back: ${change}.` }, { exit: 0 }])
   for (const name of members) {
     expect(await pendingOn(name)).toEqual([])
-    expect(await cluster.listOf(name)).toBe(`${a} ${b} ${c}`)
+    expect(await cluster.readServerList(name)).toBe(`${a} ${b} ${c}`)
   }
   expect(await ts('ts02', 'cancel')).toMatchObject({
     status: 0,
@@ -120,7 +120,7 @@ test('a change that waits is shown on every server, stands before others, and is
 })
 
 test('a member that is away keeps no change from being made, unless it is to be the master', async () => {
-  await cluster.named('ts03').kill()
+  await cluster.getServer('ts03').kill()
   const possible = await ts('ts01', 'add', 'server', a, b, c, 'dry-run')
   expect(possible.out).toContain(`\n${c} learns of the change when it is back: `)
   expect(possible.status).toBe(0)

@@ -32,7 +32,9 @@ test('nothing secret is in a file that others may read, in a log, in a process l
   // A switchover, so that Redis and Sentinel have written their configurations again by themselves.
   await cluster.addServers('ts01', [b, a, c])
   await cluster.settled('ts01')
-  const { key, legacyAdmin, reader, replica, sentinel, prefix } = readSecrets(cluster.named('ts01').paths)!
+  const { key, legacyAdmin, reader, replica, sentinel, prefix } = readSecrets(
+    cluster.getServer('ts01').paths,
+  )!
   const secrets = [key, legacyAdmin, reader, replica, sentinel, prefix.split(':')[1]!]
   const found = (text: string) => secrets.some((secret) => text.includes(secret))
 

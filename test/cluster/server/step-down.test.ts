@@ -17,7 +17,7 @@ const stepDown = (on: string) => cluster.netq(on, 'config', 'ts', 'step-down')
 
 /** How often the Sentinel of a server reads roles, in milliseconds, by its own word. */
 async function periodOf(name: string): Promise<number> {
-  const said = (await adminOf(cluster.named(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
+  const said = (await adminOf(cluster.getServer(name), 'sentinel', 'SENTINEL', 'DEBUG')) as string[]
   return Number(said[said.indexOf('INFO-PERIOD') + 1])
 }
 
@@ -50,7 +50,7 @@ describe('stepping down', () => {
 describe('what runs with the settings of another version', () => {
   test('a Sentinel that somebody else started reads the roles as often as the others', async () => {
     expect(await periodOf('ts02')).toBe(500)
-    const { services } = cluster.named('ts02')
+    const { services } = cluster.getServer('ts02')
     // Else cts-auth may see it gone, and end this one to start its own.
     await services.stop('cts-auth')
     await services.restart('sentinel')

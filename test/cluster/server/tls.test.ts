@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream'
 import { createServer as createTlsServer } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import type { AgentStatus } from '../../../src/model/protocol/local-api.ts'
 import { type Paths, resolvePaths } from '../../../src/platform/paths.ts'
 import { loadIdentity } from '../../../src/server/pki/identity.ts'
@@ -28,10 +28,10 @@ afterAll(() => cluster.end())
 const names = ['ts01', 'ts02', 'ts03']
 const pathsOf = (host: string) => resolvePaths(join(cluster.folder, 'agents', host))
 const statusOf = (paths: Paths) => JSON.parse(readFileSync(paths.agentStatus, 'utf8')) as AgentStatus
-const fingerprintOf = (name: string) => loadIdentity(cluster.named(name).paths).fingerprint
+const fingerprintOf = (name: string) => loadIdentity(cluster.getServer(name).paths).fingerprint
 const known = () =>
   names
-    .map((name) => `${cluster.named(name).address} ${fingerprintOf(name)}`)
+    .map((name) => `${cluster.getServer(name).address} ${fingerprintOf(name)}`)
     .sort()
     .join('\n')
 const knownTo = (paths: Paths) =>
@@ -39,7 +39,7 @@ const knownTo = (paths: Paths) =>
 
 /** The ports of a server on which those are connected who have not logged in. */
 async function portsUsed(name: string): Promise<string[]> {
-  const list = String(await adminOf(cluster.named(name), 'redis', 'CLIENT', 'LIST'))
+  const list = String(await adminOf(cluster.getServer(name), 'redis', 'CLIENT', 'LIST'))
   const lines = list.split('\n').filter((line) => / user=default /.test(line))
   return [...new Set(lines.map((line) => / laddr=\S+:(\d+) /.exec(line)?.[1] ?? ''))].filter(Boolean)
 }
@@ -58,7 +58,7 @@ function started(host: string) {
   const paths = pathsOf(host)
   // What an earlier agent of this name said would pass for the word of this one.
   rmSync(paths.agentStatus, { force: true })
-  const { agent } = syntheticAgent({
+  const { agent } = createSyntheticAgent({
     host,
     root: join(cluster.folder, 'agents', host),
     servers: cluster.addresses,
@@ -111,7 +111,7 @@ test('agents push over TLS, know all servers after the first, and go on over TLS
   const next = cluster.servers.find(({ address }) => address === successor)!
   expect(others).toContain(next.name)
   await expectTlsOnly(next.name)
-  await first.startAgain()
+  await first.restart()
   await cluster.agreed(names)
   expect(await cluster.verdict(names)).toBe('')
 })
@@ -153,7 +153,7 @@ test('a server that is not the known one is told nothing; screen and log say wha
     for (const { server } of servers) server.close()
     for (const socket of callers) socket.destroy()
     rmSync(folder, { recursive: true, force: true })
-    await lost.startAgain()
+    await lost.restart()
   }
   await cluster.agreed(names)
 })
@@ -201,13 +201,13 @@ test('without TLS an agent goes on as before, until there is TLS; one that has s
 test('a handshake that is late once is no reason for clear text; a port that never answers is', async () => {
   const [host] = freshAddresses()
   const silent = createServer((socket) => socket.on('error', () => {}).resume())
-  const { address } = cluster.named('ts01')
+  const { address } = cluster.getServer('ts01')
   // The page's port leads to a real Redis.
   const clear = createServer((socket) => pipeline(socket, connect(REDIS_PORT, address), socket, () => {}))
   onTestFinished(() => void [silent, clear].map((server) => server.close()))
   await once(silent.listen(toTlsPort(REDIS_PORT), host), 'listening')
   await once(clear.listen(REDIS_PORT, host), 'listening')
-  const dial = createAgentDialer({ isPinned: () => false, verifyOrPin: () => {} }, REDIS_PORT, undefined)
+  const dial = createAgentDialer({ isPinned: () => false, verify: () => {} }, REDIS_PORT, undefined)
   const isClear = async () => {
     const { redis, secure } = await dial({ host, port: REDIS_PORT })
     redis.disconnect()

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { syntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
+import { createSyntheticAgent } from '../../../lab/cluster/synthetic-agent.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 import { adminOf } from '../../support/admin.ts'
 import { TestCluster } from '../../support/cluster.ts'
@@ -36,7 +36,7 @@ async function expectOff(...names: readonly string[]): Promise<void> {
 
 describe('HA is turned off', () => {
   test('while a Sentinel is frozen, and cts-auth of the master is killed in the middle of it', async () => {
-    const [one, two] = [cluster.named('ts01'), cluster.named('ts02')]
+    const [one, two] = [cluster.getServer('ts01'), cluster.getServer('ts02')]
     await signal(two, 'sentinel', 'SIGSTOP')
     let answer: ReturnType<typeof turnOff> | undefined
     const { came } = await interrupted(one, /commit: /, one, () => {
@@ -49,8 +49,8 @@ describe('HA is turned off', () => {
   })
 
   test('while no replica can confirm it: the master waits, and goes on alone when one has', async () => {
-    const one = cluster.named('ts01')
-    for (const name of ['ts02', 'ts03']) await signal(cluster.named(name), 'redis', 'SIGSTOP')
+    const one = cluster.getServer('ts01')
+    for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGSTOP')
     const waits = new Promise<void>((resolve) => {
       // The second, if it has seen the replicas fall behind before it came to write the list.
       whenLogged(one, /commit: no replica|waiting for a replica that can confirm/, resolve)
@@ -58,14 +58,14 @@ describe('HA is turned off', () => {
     const answer = turnOff('ts01')
     await waits
     // It must not go on alone yet: the others may be alive behind a cut, with a master of their own.
-    expect(await cluster.listOf('ts01')).toBe(`${a} ${b} ${c}`)
-    for (const name of ['ts02', 'ts03']) await signal(cluster.named(name), 'redis', 'SIGCONT')
+    expect(await cluster.readServerList('ts01')).toBe(`${a} ${b} ${c}`)
+    for (const name of ['ts02', 'ts03']) await signal(cluster.getServer(name), 'redis', 'SIGCONT')
     expect(await answer).toMatchObject({ status: 0, out: expect.stringMatching(/HA mode is off\.\n$/) })
     await expectOff('ts01', 'ts02', 'ts03')
   })
 
   test('and the Redis of the master dies before it has the settings of a single server', async () => {
-    const one = cluster.named('ts01')
+    const one = cluster.getServer('ts01')
     const kill = await killer(one, 'redis')
     whenLogged(one, /stop-sentinel: HA is off/, kill)
     expect((await turnOff('ts02')).status).toBe(0)
@@ -82,7 +82,7 @@ describe('HA is turned off', () => {
     })
     const node = { host: 'away1', root: join(cluster.folder, 'agents', 'away1'), servers: cluster.addresses }
     const run = () => {
-      const { agent } = syntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
+      const { agent } = createSyntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
       agent.start()
       return agent
     }
@@ -109,7 +109,7 @@ describe('HA is turned off', () => {
       },
     })
     const run = () => {
-      const { agent } = syntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
+      const { agent } = createSyntheticAgent({ ...node, changesPerSecond: 40, history: { watch } })
       agent.start()
       return agent
     }
@@ -123,7 +123,7 @@ describe('HA is turned off', () => {
     for (const name of ['ts02', 'ts03']) await cluster.single(name)
     for (const name of ['ts01', 'ts02', 'ts03']) expect((await cluster.addServers(name)).status).toBe(0)
     await cluster.agreed(['ts01', 'ts02', 'ts03'])
-    await cluster.named('ts01').kill()
+    await cluster.getServer('ts01').kill()
     acknowledged = []
     const after = run()
     await until('another has its changes', () => acknowledged.length > 0)
@@ -132,7 +132,7 @@ describe('HA is turned off', () => {
   })
 
   test('and on again while a server has still to leave: it is waited for, and its operator is heard', async () => {
-    const three = cluster.named('ts03')
+    const three = cluster.getServer('ts03')
     // What is frozen takes its time to end, and the server is a member for as long.
     await signal(three, 'redis', 'SIGSTOP')
     expect((await turnOff('ts01')).status).toBe(0)
@@ -147,16 +147,16 @@ describe('HA is turned off', () => {
   })
 
   test('and a member that was away returns to a cluster of others, or of the same, that was formed since', async () => {
-    await cluster.named('ts03').kill()
+    await cluster.getServer('ts03').kill()
     expect((await turnOff('ts01')).status).toBe(0)
     await cluster.single('ts02')
     const fourth = await cluster.newServer('ts04')
-    await cluster.named('ts03').kill()
+    await cluster.getServer('ts03').kill()
     const others = [a, b, fourth.address]
     for (const name of ['ts01', 'ts02', 'ts04'])
       expect((await cluster.addServers(name, others)).status).toBe(0)
     await cluster.agreed(['ts01', 'ts02', 'ts04'])
-    await cluster.named('ts03').start()
+    await cluster.getServer('ts03').start()
     await cluster.single('ts03')
     expect(await cluster.agreed(['ts01', 'ts02', 'ts04'])).toEqual({ master: a, order: others.join(' ') })
 
@@ -176,7 +176,7 @@ describe('HA is turned off', () => {
 })
 
 test('a replaced server whose cts-auth is dead is sent away by the members, and is never the master', async () => {
-  const [one, three] = [cluster.named('ts01'), cluster.named('ts03')]
+  const [one, three] = [cluster.getServer('ts01'), cluster.getServer('ts03')]
   const fourth = await cluster.newServer('ts04')
   await three.services.kill('cts-auth')
   const order = [a, b, fourth.address]

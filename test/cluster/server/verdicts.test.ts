@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { agentOver } from '../../../lab/cluster/synthetic-agent.ts'
-import { each } from '../../../lab/util/cleanup.ts'
+import { createLabAgent } from '../../../lab/cluster/synthetic-agent.ts'
+import { runCleanups } from '../../../lab/util/cleanup.ts'
 import type { Agent } from '../../../src/agent/agent.ts'
 import { EXIT } from '../../../src/model/messages/exit.ts'
 import { tables } from '../../../src/tables/index.ts'
@@ -28,7 +28,7 @@ const readings: (() => void)[] = []
 
 /** An agent on a node of that network. */
 function agentOn(host: string, { folder, addresses }: TestCluster): Agent {
-  return agentOver({
+  return createLabAgent({
     ...{ host, root: join(folder, 'agents', host), servers: addresses, heartbeatMs: 1000, observer: {} },
     createSource: (onRows) => {
       const readAll = () => {
@@ -51,7 +51,7 @@ let agents: Agent[] = []
 beforeAll(async () => {
   cluster = new TestCluster()
   // It would be started again where it was killed, as soon as it is asked.
-  for (const server of cluster.servers) server.netqdWhenAsked = false
+  for (const server of cluster.servers) server.startsNetqdOnDemand = false
   await cluster.form()
   // Else the first rows of the agents are changes on one server, and were there before on another.
   await cluster.keepPast()
@@ -59,7 +59,7 @@ beforeAll(async () => {
   for (const agent of agents) agent.start()
 })
 afterAll(() =>
-  each(
+  runCleanups(
     () => Promise.all(agents.map((agent) => agent.stop())),
     () => cluster.end(),
   ),
@@ -152,7 +152,7 @@ test('the three servers judge alike before, in and after a failover', async () =
   const given = [...answers, await dying].filter((answer) => answer !== undefined)
   expect(given.flatMap((answer) => differences(answer, right))).toEqual([])
 
-  await lost.startAgain()
+  await lost.restart()
   await cluster.agreed(NAMES)
   expect(await allSay({ bgp: 'failed' })).toEqual(right)
   await until('all of them say the same of since when', async () => {

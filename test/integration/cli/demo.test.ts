@@ -1,7 +1,7 @@
 import { cpSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { run } from '../../../lab/cluster/run-cli.ts'
+import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 import { Program } from '../../support/cli/program.ts'
 
 let program: Program
@@ -33,7 +33,7 @@ test.each([[['demo', 'show', 'agents']], [['demo', '--watch=0', 'show', 'agents'
 test('the Debian packages do not list the demo, and say where it is', async () => {
   const installed = join(program.folder, 'usr/lib/netq/netq.cjs')
   cpSync(join(program.folder, 'dist/netq.cjs'), installed)
-  const netq = (...words: string[]) => run([process.execPath, installed, ...words], {}).done
+  const netq = (...words: string[]) => spawnCommand([process.execPath, installed, ...words], {}).done
   for (const words of [['help'], ['help', 'list']])
     expect((await netq(...words)).out).not.toContain('netq demo')
   for (const words of [['demo'], ['demo', '--check'], ['demo', '--help']])
@@ -49,7 +49,7 @@ test('an npm package without its programs or its Node says how to install it aga
   unlinkSync(join(program.folder, 'node_modules'))
   const root = join(program.folder, 'node_modules/netq')
   cpSync(join(program.folder, 'bin'), join(root, 'bin'), { recursive: true })
-  const netq = () => run([join(root, 'bin/netq'), '--version'], { PATH: program.root }).done
+  const netq = () => spawnCommand([join(root, 'bin/netq'), '--version'], { PATH: program.root }).done
   expect(await netq()).toMatchObject({ status: 3, err: expect.stringContaining('--ignore-scripts=false') })
   cpSync(join(program.folder, 'dist'), join(root, 'dist'), { recursive: true })
   expect(await netq()).toMatchObject({ status: 3, err: expect.stringContaining('--include=optional') })

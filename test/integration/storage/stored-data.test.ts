@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto'
 import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { allEntriesOf } from '../../../lab/verify/read-log.ts'
+import { readLog } from '../../../lab/verify/read-log.ts'
 import { AgentSecret } from '../../../src/agent/identity/secret.ts'
 import { Spool } from '../../../src/agent/spool/spool.ts'
 import { UserCommandRunner } from '../../../src/agent/user-commands.ts'
@@ -107,7 +107,7 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const { prefix, appliedByHost } = await readBackupSummary(redis, backup)
     expect(Object.fromEntries(appliedByHost)).toEqual(captured.marks)
     const keys = buildStoreKeys(prefix)
-    const entries = await allEntriesOf(redis, keys.log)
+    const entries = await readLog(redis, keys.log)
     for (const [host, rows] of Object.entries(captured.states)) {
       const stored = Object.entries(await redis.hgetall(keys.state('link', host)))
       expect(Object.fromEntries(stored.map(([key, text]) => [key, parseStoredRowText(text).row]))).toEqual(
@@ -246,8 +246,8 @@ const checks: Record<Exclude<StorageFormat, 'statistics'>, (paths: Paths) => Pro
     const before = readText(paths.knownServers)
     const known = new KnownServers(paths.knownServers, createLog())
     const other = FINGERPRINT.replaceAll('AB', 'CD')
-    expect(() => known.verify('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
-    known.verify('192.0.2.2', other)
+    expect(() => known.verifyOrPin('192.0.2.1', other)).toThrow(`of the first time, ${FINGERPRINT}`)
+    known.verifyOrPin('192.0.2.2', other)
     expect(readText(paths.knownServers)).toBe(`${before}192.0.2.2 ${other}\n`)
   },
 }

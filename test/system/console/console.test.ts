@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { everyoneHas, PASSWORD, pamAsks } from '../../../lab/cluster/fake-pam.ts'
+import { installFakePam, PASSWORD, writePamConfig } from '../../../lab/cluster/fake-pam.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
 import { logIn } from '../../../lab/util/browser.ts'
 import { CONSOLE_PORT } from '../../../src/model/protocol/console.ts'
@@ -52,8 +52,8 @@ it('lets in who has an account, tells the others why not, and shows nothing with
 it('tells somebody whose account is locked what may be the matter', async () => {
   const [{ paths }] = consoles.cluster.servers as [LabServer]
   const lock = `pam_faillock.so dir=${join(paths.root, 'faillock')} deny=2 unlock_time=600 even_deny_root`
-  onTestFinished(() => everyoneHas(PASSWORD, paths))
-  pamAsks(
+  onTestFinished(() => installFakePam(PASSWORD, paths))
+  writePamConfig(
     paths,
     `auth requisite ${lock} preauth silent`,
     `auth [success=1 default=ignore] pam_exec.so expose_authtok quiet ${join(paths.root, 'check')}`,
@@ -68,7 +68,7 @@ it('tells somebody whose account is locked what may be the matter', async () => 
     expect((await answered).status(), password).toBe(403)
     await page.getByText('The user or the password is wrong, or the account is locked.').waitFor()
   }
-  everyoneHas(PASSWORD, paths)
+  installFakePam(PASSWORD, paths)
   await logIn(page, 'root', PASSWORD)
   await page.getByRole('heading', { name: 'Cluster' }).waitFor()
 })

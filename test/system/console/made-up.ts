@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { leafSpine, type Node, neighboursOf, type Sizes } from '../../../lab/fabric/topology.ts'
+import { buildLeafSpine, type FabricSizes, listNeighbors, type Node } from '../../../lab/fabric/topology.ts'
 import { createConsoleListener } from '../../../src/console/handler.ts'
 import { StaticFiles } from '../../../src/console/static-files.ts'
 import { CLUSTER_HOST } from '../../../src/history/ingest/agent-snapshots.ts'
@@ -148,17 +148,17 @@ const ctsAuth: RequestListener = ({ url }, response) => {
 /** A fabric of leaves and spines whose agents have told all of it from the beginning. */
 export class MadeUpFabric {
   private readonly past: PastMade
-  private readonly topology: ReturnType<typeof leafSpine>
+  private readonly topology: ReturnType<typeof buildLeafSpine>
 
-  constructor(past: PastMade, sizes: Sizes) {
+  constructor(past: PastMade, sizes: FabricSizes) {
     this.past = past
-    this.topology = leafSpine(sizes)
+    this.topology = buildLeafSpine(sizes)
     past.file.addAgent(CLUSTER_HOST, BEGIN, JSON.stringify({ writableSince: BEGIN }))
     for (const node of this.topology.nodes) this.begin(node)
   }
 
   private begin(node: Node): void {
-    const neighbours = neighboursOf(this.topology, node.name)
+    const neighbours = listNeighbors(this.topology, node.name)
     const isSwitch = node.role !== 'server'
     const info = {
       version: '0.1.0',
@@ -193,9 +193,9 @@ export class MadeUpFabric {
 
   /** A cable breaks: both ends see it, LLDP forgets who was there, and BGP fails. */
   cut(at: number, hostname: string, port: string): void {
-    const [{ peer, peerPort }] = neighboursOf(this.topology, hostname).filter((one) => one.port === port) as [
-      ReturnType<typeof neighboursOf>[number],
-    ]
+    const [{ peer, peerPort }] = listNeighbors(this.topology, hostname).filter(
+      (one) => one.port === port,
+    ) as [ReturnType<typeof listNeighbors>[number]]
     const own = this.topology.nodes.find(({ name }) => name === hostname)!
     for (const [here, name, there, far] of [
       [own, port, peer, peerPort],

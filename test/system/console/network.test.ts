@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, visit } from '../../../lab/util/browser.ts'
+import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { entryToPoints } from '../../../src/stats/influx/line-protocol.ts'
 import { InfluxStore } from '../../../src/stats/influx/store.ts'
 import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
@@ -38,9 +38,9 @@ afterAll(async () => {
 
 /** Somebody who looks at this page at the moment that is now there; in the end nothing was wrong in it. */
 async function look(path: string): Promise<Page> {
-  const { page, wrong } = await visit(browser, console_.address)
+  const { page, errors } = await openPage(browser, console_.address)
   onTestFinished(async () => {
-    expect(wrong).toEqual([])
+    expect(errors).toEqual([])
     await page.context().close()
   })
   await page.clock.setFixedTime(NOW)
@@ -80,7 +80,7 @@ it('draws switches to which no server is wired', async () => {
 })
 
 it('says so where a page has a fault, and shows the others', async () => {
-  const { page } = await visit(browser, console_.address)
+  const { page } = await openPage(browser, console_.address)
   onTestFinished(() => page.context().close())
   await page.addInitScript('delete window.ResizeObserver')
   await page.goto('/topology')
@@ -232,7 +232,7 @@ it('draws what an interface counted, where the statistics are on', async () => {
 })
 
 it('says how old an answer is, and asks again when it is told to, also for the same', async () => {
-  const { page } = await visit(browser, console_.address)
+  const { page } = await openPage(browser, console_.address)
   onTestFinished(() => page.context().close())
   await page.clock.install({ time: NOW })
   await page.goto('/network/bgp?sort=state')

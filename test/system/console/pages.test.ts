@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { openBrowser, visit } from '../../../lab/util/browser.ts'
+import { openBrowser, openPage } from '../../../lab/util/browser.ts'
 import { withBuiltinValidations } from '../../../src/model/settings/validation.ts'
 import { hasBrowser, needsBrowser, obstaclesOn } from '../../support/browser.ts'
 import { HOUR, NOW, SECOND } from '../../support/query/fake-reader.ts'
@@ -58,20 +58,20 @@ it('says on each page of the network that no agent has reported yet', async () =
   const empty = new MadeUpConsole()
   await empty.start()
   onTestFinished(() => empty.close())
-  const { page, wrong } = await visit(browser, empty.address)
+  const { page, errors } = await openPage(browser, empty.address)
   onTestFinished(() => page.context().close())
   const { cluster, node, terminal, ...others } = PAGES
   for (const [path] of Object.values(others)) {
     await page.goto(path)
     await page.getByText(/^NO AGENTS/).waitFor()
   }
-  expect(wrong).toEqual([])
+  expect(errors).toEqual([])
 })
 
 it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 1] as const))(
   '%s is for everybody, at a desk and on a phone',
   async ([name, path, text, isOdd]) => {
-    const { page, wrong } = await visit(browser, console_.address)
+    const { page, errors } = await openPage(browser, console_.address)
     await page.clock.setFixedTime(NOW)
     for (const { name: look, width, height, colorScheme } of LOOKS) {
       await page.setViewportSize({ width, height })
@@ -88,7 +88,7 @@ it.for(Object.entries(PAGES).map(([name, page], i) => [name, ...page, i % 2 === 
       expect(await page.evaluate(beyond), 'scrolls to the side').toBe(0)
       if (PICTURES) await page.screenshot({ path: join(PICTURES, `${name}${look}.png`), fullPage: true })
     }
-    expect(wrong).toEqual([])
+    expect(errors).toEqual([])
     await page.context().close()
   },
 )

@@ -17,9 +17,9 @@ import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { whyNoNetwork } from '../../../lab/cluster/netns.ts'
-import { run } from '../../../lab/cluster/run-cli.ts'
-import { removeFolder, workingIn } from '../../../lab/util/cleanup.ts'
+import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
+import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
+import { findProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
 import { VERSION } from '../../../src/version.ts'
 import { skip } from '../../setup/skip.ts'
 import { until } from '../../support/until.ts'
@@ -92,7 +92,7 @@ beforeAll(async () => {
 }, 600_000)
 
 beforeEach(() => {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   if (why) skip(why)
 })
 
@@ -113,7 +113,7 @@ function createUserDirectory(name: string): string {
   return path
 }
 
-const runToEnd = (argv: readonly string[]) => run(argv, process.env).done
+const runToEnd = (argv: readonly string[]) => spawnCommand(argv, process.env).done
 
 test('the tarball holds the programs and their licences, and depends on what they load', () => {
   const programs = readdirSync(join(checkout, 'src/cmd')).map((file) =>
@@ -182,7 +182,7 @@ test('a second terminal finds the demo with the commands that it prints', async 
 
   demo.kill('SIGINT')
   await closed
-  expect(workingIn(variables.XDG_STATE_HOME)).toEqual([])
+  expect(findProcessesUnder(variables.XDG_STATE_HOME)).toEqual([])
 })
 
 test('hints name the plain command if it is on the PATH', async () => {

@@ -4,9 +4,9 @@ import { cpSync, mkdtempSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { whyNoNetwork } from '../../../lab/cluster/netns.ts'
-import { run } from '../../../lab/cluster/run-cli.ts'
-import { endAllIn, removeFolder, workingIn } from '../../../lab/util/cleanup.ts'
+import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
+import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
+import { findProcessesUnder, killProcessesUnder, removeFolder } from '../../../lab/util/cleanup.ts'
 import { skip } from '../../setup/skip.ts'
 import { until } from '../../support/until.ts'
 
@@ -21,7 +21,7 @@ function clone(): string {
 }
 
 test('what the demo tells a newcomer to type kills the master, and starts it again', async () => {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   if (why) skip(why)
   const cwd = clone()
   // Its addresses are fixed, and somebody may have a demo of their own on this machine.
@@ -30,7 +30,7 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
   const ended = once(demo, 'close')
   onTestFinished(async () => {
     demo.kill('SIGKILL')
-    await endAllIn(cwd)
+    await killProcessesUnder(cwd)
     await removeFolder(cwd)
   })
   let said = ''
@@ -42,7 +42,10 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
   const typed = (words: string) => {
     // `npm run demo` would bundle first.
     const command = words.replace('npm run demo --', `${process.execPath} dist/demo.js`)
-    return run(['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c', command], process.env).done
+    return spawnCommand(
+      ['nsenter', `--target=${demo.pid}`, '--net', '--wd', 'sh', '-c', command],
+      process.env,
+    ).done
   }
   const told = (pattern: RegExp) => pattern.exec(said)![0]
   const look = told(/bin\/netq --on \S+ config ts show server(?= --watch)/)
@@ -65,5 +68,5 @@ test('what the demo tells a newcomer to type kills the master, and starts it aga
 
   demo.kill('SIGINT')
   await ended
-  expect(workingIn(cwd)).toEqual([])
+  expect(findProcessesUnder(cwd)).toEqual([])
 })

@@ -2,12 +2,12 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { asAdmin } from '../../../lab/cluster/admin-connection.ts'
-import { expectSame } from '../../../lab/fabric/compare.ts'
-import { faults } from '../../../lab/fabric/faults.ts'
-import { type FabricNetwork, whyNoFabric } from '../../../lab/fabric/network.ts'
-import { type Pair, probe, type ThereAndBack } from '../../../lab/fabric/probes.ts'
+import { expectMatchingState } from '../../../lab/fabric/compare.ts'
+import { fabricFaults } from '../../../lab/fabric/faults.ts'
+import { type FabricNetwork, findFabricBlocker } from '../../../lab/fabric/network.ts'
+import { type BidirectionalTrace, type ProbePair, probePairs } from '../../../lab/fabric/probes.ts'
 import { scenarios } from '../../../lab/fabric/scenarios.ts'
-import { allEntriesOf } from '../../../lab/verify/read-log.ts'
+import { readLog } from '../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { isRowChange, parsePayload } from '../../../src/model/protocol/batch.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
@@ -19,7 +19,7 @@ import { until } from '../../support/until.ts'
 
 /** A pair of leaves with what is above and below them: `npm run lab -- fabric --faults 100` is for more. */
 const SMALL = { spines: 2, leaves: 2, servers: 2, exits: 1 }
-const faultNamed = (name: string) => faults.find((fault) => fault.name === name)!
+const faultNamed = (name: string) => fabricFaults.find((fault) => fault.name === name)!
 
 /** Faults, where they strike, and which check finds them with what line. */
 const CHECKS = [
@@ -51,7 +51,7 @@ const LOSSES = [
   ['blackhole', 'spine01', '10.0.0.4'],
 ] as const
 
-const why = whyNoFabric()
+const why = findFabricBlocker()
 if (why !== undefined) it('a leaf-spine network', () => skip(why))
 else describe('a leaf-spine network', story)
 
@@ -65,10 +65,10 @@ function story() {
   const possible = () =>
     CHECKS.filter(([name, on]) => {
       const self = fabric.configured.find(({ node }) => node.name === on)!
-      return faultNamed(name).places(self).length > 0
+      return faultNamed(name).targets(self).length > 0
     })
 
-  it('is shown as its kernels, FRR and lldpd have it', () => expectSame(fabric, netq))
+  it('is shown as its kernels, FRR and lldpd have it', () => expectMatchingState(fabric, netq))
 
   /** All checks, of which none fails. */
   async function checked(): Promise<{ readonly check: string; readonly judged: number }[]> {
@@ -91,7 +91,7 @@ function story() {
   }, async () => {
     // Ten minutes of them, or more.
     const all = Array.from({ length: 2000 }, (_, i) => i)
-    const [exit, host] = [fabric.named('exit01'), fabric.named('server01')]
+    const [exit, host] = [fabric.getNode('exit01'), fabric.getNode('server01')]
     for (const i of sample('looks while much changes', all, 4)) {
       const [loopback, address] = [`10.0.0.${50 + (i % 200)}/32`, `172.16.10.${150 + (i % 100)}`]
       await exit.script(`ip addr add ${loopback} dev lo`)
@@ -131,10 +131,10 @@ function story() {
     try {
       const { log } = buildStoreKeys(readSecrets(server.paths)!.prefix)
       const [last] = await redis.xrevrange(log, '+', '-', 'COUNT', 1)
-      const at = Number(await fabric.named(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
+      const at = Number(await fabric.getNode(ends[0]).script(`date +%s%3N; ip link set ${port} down`))
       const told = ends.map(() => new Map<string, number>())
       await until(`${ends} have told of ${tables}`, async () => {
-        for (const { id, host, text } of await allEntriesOf(redis, log, last![0]))
+        for (const { id, host, text } of await readLog(redis, log, last![0]))
           for (const { table } of parsePayload(text).filter(isRowChange)) {
             const of = told[ends.indexOf(host)]
             if (of && !of.has(table)) of.set(table, Number.parseInt(id, 10) - at)
@@ -145,7 +145,7 @@ function story() {
       return told
     } finally {
       redis.disconnect()
-      await fabric.named(ends[0]).script(`ip link set ${port} up`)
+      await fabric.getNode(ends[0]).script(`ip link set ${port} up`)
     }
   }
 
@@ -158,30 +158,30 @@ function story() {
     const pairs = fabric.nodes.flatMap(({ name }) => addresses.map((ip) => ({ from: name, ip })))
     expect(pairs.length).toBeGreaterThanOrEqual(100)
     process.stdout.write(`${pairs.length} pairs, without faults and with them\n`)
-    const trace = ({ from: source, ip }: Pair) =>
-      callDaemon<ThereAndBack>(server.paths.netqdSocket, '/v1/show', {
+    const trace = ({ from: source, ip }: ProbePair) =>
+      callDaemon<BidirectionalTrace>(server.paths.netqdSocket, '/v1/show', {
         ...{ question: 'trace', args: { ip, source, bidir: true, json: true } },
       })
     const asTraced = async () => {
-      let left: readonly Pair[] = pairs
+      let left: readonly ProbePair[] = pairs
       const look = async () => {
-        const different = await probe(fabric, trace, left)
+        const different = await probePairs(fabric, trace, left)
         const isAll = left === pairs
         // In the end all of them are as traced at one time.
         left = different.length > 0 ? different : pairs
         if (different.length === 0) return isAll
-        throw new Error(`\n${different.map(({ why }) => why).join('\n')}`)
+        throw new Error(`\n${different.map(({ reason }) => reason).join('\n')}`)
       }
       await until('packets go where netq trace says', look, 200_000)
     }
     await asTraced()
     const strike = (act: 'begin' | 'heal') =>
-      Promise.all(LOSSES.map(([name, node, at]) => fabric.named(node).script(faultNamed(name)[act](at))))
+      Promise.all(LOSSES.map(([name, node, at]) => fabric.getNode(node).script(faultNamed(name)[act](at))))
     await strike('begin')
     await asTraced().finally(async () => {
       await strike('heal')
-      await fabric.settled()
-      await expectSame(fabric, netq)
+      await fabric.waitForConvergence()
+      await expectMatchingState(fabric, netq)
     })
   })
 
@@ -190,11 +190,11 @@ function story() {
     process.stdout.write(`in the log after ms: ${JSON.stringify(told.map(Object.fromEntries))}\n`)
     for (const named of told)
       expect([...named.keys()].filter((table) => ['link', 'bgp', 'lldp'].includes(table))[0]).toBe('link')
-    await fabric.settled()
+    await fabric.waitForConvergence()
   })
 
   it('has agents that can be killed, and start again', async () => {
-    const node = fabric.named('server02')
+    const node = fabric.getNode('server02')
     const status = async () => (await node.run(join(checkout, 'bin/netq'), 'config', 'status', 'agent')).out
     const { begin, heal } = faultNamed('agent-killed')
     await node.script(begin('node'))
@@ -209,7 +209,9 @@ function story() {
     timeout: 3 * FOUND_MS,
   }, async () => {
     const strike = (act: 'begin' | 'heal') =>
-      Promise.all(possible().map(([name, node, at]) => fabric.named(node).script(faultNamed(name)[act](at))))
+      Promise.all(
+        possible().map(([name, node, at]) => fabric.getNode(node).script(faultNamed(name)[act](at))),
+      )
     const answers = (wanted: (typeof CHECKS)[number], status: number) =>
       until(
         `netq check ${wanted[3]}: ${status}`,
@@ -227,30 +229,30 @@ function story() {
       out: expect.stringMatching(/^spine02 /m),
     })
     await strike('heal')
-    await fabric.settled()
+    await fabric.waitForConvergence()
     for (const one of possible()) await answers(one, 0)
     await expect.poll(() => netq('check', 'coverage')).toMatchObject({ status: 0 })
-    await expectSame(fabric, netq)
+    await expectMatchingState(fabric, netq)
   })
 
   it('has a port found that has lost its link, and not once that is back', async () => {
     const { begin, heal } = faultNamed('link-down')
     const check = () => netq('check', 'interfaces')
-    await fabric.named('leaf02').script(begin('swp52'))
+    await fabric.getNode('leaf02').script(begin('swp52'))
     await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(/^spine02 +swp2 /m) })
-    await fabric.named('leaf02').script(heal('swp52'))
+    await fabric.getNode('leaf02').script(heal('swp52'))
     await expect.poll(async () => (await check()).out).toContain('Failed Nodes: 0')
-    await fabric.settled()
+    await fabric.waitForConvergence()
   })
 
   // By itself: it takes away what two of the others have struck.
   it('has VNIs in the wrong VLANs found, and not once they are right', async () => {
     const { begin, heal } = faultNamed('vni-map')
     const check = () => netq('check', 'vxlan')
-    await fabric.named('leaf01').script(begin('node'))
+    await fabric.getNode('leaf01').script(begin('node'))
     const found = /^leaf01 +10 .*its bridge has 172\.16\.20\.2\/24, elsewhere 172\.16\.10\.3\/24/m
     await expect.poll(check).toMatchObject({ status: 1, out: expect.stringMatching(found) })
-    await fabric.named('leaf01').script(heal('node'))
+    await fabric.getNode('leaf01').script(heal('node'))
     await expect.poll(check, { timeout: FOUND_MS }).toMatchObject({ status: 0 })
   })
 }

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { faults } from '../../../lab/fabric/faults.ts'
-import { whyNoFabric } from '../../../lab/fabric/network.ts'
+import { fabricFaults } from '../../../lab/fabric/faults.ts'
+import { findFabricBlocker } from '../../../lab/fabric/network.ts'
 import { ospf } from '../../../lab/fabric/ospf.ts'
 import { skip } from '../../setup/skip.ts'
 import { WatchedFabric } from '../../support/fabric.ts'
@@ -26,7 +26,7 @@ const FOUND = [
 /** Routers that have forgotten each other meet again after 40 s, and on a busy machine at the second try. */
 const MEET_MS = 200_000
 
-const why = whyNoFabric()
+const why = findFabricBlocker()
 if (why !== undefined) it('a network of OSPF', () => skip(why))
 else
   describe('a network of OSPF', () => {
@@ -48,8 +48,8 @@ else
     const strike = (act: 'begin' | 'heal') =>
       Promise.all(
         FOUND.map(([name, node, port]) => {
-          const fault = faults.find((one) => one.name === name)!
-          return fabric.named(node).script(fault[act](port))
+          const fault = fabricFaults.find((one) => one.name === name)!
+          return fabric.getNode(node).script(fault[act](port))
         }),
       )
 
@@ -64,7 +64,7 @@ else
         FOUND.map(([, , , line]) => line),
       )
       await strike('heal')
-      await fabric.settled()
+      await fabric.waitForConvergence()
       await says('passes again', 0, [])
       await expect.poll(async () => (await netq('check', 'ospf', 'json')).status).toBe(0)
     })

@@ -2,7 +2,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join, resolve } from 'node:path'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { whyNoNetwork } from '../../../lab/cluster/netns.ts'
+import { findNetworkBlocker } from '../../../lab/cluster/netns.ts'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { skip } from '../../setup/skip.ts'
 import { freshFolder } from '../../support/agent/helpers.ts'
@@ -15,7 +15,7 @@ const ADDRESS = '10.99.7.1'
 const ip = (...args: string[]) => execFileSync('ip', args, { stdio: 'pipe' })
 
 beforeEach(() => {
-  const why = whyNoNetwork()
+  const why = findNetworkBlocker()
   if (why) skip(why)
 })
 

@@ -2,7 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { run } from '../../../lab/cluster/run-cli.ts'
+import { spawnCommand } from '../../../lab/cluster/run-cli.ts'
 
 let root: string
 beforeEach(() => {
@@ -12,7 +12,7 @@ beforeEach(() => {
 afterEach(() => rmSync(root, { recursive: true, force: true }))
 
 const prepare = (env: NodeJS.ProcessEnv) =>
-  run([process.execPath, join(root, 'scripts/run.mjs'), 'prepare'], env).done
+  spawnCommand([process.execPath, join(root, 'scripts/run.mjs'), 'prepare'], env).done
 
 test('after `npm ci` in a checkout, the prepare script neither installs nor builds', async () => {
   expect(await prepare({ npm_command: 'ci' })).toEqual({ status: 0, out: '', err: '' })

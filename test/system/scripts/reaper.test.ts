@@ -4,12 +4,12 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
-import { GROUPS } from '../../../lab/machines/machine.ts'
+import { CGROUP_ROOTS } from '../../../lab/machines/machine.ts'
 import { namespaces } from '../../setup/namespaces.ts'
 
 const isRoot = process.getuid?.() === 0
 /** Where control groups can be made; a container may have none of its own. */
-const places = GROUPS.filter((place) => isRoot && existsSync(join(place, 'cgroup.procs')))
+const places = CGROUP_ROOTS.filter((place) => isRoot && existsSync(join(place, 'cgroup.procs')))
 
 /**
  * A run as vitest's: it leaves a process that has its own session, a namespace, a disk that is mounted, and

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
 import { LabCluster } from '../../../lab/cluster/cluster.ts'
 import type { LabServer } from '../../../lab/cluster/server.ts'
-import { Clocks } from '../../../lab/faults/testbed/clocks.ts'
+import { FakeClocks } from '../../../lab/faults/testbed/clocks.ts'
 import { readSecrets } from '../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../src/store/client/keys.ts'
 import { skip } from '../../setup/skip.ts'
@@ -20,7 +20,7 @@ afterEach(() => stage?.stop())
 
 async function formed() {
   const folder = mkdtempSync(join(tmpdir(), 't-'))
-  const clocks = Clocks.in(folder)
+  const clocks = FakeClocks.create(folder)
   if (!clocks) {
     rmSync(folder, { recursive: true })
     return skip('there is no libfaketime (as root: apt-get install libfaketime)')

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { leafSpine, type Sizes } from '../../../lab/fabric/topology.ts'
+import { buildLeafSpine, type FabricSizes } from '../../../lab/fabric/topology.ts'
 import { buildTopologyGraph, type TopologyRows } from '../../../web/pages/topology/graph.ts'
 import { layOutTopology, NODE_HEIGHT_PX } from '../../../web/pages/topology/layout.ts'
 import { inferTiers } from '../../../web/pages/topology/tiers.ts'
@@ -12,8 +12,8 @@ const heard = (hostname: string, port: string, peerHostname: string, peerInterfa
 })
 
 /** What the agents of such a fabric tell. */
-function fabric(sizes: Sizes) {
-  const { nodes, cables } = leafSpine(sizes)
+function fabric(sizes: FabricSizes) {
+  const { nodes, cables } = buildLeafSpine(sizes)
   const lldp = cables.flatMap(([one, other]) => [
     heard(one.node, one.port, other.node, other.port),
     heard(other.node, other.port, one.node, one.port),

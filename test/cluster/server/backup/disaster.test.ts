@@ -53,7 +53,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
       const [then, now] = [await showInterfaces(lost, 'ts02', at), await showInterfaces(lost, 'ts02')]
       expect(then).toEqual(now)
       expected.set(at, then)
-      return readHistoryEnd(lost.named('ts02')) > at
+      return readHistoryEnd(lost.getServer('ts02')) > at
     })
     const { out, status } = await lost.netq('ts02', 'config', 'ts', 'backup')
     expect(out).toContain('The history is backed up in ')
@@ -64,7 +64,7 @@ test('after the loss of all three disks, a restore brings back the state and `ar
   expect(first).not.toEqual(second)
   const shown = JSON.parse((await lost.netq('ts02', 'config', 'ts', 'show', 'backups', 'json')).out)
   expect(shown.history.until * 1000).toBeGreaterThan(Math.max(...expected.keys()))
-  const { paths } = lost.named('ts02')
+  const { paths } = lost.getServer('ts02')
   const [{ name }] = listBackups(paths)
   cpSync(paths.backup, join(offsite, 'var/log/backup'), { recursive: true })
   cpSync(paths.olderBackups, join(offsite, 'var/backup'), { recursive: true })

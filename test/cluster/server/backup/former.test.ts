@@ -3,8 +3,8 @@ import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { asAdmin } from '../../../../lab/cluster/admin-connection.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
-import { type SyntheticAgent, syntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
-import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { createSyntheticAgent, type SyntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
+import { readLog } from '../../../../lab/verify/read-log.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { parsePayload, parseStoredRowText } from '../../../../src/model/protocol/batch.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
@@ -48,7 +48,7 @@ async function held(server: LabServer, host: string) {
   const redis = await asAdmin(server)
   try {
     const rows = Object.entries(await redis.hgetall(keys.state('link', host)))
-    const entries = await allEntriesOf(redis, keys.log)
+    const entries = await readLog(redis, keys.log)
     return {
       mark: Number(await redis.hget(keys.agent(host), 'mark')),
       rows: Object.fromEntries(rows.map(([key, stored]) => [key, parseStoredRowText(stored).row])),
@@ -68,7 +68,7 @@ test('the log in a backup of f0105f5 is read', async () => {
     await scratch.unpack(backup)
     const redis = await scratch.load(backup)
     const log = (await redis.keys('*')).find((key) => key.endsWith(buildStoreKeys('').log))!
-    const entries = await allEntriesOf(redis, log)
+    const entries = await readLog(redis, log)
     for (const host of ['load1', 'load2'] as const)
       expect(entries.filter((entry) => entry.host === host).map(({ seq }) => seq)).toEqual(numbersOf(host))
   } finally {
@@ -104,7 +104,7 @@ test('a backup of f0105f5 is restored: its state and its marks are there, on all
 test('what an agent of f0105f5 had not sent is in its spool, and is sent by the agent of now, once', async () => {
   const root = join(cluster.folder, 'agents', 'load1')
   cpSync(join(captured, 'agent'), dirname(resolvePaths(root).spool), { recursive: true })
-  agent = syntheticAgent({
+  agent = createSyntheticAgent({
     host: 'load1',
     root,
     servers: cluster.addresses,

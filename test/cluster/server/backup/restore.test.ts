@@ -120,7 +120,7 @@ describe('a restore whose safety copy fails verification', () => {
     await more(30)
     agents.quiet()
     await agents.caughtUp()
-    expect(await agents.faultsIn(cluster.named('ts01'), held)).toEqual([])
+    expect(await agents.faultsIn(cluster.getServer('ts01'), held)).toEqual([])
   })
 })
 
@@ -217,7 +217,7 @@ describe('a restore that is interrupted', () => {
     const { prefix } = readSecrets(ts01.paths)!
     await fill(ts01, buildStoreKeys(prefix).log, 40_000)
     const name = await backupOn(ts02)
-    const typed = cluster.typed('ts02', 'config', 'ts', 'restore', name, 'yes')
+    const typed = cluster.spawnNetq('ts02', 'config', 'ts', 'restore', name, 'yes')
     const forget = await whenAnswers(
       ts01,
       `HGET ${buildStoreKeys(prefix).cluster} staged`,

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { LabCluster } from '../../../../lab/cluster/cluster.ts'
-import { portsInUse } from '../../../../lab/cluster/preflight.ts'
-import { run } from '../../../../lab/cluster/run-cli.ts'
+import { findPortsInUse } from '../../../../lab/cluster/preflight.ts'
+import { spawnCommand } from '../../../../lab/cluster/run-cli.ts'
 import type { LabServer } from '../../../../lab/cluster/server.ts'
 import { deriveSecrets } from '../../../../src/config/secrets.ts'
 import { HEALTH_PORT } from '../../../../src/model/protocol/local-api.ts'
@@ -64,7 +64,7 @@ function secretsOf({ paths }: LabServer): string[] {
 /** Exit status and output of `netq config ts check` on a server. */
 async function check(server: LabServer): Promise<[number | null, string]> {
   const env = { ...process.env, NETQ_ROOT: server.paths.root }
-  const { status, out } = await run([process.execPath, program, 'config', 'ts', 'check'], env).done
+  const { status, out } = await spawnCommand([process.execPath, program, 'config', 'ts', 'check'], env).done
   return [status, out]
 }
 
@@ -81,8 +81,8 @@ async function whileHung(server: LabServer, work: () => Promise<void>): Promise<
 
 async function formed(): Promise<void> {
   await cluster.start()
-  await cluster.toldOfEachOther()
-  await until('all are ok', () => cluster.allOk(cluster.named('ts01')))
+  await cluster.addServers()
+  await until('all are ok', () => cluster.allOk(cluster.getServer('ts01')))
 }
 
 test('the endpoints follow the roles through the loss of the master, and tell no secret', async () => {
@@ -216,7 +216,7 @@ test('the endpoints follow the roles through the loss of the master, and tell no
 })
 
 test('a single server is the master; while its Redis hangs every answer comes in time and says so', async () => {
-  const server = cluster.named('ts01')
+  const server = cluster.getServer('ts01')
   await server.start()
   await until('it takes writes', async () => (await ask(server, '/primary')).status === 200)
   expect(await health(server, '/')).toMatchObject({ role: 'master', master: server.address, state: 'ok' })
@@ -247,11 +247,11 @@ test('a single server is the master; while its Redis hangs every answer comes in
 })
 
 test('a port that is taken is a warning, and named before the demo starts', async () => {
-  const server = cluster.named('ts01')
+  const server = cluster.getServer('ts01')
   const other = createServer().listen(HEALTH_PORT, server.address)
   try {
     await until('the port is taken', () => other.listening)
-    expect((await portsInUse([server.address]))[0]).toMatch(`${server.address}:${HEALTH_PORT} is in use`)
+    expect((await findPortsInUse([server.address]))[0]).toMatch(`${server.address}:${HEALTH_PORT} is in use`)
     await server.start()
     await until('the server works', async () => {
       return (await server.services.running('redis')) !== undefined

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { agentOver } from '../../../../lab/cluster/synthetic-agent.ts'
-import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { createLabAgent } from '../../../../lab/cluster/synthetic-agent.ts'
+import { readLog } from '../../../../lab/verify/read-log.ts'
 import { Backlog } from '../../../../src/agent/collect/backlog.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import type { Table } from '../../../../src/tables/core/table.ts'
@@ -20,7 +20,7 @@ test('a link that changes after 20,000 routes is in the log before most of them,
   const [route, link] = [findTable('route')!, findTable('link')!]
   const keys = buildStoreKeys(store.secrets.prefix)
   let said: Promise<Record<string, string>> | undefined
-  const agent = agentOver({
+  const agent = createLabAgent({
     ...{ host: 'exit01', root: freshFolder(), servers: [store.address!], heartbeatMs: 600_000 },
     observer: {
       acknowledged(seq) {
@@ -47,7 +47,7 @@ test('a link that changes after 20,000 routes is in the log before most of them,
     'all routes are there',
     async () => (await store.admin.hlen(keys.state('route', 'exit01'))) === 20_000,
   )
-  const entries = await allEntriesOf(store.admin, keys.log)
+  const entries = await readLog(store.admin, keys.log)
   const place = entries.findIndex(({ text }) => text.includes('swp1'))
   expect(place).toBeGreaterThanOrEqual(0)
   expect(place).toBeLessThan(entries.length / 4)

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { LabServer } from '../../../../lab/cluster/server.ts'
-import { type SyntheticAgent, syntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
-import { History } from '../../../../lab/verify/recorder.ts'
+import { createSyntheticAgent, type SyntheticAgent } from '../../../../lab/cluster/synthetic-agent.ts'
+import { WriteRecorder } from '../../../../lab/verify/recorder.ts'
 import { writeSecrets } from '../../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { startStore } from '../../../support/redis.ts'
@@ -13,7 +13,7 @@ import { until } from '../../../support/until.ts'
 let store: Awaited<ReturnType<typeof startStore>>
 let folder: string
 let server: LabServer
-const history = new History()
+const history = new WriteRecorder()
 let agents: SyntheticAgent[] = []
 const keys = () => buildStoreKeys(store.secrets.prefix)
 
@@ -23,7 +23,7 @@ beforeAll(async () => {
   server = new LabServer('ts01', store.address, join(folder, 'ts01'))
   writeSecrets(store.ownedBy(server.paths), store.secrets.key)
   agents = ['load1', 'load2'].map((host) =>
-    syntheticAgent({
+    createSyntheticAgent({
       host,
       root: join(folder, host),
       servers: [store.address],
@@ -34,7 +34,7 @@ beforeAll(async () => {
   )
   for (const { agent } of agents) agent.start()
   await until('something is acknowledged', () => history.acknowledged() > 200)
-  for (const { quiet } of agents) quiet()
+  for (const { pause } of agents) pause()
   await until('everything is acknowledged', () => history.complete())
 })
 afterAll(async () => {

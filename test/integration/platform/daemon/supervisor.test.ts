@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest'
-import { removeFolder, workingIn } from '../../../../lab/util/cleanup.ts'
+import { findProcessesUnder, removeFolder } from '../../../../lab/util/cleanup.ts'
 import {
   createChildProcessSupervisor,
   type ServiceSupervisor,
@@ -39,12 +39,12 @@ it('a service that many start at the same time runs once, and all of them find i
   await once(gate.stdout, 'data')
   const starters = Array.from({ length: 8 }, starter)
   const started = Promise.all(starters.map((one) => one.start('redis')))
-  await until('each waits, a shell and its flock', () => workingIn(root).length === 16)
+  await until('each waits, a shell and its flock', () => findProcessesUnder(root).length === 16)
   gate.stdin.end()
   await started
   const found = await Promise.all(starters.map(async (one) => (await one.running('redis'))!.pid))
   expect(new Set(found).size).toBe(1)
-  await until('only that one runs', () => workingIn(root).join() === `${found[0]}`)
+  await until('only that one runs', () => findProcessesUnder(root).join() === `${found[0]}`)
 })
 
 it('a service that is restarted while another waits for its end is found', async () => {
@@ -61,6 +61,6 @@ it('a service that is restarted while another waits for its end is found', async
     const started = await after()
     await stopped
     expect(await after()).toBe(started)
-    expect(workingIn(root)).toEqual([started])
+    expect(findProcessesUnder(root)).toEqual([started])
   }
 })

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type FastifyInstance, fastify } from 'fastify'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { everyoneHas, PASSWORD, pamAsks } from '../../../../lab/cluster/fake-pam.ts'
+import { installFakePam, PASSWORD, writePamConfig } from '../../../../lab/cluster/fake-pam.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { CallerResolver } from '../../../../src/server/auth/callers.ts'
@@ -20,7 +20,7 @@ let server: FastifyInstance
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'pa-'))
   paths = resolvePaths(root)
-  everyoneHas(PASSWORD, paths)
+  installFakePam(PASSWORD, paths)
   server = fastify()
   registerLoginRoutes(server, paths, new SessionManager(() => 'key'))
 })
@@ -67,7 +67,7 @@ describe('a log-in', () => {
   })
 
   it('of an account that may not be used now is refused though the password is right', async () => {
-    pamAsks(paths, 'auth required pam_permit.so', 'account required pam_deny.so')
+    writePamConfig(paths, 'auth required pam_permit.so', 'account required pam_deny.so')
     const { answer } = await logIn({ user: 'root', password: 'any' })
     expect(answer).toMatchObject({ ok: false })
   })

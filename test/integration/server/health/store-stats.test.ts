@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
+import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
 import type { ServiceSecrets } from '../../../../src/config/secrets.ts'
 import { type AgentStatusResolver, StoreStatsReader } from '../../../../src/server/health/store-stats.ts'
 import { READER_USER } from '../../../../src/store/client/constants.ts'
@@ -14,7 +14,7 @@ beforeEach(async () => {
   redis = await startStore()
   secrets = redis.secrets
   store = new StoreStatsReader({ paths: redis.paths, secrets: () => secrets }, byVersion, {
-    ...PATIENT,
+    ...LAB_TIMEOUTS,
     deadlineMs: 60_000,
   })
 })

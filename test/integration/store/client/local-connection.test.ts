@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
+import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
 import { deriveSecrets, requireServiceSecrets, writeSecrets } from '../../../../src/config/secrets.ts'
 import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { READER_USER, REDIS_PORT } from '../../../../src/store/client/constants.ts'
@@ -21,7 +21,7 @@ let store: Awaited<ReturnType<typeof startStore>>
 let root: string
 let own: LocalRedisConnection
 const paths = () => resolvePaths(root)
-const reader = (limits = PATIENT) =>
+const reader = (limits = LAB_TIMEOUTS) =>
   createReaderConnection({
     paths: paths(),
     secrets: () => requireServiceSecrets(paths()),
@@ -68,7 +68,7 @@ test('nothing is open until somebody asks; all who ask get one connection, as th
   const notifier = createNotifierConnection({
     paths: paths(),
     secrets: () => store.secrets,
-    ...PATIENT,
+    ...LAB_TIMEOUTS,
   })
   expect(await (await notifier.get()).redis.ping()).toBe('PONG')
   expect(await connections()).toBe(1)

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { connect, createServer } from 'node:net'
 import { pipeline } from 'node:stream'
 import { expect, onTestFinished, test } from 'vitest'
-import { PATIENT } from '../../../../lab/cluster/admin-connection.ts'
+import { LAB_TIMEOUTS } from '../../../../lab/cluster/admin-connection.ts'
 import { REDIS_PORT, toTlsPort } from '../../../../src/store/client/constants.ts'
 import { createAgentDialer } from '../../../../src/store/ingest/dial.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
@@ -20,10 +20,10 @@ test('an agent whose handshake is cut off, as by a promotion, comes to the same 
   await once(way.listen({ host, port }), 'listening')
   // The agent's own timeouts would make this a test of the machine's speed.
   const dial = createAgentDialer(
-    { isPinned: () => true, verifyOrPin: () => {} },
+    { isPinned: () => true, verify: () => {} },
     REDIS_PORT,
     undefined,
-    PATIENT,
+    LAB_TIMEOUTS,
   )
   const { redis, secure } = await dial({ host, port: REDIS_PORT })
   redis.disconnect()

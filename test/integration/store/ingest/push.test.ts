@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import fc from 'fast-check'
 import type { Redis } from 'ioredis'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { readLog } from '../../../../lab/verify/read-log.ts'
 import { StateModel } from '../../../../lab/verify/state-model.ts'
 import {
   type Batch,
@@ -41,7 +41,7 @@ function batchesOf(payloads: readonly string[], mark = 0): Batch[] {
 async function agent() {
   const host = `spine${++hosts}`
   await network.call('FCALL', 'netq_hello', 0, host, 'aa', 'bb', 1000)
-  const log = async () => (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === host)
+  const log = async () => (await readLog(store.admin, keys.log)).filter((entry) => entry.host === host)
   const state = async (table = 'link') => {
     const held = await store.admin.hgetall(keys.state(table, host))
     return Object.fromEntries(Object.entries(held).map(([key, text]) => [key, parseStoredRowText(text).row]))
@@ -241,9 +241,7 @@ describe('a session', () => {
     )
   const payloads = [put('a', 1), put('a', 2), put('a', 3)]
   const lastEntries = async (n: number) =>
-    (await allEntriesOf(store.admin, keys.log))
-      .slice(-n)
-      .map(({ seq, text, resent }) => ({ seq, text, resent }))
+    (await readLog(store.admin, keys.log)).slice(-n).map(({ seq, text, resent }) => ({ seq, text, resent }))
 
   async function conversation() {
     const session = await open()

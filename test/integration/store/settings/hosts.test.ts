@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { allEntriesOf } from '../../../../lab/verify/read-log.ts'
+import { readLog } from '../../../../lab/verify/read-log.ts'
 import { batchLines, parsePayload } from '../../../../src/model/protocol/batch.ts'
 import { PROTOCOL_VERSION } from '../../../../src/model/protocol/version.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
@@ -43,7 +43,7 @@ test('a silent host is gone with all that is stored of it, and the log says so; 
   const reader = await store.reader()
   expect((await reader.agents()).map(({ hostname }) => hostname)).toEqual(['leaf011', 'leaf02'])
   expect(await reader.rows(['link'], ['leaf01'])).toEqual([[]])
-  const log = (await allEntriesOf(store.admin, keys.log)).filter((entry) => entry.host === 'leaf01')
+  const log = (await readLog(store.admin, keys.log)).filter((entry) => entry.host === 'leaf01')
   expect(log.map(({ seq }) => seq)).toEqual([1, 0])
   expect(parsePayload(log[1]!.text)).toEqual([{ op: 'X', reason: 'decommissioned' }])
 })

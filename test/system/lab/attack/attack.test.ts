@@ -3,7 +3,7 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../../../lab/attack/kinds/index.ts'
-import { attackOnce } from '../../../../lab/attack/trial.ts'
+import { runAttack } from '../../../../lab/attack/trial.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { until } from '../../../support/until.ts'
 import { expectHarmless } from './harmless.ts'
@@ -26,7 +26,7 @@ beforeAll(async () => {
   await cluster.form()
   await cluster.preferStores()
   // Or what attacks port 9002 would find nobody there.
-  await Promise.all(cluster.servers.map((server) => server.answersQuestions()))
+  await Promise.all(cluster.servers.map((server) => server.ensureNetqd()))
   await cluster.load(5)
   await (await cluster.master()).services.start('netq-notifier')
   rogue = cluster.addresses[0]!.replace(/\d+$/, '99')
@@ -35,7 +35,7 @@ afterAll(() => cluster.end())
 
 // Before the attacks: a port names one address a minute.
 test.each([9002, 9003])('who takes more than its share of port %i is on the screen', async (port) => {
-  const { address: host, name } = cluster.named('ts03')
+  const { address: host, name } = cluster.getServer('ts03')
   const localAddress = rogue.replace(/\d+$/, String(port - 8750))
   await until('it is named', async () => {
     const sockets = Array.from({ length: 100 }, () =>
@@ -72,7 +72,7 @@ test.each<[AttackName, typeof ALL]>([
   async (name, most) => {
     const { history } = cluster
     const before = history.acknowledged()
-    const found = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
+    const found = await runAttack(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
     const { redisBytes, sentinelBytes } = found
     expectHarmless(found)
     expect(history.acknowledged()).toBeGreaterThan(before)

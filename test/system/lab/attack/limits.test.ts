@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AttackName } from '../../../../lab/attack/kinds/index.ts'
-import { attackOnce } from '../../../../lab/attack/trial.ts'
+import { runAttack } from '../../../../lab/attack/trial.ts'
 import { TestCluster } from '../../../support/cluster.ts'
 import { expectHarmless } from './harmless.ts'
 
@@ -23,7 +23,7 @@ afterAll(() => cluster.end())
 const attacked = async (name: AttackName) => {
   const { history } = cluster
   const before = history.acknowledged()
-  const finding = await attackOnce(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
+  const finding = await runAttack(programs, cluster, history, name, { from: rogue, ms: ATTACK_MS })
   expectHarmless(finding)
   expect(history.acknowledged()).toBeGreaterThan(before)
   return finding

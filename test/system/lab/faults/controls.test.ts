@@ -2,21 +2,21 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { AGENTS_ADDRESS, whyNoNetwork } from '../../../../lab/cluster/netns.ts'
-import { Checker, type Findings } from '../../../../lab/faults/checkers/checker.ts'
-import { masterNow } from '../../../../lab/faults/checkers/convergence.ts'
-import { RottenWatch } from '../../../../lab/faults/checkers/liveness.ts'
-import { Field } from '../../../../lab/faults/testbed/testbed.ts'
+import { AGENTS_ADDRESS, findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
+import { type CheckResult, RoundChecker } from '../../../../lab/faults/checkers/checker.ts'
+import { findMajorityMaster } from '../../../../lab/faults/checkers/convergence.ts'
+import { LivenessChecker } from '../../../../lab/faults/checkers/liveness.ts'
+import { Testbed } from '../../../../lab/faults/testbed/testbed.ts'
 import { readSecrets } from '../../../../src/config/secrets.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
 import { skip } from '../../../setup/skip.ts'
 import { until } from '../../../support/until.ts'
 
-const why = whyNoNetwork()
+const why = findNetworkBlocker()
 let folder: string
-let field: Field
-let checker: Checker
-let rotten: RottenWatch
+let field: Testbed
+let checker: RoundChecker
+let rotten: LivenessChecker
 
 /**
  * Three writers without the agents' protection; each is told one server, which its Sentinel leads on to the
@@ -25,7 +25,7 @@ let rotten: RottenWatch
 beforeAll(async () => {
   if (why !== undefined) return
   folder = mkdtempSync(join(tmpdir(), 'f-'))
-  field = new Field({
+  field = new Testbed({
     folder,
     prefix: `nqt-${process.env.NETQ_TEST_RUN}-controls-`,
     programs: join(import.meta.dirname, '../../../../dist'),
@@ -38,8 +38,8 @@ beforeAll(async () => {
     },
   })
   await field.start()
-  checker = new Checker(field)
-  rotten = new RottenWatch(field)
+  checker = new RoundChecker(field)
+  rotten = new LivenessChecker(field)
 })
 afterAll(async () => {
   rotten?.stop()
@@ -48,17 +48,17 @@ afterAll(async () => {
 })
 
 /** Has the writers write for a while, with something happening to them, and the checker look. */
-async function checked(happens: () => Promise<void>): Promise<Findings> {
+async function checked(happens: () => Promise<void>): Promise<CheckResult> {
   if (why !== undefined) skip(why)
   checker.begin()
   checker.resume()
-  await checker.progress(30, 20_000)
+  await checker.waitForProgress(30, 20_000)
   await happens()
   return checker.check({ diskFull: false }, rotten)
 }
 
 async function redis(address: string, ...commands: string[][]): Promise<void> {
-  const connection = await field.redis(field.at(address))
+  const connection = await field.redis(field.getServer(address))
   try {
     for (const [command = '', ...words] of commands) await connection.call(command, ...words)
   } finally {
@@ -68,8 +68,8 @@ async function redis(address: string, ...commands: string[][]): Promise<void> {
 
 /** The id of the newest entry of the log on a server. */
 async function newest(address: string): Promise<{ key: string; id: string }> {
-  const key = buildStoreKeys(readSecrets(field.at(address).paths)!.prefix).log
-  const connection = await field.redis(field.at(address))
+  const key = buildStoreKeys(readSecrets(field.getServer(address).paths)!.prefix).log
+  const connection = await field.redis(field.getServer(address))
   try {
     const [entry] = await connection.xrevrange(key, '+', '-', 'COUNT', 1)
     return { key, id: entry![0] }
@@ -103,20 +103,20 @@ describe('the checker, where the protection is missing', () => {
   })
 
   it('finds changes that are sent again without their number', async () => {
-    const { master } = await field.agreed(20_000)
+    const { master } = await field.waitForConvergence(20_000)
     const { duplicated, faults } = await checked(async () => {
       // What reaches the master is applied, and the answers never come.
       field.network.cut(master, AGENTS_ADDRESS)
-      await until('the writers have given up', () => checker.silentFor() > 7000)
-      field.network.mend(master, AGENTS_ADDRESS)
-      await checker.progress(30, 20_000)
+      await until('the writers have given up', () => checker.msSinceLastAck() > 7000)
+      field.network.restore(master, AGENTS_ADDRESS)
+      await checker.waitForProgress(30, 20_000)
     })
     expect(duplicated).toBeGreaterThan(0)
     expect(faults.join('\n')).toContain('nobody made it')
   })
 
   it('finds what a master lost that was cut off with the writers, which waited for no replica', async () => {
-    const { master } = await field.agreed(30_000)
+    const { master } = await field.waitForConvergence(30_000)
     const { lost } = await checked(async () => {
       const others = field.members.filter((ip) => ip !== master)
       for (const ip of others) {
@@ -124,26 +124,26 @@ describe('the checker, where the protection is missing', () => {
         field.network.partition(AGENTS_ADDRESS, ip)
       }
       await until('another one is promoted', async () => {
-        return others.includes((await masterNow(others.map((ip) => field.at(ip)))) ?? '')
+        return others.includes((await findMajorityMaster(others.map((ip) => field.getServer(ip)))) ?? '')
       })
       field.network.heal()
-      await field.agreed(30_000)
-      await checker.progress(30, 20_000)
+      await field.waitForConvergence(30_000)
+      await checker.waitForProgress(30, 20_000)
     })
     expect(lost).toBeGreaterThan(0)
   })
 
   it('finds two servers that take writes at the same time', async () => {
-    const { master } = await field.agreed(30_000)
+    const { master } = await field.waitForConvergence(30_000)
     const others = field.members.filter((ip) => ip !== master)
     const { faults } = await checked(async () => {
-      for (const { services } of field.own) await services.kill('cts-auth')
-      for (const { services } of field.own) await services.kill('sentinel')
+      for (const { services } of field.memberServers) await services.kill('cts-auth')
+      for (const { services } of field.memberServers) await services.kill('sentinel')
       for (const ip of others) await redis(ip, ['REPLICAOF', 'NO', 'ONE'])
       for (const ip of field.members) await redis(ip, ['CONFIG', 'SET', 'min-replicas-to-write', '0'])
       // Those who are connected stay; the one who looks again finds the server that it was told.
       await redis(master, ['CLIENT', 'KILL', 'USER', 'default'])
-      await checker.progress(30, 20_000)
+      await checker.waitForProgress(30, 20_000)
     })
     expect(faults.join('\n')).toMatch(/and 10\.99\.1\.\d both acknowledged within/)
   })

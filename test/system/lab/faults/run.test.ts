@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { whyNoNetwork } from '../../../../lab/cluster/netns.ts'
-import { failed } from '../../../../lab/faults/regression-seeds.ts'
+import { findNetworkBlocker } from '../../../../lab/cluster/netns.ts'
+import { regressionRounds } from '../../../../lab/faults/regression-seeds.ts'
 import { skip } from '../../../setup/skip.ts'
 import { sample } from '../../../support/thorough.ts'
 
@@ -19,7 +19,7 @@ function faults(...words: readonly string[]): Promise<{ out: string; status: num
 
 describe('a run of the fault harness', () => {
   const network = () => {
-    const why = whyNoNetwork()
+    const why = findNetworkBlocker()
     if (why !== undefined) skip(why)
   }
 
@@ -33,8 +33,12 @@ describe('a run of the fault harness', () => {
     expect(status).toBe(0)
   })
 
-  for (const { seed, round, was } of sample('rounds of the harness that failed once', failed, 1)) {
-    it(`is right where it once was not: seed ${seed}, round ${round}: ${was}`, async () => {
+  for (const { seed, round, defect } of sample(
+    'rounds of the harness that failed once',
+    regressionRounds,
+    1,
+  )) {
+    it(`is right where it once was not: seed ${seed}, round ${round}: ${defect}`, async () => {
       network()
       const { out, status } = await faults('--seed', `${seed}`, '--round', `${round}`, '--rounds', '1')
       expect(out).toContain('CHECK right')

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import { attackFaults } from '../../../../lab/faults/kinds/attackers.ts'
-import { allFaults } from '../../../../lab/faults/kinds/index.ts'
-import { optionsFrom } from '../../../../lab/faults/options.ts'
-import { type Planned, planRound } from '../../../../lab/faults/plan.ts'
+import { listFaults } from '../../../../lab/faults/kinds/index.ts'
+import { parseOptions } from '../../../../lab/faults/options.ts'
+import { type FaultSpec, planRound } from '../../../../lab/faults/plan.ts'
 
-const faults: readonly Planned[] = allFaults(true)
+const faults: readonly FaultSpec[] = listFaults(true)
 const strikesOf = (rounds: number) =>
   Array.from({ length: rounds }, (_, i) => planRound(7, i + 1, faults)).flatMap((plan) =>
-    plan.map(({ strikes }) => strikes),
+    plan.map(({ injections }) => injections),
   )
 
 describe('the plan of a round', () => {
@@ -31,7 +31,7 @@ describe('the plan of a round', () => {
   })
 
   it('has the second fault of a pair begin while the first holds, and neither of one that has to be alone', () => {
-    const alone = new Set(faults.filter((fault) => fault.alone !== undefined).map(({ kind }) => kind))
+    const alone = new Set(faults.filter((fault) => fault.exclusive !== undefined).map(({ kind }) => kind))
     for (const [first, second] of strikesOf(300)) {
       if (!second) continue
       expect(second.at).toBeLessThanOrEqual(first!.hold)
@@ -42,7 +42,7 @@ describe('the plan of a round', () => {
 
   it('has an attack in some episodes, and all else as it is without', () => {
     const attacked = (round: number) =>
-      planRound(7, round, faults, attackFaults).map(({ strikes }) => strikes)
+      planRound(7, round, faults, attackFaults).map(({ injections }) => injections)
     const plans = Array.from({ length: 200 }, (_, i) => attacked(i + 1)).flat()
     const isAttack = ({ kind }: { kind: string }) => attackFaults.some((fault) => fault.kind === kind)
     expect(plans.map((strikes) => strikes.filter((one) => !isAttack(one)))).toEqual(strikesOf(200))
@@ -67,7 +67,7 @@ describe('the plan of a round', () => {
 
 describe('the options', () => {
   it('name a seed, a round and how long', () => {
-    expect(optionsFrom(['--seed', '5', '--round', '3', '--minutes', '0.5'])).toMatchObject({
+    expect(parseOptions(['--seed', '5', '--round', '3', '--minutes', '0.5'])).toMatchObject({
       seed: 5,
       round: 3,
       minutes: 0.5,
@@ -75,8 +75,8 @@ describe('the options', () => {
   })
 
   it('are refused with a sentence', () => {
-    expect(optionsFrom(['--seeds', '5'])).toBe('--seeds is not an option.')
-    expect(optionsFrom(['--round', '0'])).toBe('--round needs a number, and 0 is not one that it takes.')
-    expect(optionsFrom(['--seed'])).toBe('--seed needs a number, and nothing is not one that it takes.')
+    expect(parseOptions(['--seeds', '5'])).toBe('--seeds is not an option.')
+    expect(parseOptions(['--round', '0'])).toBe('--round needs a number, and 0 is not one that it takes.')
+    expect(parseOptions(['--seed'])).toBe('--seed needs a number, and nothing is not one that it takes.')
   })
 })

@@ -1,7 +1,7 @@
 import { chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
-import { baseImage } from '../../../../lab/machines/base-image.ts'
+import { ensureBaseImage } from '../../../../lab/machines/base-image.ts'
 import { freshFolder } from '../../../support/agent/helpers.ts'
 
 afterEach(() => {
@@ -21,7 +21,7 @@ test.each([
   vi.stubEnv('XDG_CACHE_HOME', cache)
   vi.stubEnv('PATH', `${programs}:${process.env.PATH}`)
   const said = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
-  expect(() => baseImage({ withinS: 1 })).toThrow(why)
+  expect(() => ensureBaseImage({ withinS: 1 })).toThrow(why)
   expect(said).toHaveBeenCalledWith(expect.stringMatching(/^Making the base .* with what http\S+ has; /))
   expect(readdirSync(join(cache, 'netq-lab'))).toEqual([])
 })

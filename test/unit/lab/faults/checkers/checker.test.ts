@@ -1,9 +1,18 @@
 import { describe, expect, it } from 'vitest'
-import { longestGap, twoWriters } from '../../../../../lab/faults/checkers/single-writer.ts'
-import { type Acknowledgement, AgentTruth, type Entry } from '../../../../../lab/verify/agent-journal.ts'
-import { NOTHING, type Permitted, type Walked, walk } from '../../../../../lab/verify/log-verifier.ts'
-import type { ReadEntry } from '../../../../../lab/verify/read-log.ts'
-import { type Copy, differences } from '../../../../../lab/verify/store-dump.ts'
+import { findConcurrentWriters, findLongestAckGap } from '../../../../../lab/faults/checkers/single-writer.ts'
+import {
+  type Acknowledgement,
+  AgentJournal,
+  type JournalEntry,
+} from '../../../../../lab/verify/agent-journal.ts'
+import {
+  type AllowedLoss,
+  EMPTY_PREFIX,
+  type LogVerification,
+  verifyLog,
+} from '../../../../../lab/verify/log-verifier.ts'
+import type { RawLogEntry } from '../../../../../lab/verify/read-log.ts'
+import { diffDumps, type StoreDump } from '../../../../../lab/verify/store-dump.ts'
 
 const MASTER = '10.0.0.5'
 const row = (mtu: number) => `{"mtu":${mtu}}`
@@ -13,20 +22,20 @@ const change = (mtu: number) => `P\tlink\tswp${mtu % 2}\t${row(mtu)}`
  * An agent that made a full reading and then changes, one a batch, up to `last`, and had all of it
  * acknowledged.
  */
-function agent(last: number, acknowledged = last): AgentTruth {
-  const entries: Entry[] = [{ what: 'start', time: 0, life: 1 }]
+function agent(last: number, acknowledged = last): AgentJournal {
+  const entries: JournalEntry[] = [{ what: 'start', time: 0, life: 1 }]
   for (let seq = 1; seq <= last; seq++) {
     const payload = seq === 1 ? reading : change(seq)
     entries.push({ what: 'made', time: seq * 10, prev: seq - 1, seq, payload })
     if (seq <= acknowledged) entries.push({ what: 'ok', time: seq * 10 + 5, seq, ip: MASTER })
   }
-  const truth = new AgentTruth('a')
-  truth.take(entries)
+  const truth = new AgentJournal('a')
+  truth.record(entries)
   return truth
 }
 const reading = `B\tlink\nS\tlink\tswp0\t${row(0)}\nS\tlink\tswp1\t${row(1)}\nE\tlink`
 
-const entry = (prev: number, seq: number, lines: readonly string[]): ReadEntry => {
+const entry = (prev: number, seq: number, lines: readonly string[]): RawLogEntry => {
   const text = lines.join('\n')
   return {
     id: `${seq}-0`,
@@ -41,7 +50,7 @@ const entry = (prev: number, seq: number, lines: readonly string[]): ReadEntry =
   }
 }
 /** The log that such an agent has to have. */
-function logOf(last: number): ReadEntry[] {
+function logOf(last: number): RawLogEntry[] {
   return Array.from({ length: last }, (_, i) =>
     i === 0
       ? entry(0, 1, [`P\tlink\tswp0\t${row(0)}`, `P\tlink\tswp1\t${row(1)}`])
@@ -49,22 +58,22 @@ function logOf(last: number): ReadEntry[] {
   )
 }
 
-const none: Permitted = { diskFull: false }
-function walked(truth: AgentTruth, log: readonly ReadEntry[], permitted = none): Walked {
-  return walk(truth, log, log.at(-1)?.seq ?? 0, NOTHING, permitted)
+const none: AllowedLoss = { diskFull: false }
+function walked(truth: AgentJournal, log: readonly RawLogEntry[], permitted = none): LogVerification {
+  return verifyLog(truth, log, log.at(-1)?.seq ?? 0, EMPTY_PREFIX, permitted)
 }
 
 describe('the walk along the log', () => {
   it('finds nothing wrong with a log that has everything once, and knows the state', () => {
     const { base, ...found } = walked(agent(5), logOf(5))
     expect(found).toMatchObject({ lost: 0, duplicated: 0, forgotten: 0, faults: [] })
-    expect(base.mark).toBe(5)
+    expect(base.seq).toBe(5)
     expect(base.model.rows.get('link\tswp1')).toBe(row(5))
   })
 
   it('goes on where it ended', () => {
     const { base } = walked(agent(3), logOf(3))
-    expect(walk(agent(6), logOf(6).slice(3), 6, base, none).faults).toEqual([])
+    expect(verifyLog(agent(6), logOf(6).slice(3), 6, base, none).faults).toEqual([])
   })
 
   it('counts what was acknowledged and is missing in the middle', () => {
@@ -101,17 +110,17 @@ describe('the walk along the log', () => {
 
   it('knows that a reading which changes nothing leaves no entry', () => {
     const truth = agent(1)
-    truth.take([
+    truth.record([
       { what: 'start', time: 20, life: 2 },
       { what: 'made', time: 21, prev: 1, seq: 2, payload: reading },
       { what: 'ok', time: 22, seq: 2, ip: MASTER },
     ])
-    expect(walk(truth, logOf(1), 2, NOTHING, none).faults).toEqual([])
+    expect(verifyLog(truth, logOf(1), 2, EMPTY_PREFIX, none).faults).toEqual([])
   })
 
   it('believes the store for the one batch of a killed process that may lack in the journal, and for no other', () => {
     const truth = agent(2)
-    truth.take([
+    truth.record([
       { what: 'start', time: 30, life: 2 },
       { what: 'made', time: 31, prev: 3, seq: 4, payload: change(4) },
       { what: 'ok', time: 32, seq: 4, ip: MASTER },
@@ -143,15 +152,19 @@ describe('the walk along the log', () => {
 
 describe('what an agent says', () => {
   it('moves batches that were made before the first connection to the numbers that they got', () => {
-    const truth = new AgentTruth('a')
-    const made = (time: number, seq: number): Entry => {
+    const truth = new AgentJournal('a')
+    const made = (time: number, seq: number): JournalEntry => {
       return { what: 'made', time, prev: seq - 1, seq, payload: change(time) }
     }
     // The spool ended at 3, the store had 5: what was made meanwhile as 4 and 5 became 6 and 7.
-    truth.take([{ what: 'start', time: 0, life: 1 }, made(1, 1), { what: 'ok', time: 2, seq: 3, ip: MASTER }])
-    truth.take([made(3, 2), made(4, 3), { what: 'start', time: 5, life: 2 }, made(6, 4), made(7, 5)])
-    truth.take([{ what: 'ok', time: 8, seq: 5, ip: MASTER }, made(9, 8)])
-    const numbers = [...truth.made].map(([seq, [one]]) => `${seq}: ${one!.payload}`)
+    truth.record([
+      { what: 'start', time: 0, life: 1 },
+      made(1, 1),
+      { what: 'ok', time: 2, seq: 3, ip: MASTER },
+    ])
+    truth.record([made(3, 2), made(4, 3), { what: 'start', time: 5, life: 2 }, made(6, 4), made(7, 5)])
+    truth.record([{ what: 'ok', time: 8, seq: 5, ip: MASTER }, made(9, 8)])
+    const numbers = [...truth.batches].map(([seq, [one]]) => `${seq}: ${one!.payload}`)
     expect(numbers.sort()).toEqual(
       [
         [1, 1],
@@ -169,42 +182,42 @@ describe('two writers', () => {
   const by = (ip: string, from: number, to: number): Acknowledgement => ({ ip, seq: 0, from, to })
 
   it('are seen where acknowledgements of two servers alternate', () => {
-    expect(twoWriters([by('A', 0, 5), by('B', 10, 15), by('A', 20, 25)])).toHaveLength(1)
+    expect(findConcurrentWriters([by('A', 0, 5), by('B', 10, 15), by('A', 20, 25)])).toHaveLength(1)
   })
 
   it('are not where the role went over, though an answer came late', () => {
     const acknowledgements = [by('A', 0, 5), by('A', 8, 60), by('B', 40, 50), by('B', 55, 65), by('A', 7, 70)]
-    expect(twoWriters(acknowledgements)).toEqual([])
+    expect(findConcurrentWriters(acknowledgements)).toEqual([])
   })
 
   it('are not where the role went over and, later, back', () => {
-    expect(twoWriters([by('A', 0, 5), by('B', 300, 310), by('A', 900, 910)])).toEqual([])
+    expect(findConcurrentWriters([by('A', 0, 5), by('B', 300, 310), by('A', 900, 910)])).toEqual([])
   })
 
   it('leave the gap between acknowledgements as it is', () => {
-    expect(longestGap([by('A', 0, 100), by('B', 0, 2600), by('B', 0, 2700)], 50, 3000)).toBe(2500)
+    expect(findLongestAckGap([by('A', 0, 100), by('B', 0, 2600), by('B', 0, 2700)], 50, 3000)).toBe(2500)
   })
 })
 
 describe('two copies', () => {
-  const copy = (server: string, log: ReadEntry[], rows: [string, string][]): Copy => ({
+  const copy = (server: string, log: RawLogEntry[], rows: [string, string][]): StoreDump => ({
     server,
     length: log.length,
     log,
     applied: 3,
-    marks: new Map([['a', 3]]),
+    appliedSeqs: new Map([['a', 3]]),
     states: new Map([['a', new Map(rows)]]),
   })
 
   it('are equal, or the difference is named', () => {
     const rows: [string, string][] = [['link\tswp1', row(3)]]
     const whole = copy('ts01', logOf(3), rows)
-    expect(differences(whole, copy('ts02', logOf(3), rows))).toEqual([])
-    expect(differences(whole, copy('ts02', logOf(3).slice(0, 2), rows))).toEqual([
+    expect(diffDumps(whole, copy('ts02', logOf(3), rows))).toEqual([])
+    expect(diffDumps(whole, copy('ts02', logOf(3).slice(0, 2), rows))).toEqual([
       'the logs of ts01 and ts02 have 3 and 2 entries',
       'the logs of ts01 and ts02 differ from entry 3-0 on (a, batch 3)',
     ])
-    expect(differences(whole, copy('ts02', logOf(3), []))).toEqual([
+    expect(diffDumps(whole, copy('ts02', logOf(3), []))).toEqual([
       'the states of a on ts01 and ts02 differ in 1 rows',
     ])
   })

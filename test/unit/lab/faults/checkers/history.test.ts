@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { LabServer } from '../../../../../lab/cluster/server.ts'
-import { Pasts } from '../../../../../lab/faults/checkers/history.ts'
+import { HistoryChecker } from '../../../../../lab/faults/checkers/history.ts'
 import { StateModel } from '../../../../../lab/verify/state-model.ts'
 import { HistoryDb } from '../../../../../src/history/storage/history-db.ts'
 import { batchLines } from '../../../../../src/model/protocol/batch.ts'
@@ -33,9 +33,9 @@ const taken = [{ host: 'agent1', before: new StateModel(), steps }]
 
 test('a past that has everything once is right; one that lacks a change, or has it twice, is not', async () => {
   const right = server('ts01', all)
-  expect(await new Pasts().faults([right], taken, '20-0', false)).toEqual([])
+  expect(await new HistoryChecker().findViolations([right], taken, '20-0', false)).toEqual([])
   const lacking = server('ts02', [...all.slice(0, 9), ...all.slice(10)])
-  const found = await new Pasts().faults([right, lacking], taken, '20-0', false)
+  const found = await new HistoryChecker().findViolations([right, lacking], taken, '20-0', false)
   expect(found).toContain('the past of ts02 has other rows of agent1 at 10 than its journal')
   expect(found.at(-1)).toMatch(/^the past of ts02 has 19 changes of agent1, 20 were made: /)
   expect(found.filter((one) => one.includes('ts01'))).toEqual([])
@@ -43,7 +43,12 @@ test('a past that has everything once is right; one that lacks a change, or has 
 
 test('after a restore the pasts are held against each other', async () => {
   const others = [server('ts01', all.slice(0, 9)), server('ts02', all.slice(0, 9))]
-  expect(await new Pasts().faults(others, taken, '20-0', true)).toEqual([])
-  const found = await new Pasts().faults([...others, server('ts03', all)], taken, '20-0', true)
+  expect(await new HistoryChecker().findViolations(others, taken, '20-0', true)).toEqual([])
+  const found = await new HistoryChecker().findViolations(
+    [...others, server('ts03', all)],
+    taken,
+    '20-0',
+    true,
+  )
   expect(found).toContain('the pasts of ts01 and ts03 differ in agent1 at 20')
 })
