@@ -2,9 +2,9 @@ import type { StoreReader } from '../../model/queries/store-reader.ts'
 import type { Table } from '../../tables/core/table.ts'
 import { routeTable } from '../../tables/l3/route.ts'
 import type { CheckSnapshot } from '../checks/engine/snapshot.ts'
-import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './budget.ts'
 import { createRouteFilter } from './route-lookup.ts'
 import { type LoadState, NetworkSnapshot, PER_NODE_TABLES } from './snapshot.ts'
+import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './trace.ts'
 
 /** What was missing on the ways. */
 interface Missing {

@@ -1,6 +1,5 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
 import { normalizeIp, parsePrefix } from '../../text/net/ip.ts'
-import { MAX_TRACE_CPU_MS, MAX_TRACE_WALL_MS, readThreadCpuMs } from './budget.ts'
 import { addPathWarning, markUnknown, pathWarnings, unknownReasons } from './dispositions.ts'
 import { L3Forwarder } from './l3-forwarding.ts'
 import { getLastHop, type PathStream, startPath, type TracePath } from './path.ts'
@@ -12,6 +11,17 @@ import {
   selectSourceAddress,
   type TraceStart,
 } from './source.ts'
+
+/** So many milliseconds of a processor at most: any host may tell of ways without an end. */
+export const MAX_TRACE_CPU_MS = 5000
+/** And so much time where others have the processor, as nobody waits for it any longer. */
+export const MAX_TRACE_WALL_MS = 20_000
+
+/** How long this thread had a processor, in milliseconds. A busy machine takes longer for the same. */
+export function readThreadCpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1000
+}
 
 /** What packets are sent to: an IP address, or a MAC address in a VLAN. */
 type Destination = { readonly ip: string } | { readonly mac: string; readonly vlan: number }
