@@ -2,7 +2,7 @@ import { requireServiceSecrets } from '../config/secrets.ts'
 import type { RawStreamEntry } from '../model/protocol/batch.ts'
 import type { Paths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
-import { AdaptivePageSize } from '../store/client/page-size.ts'
+import { AdaptivePageSize } from '../store/client/scan.ts'
 import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
 import type { StatsEntry } from './influx/line-protocol.ts'
 
@@ -14,7 +14,7 @@ export interface StatsPage extends Omit<RedisStreamPage, 'entries'> {
   /** The entries that follow the one that was asked for, in order. */
   readonly entries: readonly StatsEntry[]
   /** Whether none follows them. */
-  readonly isAll: boolean
+  readonly isLastPage: boolean
 }
 
 /** The stream of statistics in this server's own Redis, read as the reader. */

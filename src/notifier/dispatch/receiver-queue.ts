@@ -1,7 +1,7 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
-import { AdaptivePageSize } from '../../store/client/page-size.ts'
+import { AdaptivePageSize } from '../../store/client/scan.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/store.ts'
 import {
@@ -164,7 +164,7 @@ export class ReceiverQueue {
       hostname: 'cluster',
       type: 'Cluster',
       severity: 'WARNING',
-      message: `CLUSTER: ${this.integration} could not be told of everything since ${new Date(from).toISOString()}: the log is not kept for so long`,
+      message: `CLUSTER: ${this.integration} may have missed notifications since ${new Date(from).toISOString()}: the change log was trimmed before they were sent`,
       subject: `Cluster cluster gap ${this.integration}`,
       recovers: false,
     })
@@ -214,9 +214,7 @@ export class ReceiverQueue {
     const sent: SendResult =
       outgoing.length === 0 ? { accepted: 0 } : await this.parts.channel.send(outgoing, signal)
     const tries = this.failures + 1
-    this.parts.log.debug(
-      `${this.integration}: ${sent.accepted} of ${outgoing.length} notifications are taken`,
-    )
+    this.parts.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
     this.note(sent)
     // Everything up to the first that was neither taken, nor refused for good, nor silenced is done.
     const undone = outgoing[sent.accepted + (sent.refused ? 1 : 0)]
@@ -262,9 +260,9 @@ export class ReceiverQueue {
     const { integration, log } = this.parts
     if (accepted > 0) this.lastSent = Date.now()
     if (problem === undefined || refused) {
-      if (this.trouble) log.info(`${integration}: takes notifications again`)
+      if (this.trouble) log.info(`${integration}: accepting notifications again`)
       if (refused && problem !== undefined) {
-        log.warning(`${integration}: ${problem}; this notification is not sent`)
+        log.warning(`${integration}: ${problem}; dropping this notification`)
         this.refused = { problem, time: Date.now() }
       }
       this.failures = 0

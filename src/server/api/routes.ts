@@ -40,8 +40,7 @@ import {
   readMasterChanges,
   toFailoverHistoryJson,
 } from '../control/observe/failover-history.ts'
-import { applyServerList, type ServerListChange } from './cluster/add-server.ts'
-import { waitForPendingLeave } from './cluster/await-leave.ts'
+import { applyServerList, type ServerListChange, waitForPendingLeave } from './cluster/add-server.ts'
 import { runBackupCommand } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel.ts'
 import { disableHa } from './cluster/disable-ha.ts'
@@ -97,7 +96,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     await waitForPendingLeave(parts)
     const taken = configure(parts, call.body)
     if (taken.kind === 'formation' && taken.self !== parts.address) {
-      const why = `this server takes the address ${taken.self}`
+      const why = `this server is switching to the address ${taken.self}`
       reply.raw.once('close', () => parts.restart(why))
       throw new ApiError(apiErrors.create('starting-anew', { why }))
     }
@@ -183,16 +182,12 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
   server.post('/v1/view', async () => serializeClusterView(await fetchClusterView(parts)))
   server.post('/v1/others', async () => ({ servers: othersOf(parts) }))
   server.post<{ Body: Relayed }>('/v1/stats/ask', async (call) => {
-    const question = validateRequest(
-      peerRequestSchemas.stats,
-      call.body,
-      'that is no question about statistics',
-    )
+    const question = validateRequest(peerRequestSchemas.stats, call.body, 'invalid statistics query')
     const { peers, ip } = otherNamed(parts, call.body)
     return peers.stats(ip, question)
   })
   server.post<{ Body: Relayed }>('/v1/past/ask', async (call) => {
-    const question = validateRequest(peerRequestSchemas.past, call.body, 'that is no question about the past')
+    const question = validateRequest(peerRequestSchemas.past, call.body, 'invalid history query')
     const { peers, ip } = otherNamed(parts, call.body)
     return peers.past(ip, question)
   })
@@ -227,7 +222,7 @@ function streamed(
       const why = explainWriteRejection(problem)
       say(
         progressSteps.create('failed', {
-          problem: why === undefined ? problem : `The master takes no writes now: ${why}`,
+          problem: why === undefined ? problem : `The master is rejecting writes: ${why}`,
         }),
       )
       say(progressSteps.create('not-known'))

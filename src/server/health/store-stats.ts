@@ -2,13 +2,13 @@ import { LIMIT_ACTIVE_MS, PER_HOST_QUOTA_CODES } from '../../model/messages/quot
 import type { AgentRecord, StoreHealth } from '../../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS } from '../../model/settings/enrollment.ts'
 import { RedisInfo } from '../../store/client/info.ts'
+import { parseStoredRole } from '../../store/client/keys.ts'
 import {
   createReaderConnection,
   type LocalRedisConnection,
   type LocalRedisOptions,
   type StoreHandle,
 } from '../../store/client/local-connection.ts'
-import { parseStoredRole } from '../../store/client/role.ts'
 import { LocalStoreReader } from '../../store/read/reader.ts'
 import { getTableTitle, tables } from '../../tables/index.ts'
 import type { StoreStats } from './types.ts'

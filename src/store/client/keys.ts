@@ -1,6 +1,18 @@
 import { createHash } from 'node:crypto'
 import { FORMAT_VERSIONS, requireSupportedVersion } from '../../platform/storage-format.ts'
 
+/** What the store says of a server's role: "<role> <since>". */
+export interface StoredRole {
+  readonly role: string
+  /** Since when, ms since the epoch. */
+  readonly since: number
+}
+
+export function parseStoredRole(text: string): StoredRole {
+  const [role = '', since] = text.split(' ')
+  return { role, since: Number(since) }
+}
+
 /** How the keys are laid out; lua/cluster.lua writes it into the store. */
 export const STORE_FORMAT_VERSION = String(FORMAT_VERSIONS.store)
 

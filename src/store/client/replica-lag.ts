@@ -1,3 +1,16 @@
+import type { Redis } from 'ioredis'
+
+/** How long a WAIT for a replica may take, in milliseconds; past it the master may be cut off. */
+const WAIT_MS = 1000
+
+/**
+ * Whether what was written last on this connection to the master is on a replica, where there are any.
+ * @param servers of the cluster; 1: there is no replica
+ */
+export async function waitForReplicaAck(redis: Redis, servers: number): Promise<boolean> {
+  return servers === 1 || Number(await redis.call('WAIT', 1, WAIT_MS)) >= 1
+}
+
 /*
  * After how much silence the cluster's parts no longer count as heard. One place: the screens, the health
  * endpoints and Redis itself must not judge the same silence in two ways.

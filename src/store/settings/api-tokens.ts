@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { ApiToken, TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { waitForReplicaAck } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/replica-lag.ts'
 
 const FORM = /^netq_[\w-]{43}$/
 
@@ -45,14 +45,14 @@ export async function applySettingEdit(
   const outcome = (await redis.call('FCALL', 'netq_token', 0, kind, ...args)) as TokenOutcome
   if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
-      `no replica has confirmed it within a second, so it is not known whether it is kept; look with: netq config ts show ${SHOWN[kind]}`,
+      `no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show ${SHOWN[kind]}`,
     )
   return outcome
 }
 
 /** How each kind is shown. */
 const SHOWN = {
-  ...{ tokens: 'api-token', moments: 'moment' },
+  ...{ tokens: 'api-token', moments: 'snapshot' },
   ...{ suppressions: 'suppression', validations: 'validation', checks: 'checks' },
 } as const
 

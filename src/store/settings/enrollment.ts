@@ -8,7 +8,7 @@ import {
   type EnrollmentOutcome,
 } from '../../model/settings/enrollment.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { waitForReplicaAck } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/replica-lag.ts'
 
 /** A token that lets new hosts in; nobody can guess it: 32 bytes by chance. */
 export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`
@@ -41,7 +41,7 @@ export async function applyEnrollmentEdit(
   const outcome = await carriedOut(redis, edit)
   if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
-      'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show enrolment',
+      'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show enrollment',
     )
   return outcome
 }

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { DecommissionPeerResponse } from '../../model/protocol/peer.ts'
-import { waitForReplicaAck } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/replica-lag.ts'
 
 /** Keys that are looked at in one call: Redis answers others in between. */
 const KEYS_AT_ONCE = 1000
@@ -26,7 +26,7 @@ export async function removeHosts(
     else if (answer === 'HEARD') heard.push(host)
   }
   if (gone.length > 0 && !(await waitForReplicaAck(redis, servers)))
-    throw new Error('no replica has confirmed it within a second, so it is not known whether it lasts')
+    throw new Error('no replica acknowledged the change within 1 s, so it may not have been saved')
   return { gone, heard }
 }
 

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { type LimitEdit, toLimitField } from '../../model/settings/limits.ts'
-import { waitForReplicaAck } from '../client/wait-replica.ts'
+import { waitForReplicaAck } from '../client/replica-lag.ts'
 
 /**
  * Sets a limit on the master, and returns once a replica has it, where there are any. Rejects if that cannot
@@ -10,6 +10,6 @@ export async function writeLimit(redis: Redis, servers: number, edit: LimitEdit)
   await redis.call('FCALL', 'netq_limit', 0, toLimitField(edit), String(edit.amount ?? ''))
   if (!(await waitForReplicaAck(redis, servers)))
     throw new Error(
-      'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show limits',
+      'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show limits',
     )
 }

@@ -1,9 +1,9 @@
 import type { Proposal, ServerReport } from '../../../model/cluster/report.ts'
 import type { ControllerReason } from '../../../model/messages/controller-reasons.ts'
+import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, type ProgressStep, progressSteps } from '../../../model/messages/progress.ts'
 import { findMasterReport, getPendingServerList } from '../../control/decide/cluster-facts.ts'
-import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import {
   buildConvergedStep,
   findConvergenceGap,
@@ -11,10 +11,31 @@ import {
   listAbsentServers,
 } from '../core/convergence.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
-import { type ClusterPoll, createDeadlineCheck, pollCluster } from '../core/poll.ts'
-import { ProgressReporter } from '../core/progress.ts'
+import { type ClusterPoll, createDeadlineCheck, pollCluster, pollClusterWhile } from '../core/poll.ts'
+import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { dryRunServerList } from './dry-run.ts'
 import { type ProposalRequest, proposeChange } from './propose.ts'
+
+/** How long this server may take to leave, in milliseconds: its Redis and its Sentinel have to end. */
+const PATIENCE_MS = 10_000
+
+/**
+ * Waits while this server has still to leave a cluster that has ended, or goes on without it, by the word of
+ * another server. A list that is typed meanwhile is for the time after that: it was taken for the list that
+ * is there already, and forgotten with it. Throws Declined where it takes too long.
+ */
+export async function waitForPendingLeave(parts: CommandDeps): Promise<void> {
+  const { self, controller, state } = parts
+  if (!state.desired?.formed) return
+  for await (const { peers } of pollClusterWhile(parts, createDeadlineCheck(PATIENCE_MS))) {
+    const isOut = [...peers.values()].some(
+      ({ newer }) => newer !== undefined && (newer.order.length === 1 || !newer.order.includes(self)),
+    )
+    if (!isOut || !state.desired?.formed) return
+    controller.wakeUp()
+  }
+  throw new ApiError(apiErrors.create('still-leaving'))
+}
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
 const FOLLOW_MS = 60_000
@@ -62,7 +83,7 @@ export async function applyServerList(
     return able ? EXIT.success : EXIT.negative
   }
   const proposed = await proposeChange(parts, taken.request, stays)
-  if ('obstacle' in proposed) {
+  if ('blocker' in proposed) {
     emit(progressSteps.create('refused', { why: proposed.blocker }))
     return EXIT.negative
   }

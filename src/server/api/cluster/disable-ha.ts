@@ -2,11 +2,10 @@ import { EXIT } from '../../../model/messages/exit.ts'
 import { type EmitProgress, progressSteps } from '../../../model/messages/progress.ts'
 import { EXIT_NEEDS_CONFIRMATION } from '../../../model/protocol/local-api.ts'
 import { findMasterReport } from '../../control/decide/cluster-facts.ts'
-import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import { listAbsentServers } from '../core/convergence.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
-import { ProgressReporter } from '../core/progress.ts'
+import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { proposeChange } from './propose.ts'
 
 /** How long nothing new may be told until the command ends; the servers go on by themselves. Milliseconds. */
@@ -50,7 +49,7 @@ export async function disableHa(
     return EXIT_NEEDS_CONFIRMATION
   }
   const proposed = await proposeChange(parts, { order: [master], base: desired.generation }, stays)
-  if ('obstacle' in proposed) {
+  if ('blocker' in proposed) {
     emit(progressSteps.create('refused', { why: proposed.blocker }))
     return EXIT.negative
   }

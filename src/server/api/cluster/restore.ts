@@ -19,10 +19,9 @@ import { readBackupSummary, type StoreSummary } from '../../backup/inspect.ts'
 import { LocalStagingArea, stageBackup } from '../../backup/stage.ts'
 import { TempRedis } from '../../backup/temp-redis.ts'
 import { getHeartbeatClock } from '../../control/decide/cluster-facts.ts'
-import { awaitChangeOutcome } from '../core/await-outcome.ts'
 import type { ClientConnectedCheck, CommandDeps } from '../core/deps.ts'
 import { createDeadlineCheck, findWritableServer, pollCluster, pollClusterWhile } from '../core/poll.ts'
-import { ProgressReporter } from '../core/progress.ts'
+import { awaitChangeOutcome, ProgressReporter } from '../core/progress.ts'
 import { RemoteRestoreStage } from './remote-staging.ts'
 import { HistoryRestore } from './restore-history.ts'
 
@@ -100,7 +99,7 @@ async function readBackup(scratch: TempRedis, path: string): Promise<Redis> {
   const available = readAvailableMemory()
   if (available < needed) {
     throw new Error(
-      `This server has ${formatSiUnits(available, 'B')} of memory to spare, and loading ${path} to see whether it is whole may take ${formatSiUnits(needed, 'B')}`,
+      `This server has ${formatSiUnits(available, 'B')} of memory available, but loading ${path} to verify it may need ${formatSiUnits(needed, 'B')}`,
     )
   }
   return scratch.load(path)
@@ -187,7 +186,7 @@ function expectMemory(backup: number, { ip, redis }: ServerReport): void {
   const needed = memoryUsed + backup
   if (memoryMax === 0 || needed < FULL * memoryMax) return
   throw new Error(
-    `The store of ${ip} may take ${formatSiUnits(memoryMax, 'B')} of memory, and what it holds and the backup take ${formatSiUnits(needed, 'B')} together`,
+    `The store on ${ip} is limited to ${formatSiUnits(memoryMax, 'B')} of memory, but its current data and the backup need ${formatSiUnits(needed, 'B')} together`,
   )
 }
 

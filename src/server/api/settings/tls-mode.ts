@@ -4,7 +4,7 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
-import { waitForReplicaAck } from '../../../store/client/wait-replica.ts'
+import { waitForReplicaAck } from '../../../store/client/replica-lag.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { parseAnonymousClients } from '../../redis/client-list.ts'
 import {
@@ -48,7 +48,7 @@ export async function writeClearTextModeLocally(parts: LocalStoreDeps, refused: 
   await redis.call('FCALL', 'netq_clear_text', 0, refused ? 'refused' : 'allowed')
   if (!(await waitForReplicaAck(redis, await fetchClusterSize(parts))))
     throw new Error(
-      'no replica has confirmed it within a second, so it is not known whether it lasts; look with: netq config ts show clear-text',
+      'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show clear-text',
     )
   parts.controller.wakeUp()
 }
@@ -105,13 +105,13 @@ async function lookOf(parts: MasterForwardDeps): Promise<Look> {
 const onPage = (line: string) => new RegExp(` laddr=\\S+:${REDIS_PORT} `).test(line)
 
 function screenOf({ clearText, servers, speakers }: Look): string {
-  const rows = servers.map((one) => [one.server, one.clearText ?? 'not known'])
+  const rows = servers.map((one) => [one.server, one.clearText ?? 'unknown'])
   const more = speakers.length > NAMED ? ` and ${speakers.length - NAMED} more` : ''
   const who =
     clearText === 'refused'
       ? ''
       : speakers.length === 0
-        ? 'Nobody is connected to this server in clear text, but for the other servers.\n'
-        : `In clear text ${speakers.length === 1 ? 'is' : 'are'} connected to this server: ${speakers.slice(0, NAMED).join(', ')}${more}\n`
+        ? 'No clients are connected to this server in clear text (other servers are not counted).\n'
+        : `Clients connected to this server in clear text: ${speakers.slice(0, NAMED).join(', ')}${more}\n`
   return `Clear text is ${clearText}.\n\n${formatTable(['Server', 'Clear Text'], rows)}${who}`
 }

@@ -2,8 +2,7 @@ import type { ServerReport } from '../../../model/cluster/report.ts'
 import { controllerReasons } from '../../../model/messages/controller-reasons.ts'
 import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import type { ShowServersRequest } from '../../../model/protocol/local-api.ts'
-import { buildStoreKeys } from '../../../store/client/keys.ts'
-import { parseStoredRole } from '../../../store/client/role.ts'
+import { buildStoreKeys, parseStoredRole } from '../../../store/client/keys.ts'
 import { buildServerDetail, toServerDetailJson } from '../../control/observe/server-detail.ts'
 import {
   buildServerRows,

@@ -1,12 +1,12 @@
 import type { PeerObservation, RedisReport, ServerReport } from '../../../model/cluster/report.ts'
 import { encodeStatus, type ServerStatus, serverStatuses } from '../../../model/messages/server-status.ts'
 import { type UnreachableReason, unreachableReasons } from '../../../model/messages/unreachable.ts'
+import type { StoredRole } from '../../../store/client/keys.ts'
 import {
   filterResponsiveReplicas,
   MASTER_HEARTBEAT_STALE_MS,
   MAX_REPLICA_LAG_S,
 } from '../../../store/client/replica-lag.ts'
-import type { StoredRole } from '../../../store/client/role.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { findSentinelMaster, getHeartbeatClock, lacksQuorum } from '../decide/cluster-facts.ts'
