@@ -2,7 +2,7 @@ import { requireServiceSecrets } from '../config/secrets.ts'
 import type { RawStreamEntry } from '../model/protocol/batch.ts'
 import type { Paths } from '../platform/paths.ts'
 import { createReaderConnection, type LocalRedisConnection } from '../store/client/local-connection.ts'
-import { AdaptivePageSize } from '../store/client/scan.ts'
+import { AdaptivePageSize } from '../store/client/paging.ts'
 import { type RedisStreamPage, readStreamPage } from '../store/client/stream.ts'
 import type { StatsEntry } from './influx/line-protocol.ts'
 

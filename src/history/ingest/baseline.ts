@@ -3,7 +3,7 @@ import { parseLogEntry, parseStoredRowText, type RawStreamEntry } from '../../mo
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import type { StoreHandle } from '../../store/client/local-connection.ts'
-import { scanHash } from '../../store/client/scan.ts'
+import { scanHash } from '../../store/client/paging.ts'
 import { encodeChunk, type TableState } from '../storage/chunk.ts'
 import type { EncodedChunk, HistoryDb, StoredLogEntry } from '../storage/history-db.ts'
 import { RECORDED_TABLES } from './compactor.ts'

@@ -1,7 +1,7 @@
 import type { DeliveryRecord } from '../../model/events/notifications.ts'
 import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
-import { AdaptivePageSize } from '../../store/client/scan.ts'
+import { AdaptivePageSize } from '../../store/client/paging.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
 import type { NotifierStore } from '../store/store.ts'
 import {

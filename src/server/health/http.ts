@@ -2,7 +2,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../../http/connection-limiter.ts'
 import { FASTIFY_NO_SCHEMA_OPTIONS } from '../../http/fastify-options.ts'
 import type { HistoryStats } from '../../model/protocol/history-stats.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { DURATION_EXAMPLES, parseDuration } from '../../text/parse/time.ts'
 import { formatExposition, PROMETHEUS_CONTENT_TYPE } from './exposition.ts'
@@ -12,11 +12,11 @@ import type { HealthSnapshot, StoreStats } from './types.ts'
 
 /** Everyone on the network may ask, and cts-auth has more to do than to answer. */
 const CONNECTION_LIMITS = {
-  all: 256,
-  each: 32,
-  eachPerSecond: 100,
-  strangersPerSecond: 400,
-  questionsPerSecond: 200,
+  maxConnections: 256,
+  maxConnectionsPerClient: 32,
+  connectsPerClientPerSecond: 100,
+  anonymousConnectsPerSecond: 400,
+  requestsPerSecond: 200,
 }
 const REQUEST_TIMEOUT_MS = 5000
 
@@ -103,10 +103,10 @@ async function answer(
       .send({ reason: `lag is a number of seconds, or ${DURATION_EXAMPLES}: /replica?lag=10` })
   }
   const snapshot = deps.snapshot()
-  const { ok, why } = evaluateProbe(probe, snapshot, maxLagMs)
+  const { ok, reason } = evaluateProbe(probe, snapshot, maxLagMs)
   reply.code(ok ? 200 : 503).header('cache-control', 'no-store')
   if (request.method === 'OPTIONS') return replyToOptions(reply)
-  return reply.send(buildHealthResponse(snapshot, await readRoleSince(snapshot, deps.store), why))
+  return reply.send(buildHealthResponse(snapshot, await readRoleSince(snapshot, deps.store), reason))
 }
 
 function replyToOptions(reply: FastifyReply): FastifyReply {

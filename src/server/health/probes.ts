@@ -1,6 +1,6 @@
 import { type HealthReason, healthReasons } from '../../model/messages/health-reasons.ts'
 import { serverStatuses } from '../../model/messages/server-status.ts'
-import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replica-lag.ts'
+import { filterResponsiveReplicas, MASTER_HEARTBEAT_STALE_MS } from '../../store/client/replication.ts'
 import type { ClusterObservation, HealthSnapshot, RedisObservation } from './types.ts'
 
 /** What can be asked: each is an endpoint of that name. */
@@ -10,7 +10,7 @@ export type HealthProbe = (typeof HEALTH_PROBES)[number]
 /** Whether it is so, and why. */
 export interface ProbeResult {
   readonly ok: boolean
-  readonly why: HealthReason
+  readonly reason: HealthReason
 }
 
 /** The body of every answer: what is true of this server, whatever was asked. */
@@ -107,7 +107,7 @@ function probeLiveness({ roundAgeMs, rounds }: HealthSnapshot): ProbeResult {
   const code = rounds === 0 ? 'first-round-open' : 'last-round'
   return {
     ok: roundAgeMs <= MAX_ROUND_AGE_MS,
-    why: healthReasons.create(code, { seconds: roundAgeMs / 1000 }),
+    reason: healthReasons.create(code, { seconds: roundAgeMs / 1000 }),
   }
 }
 
@@ -198,5 +198,5 @@ function probeLink({ follows: master, syncing: percent, linkUp }: RedisObservati
     : fail(healthReasons.create('link-down', { master }))
 }
 
-const pass = (why: HealthReason): ProbeResult => ({ ok: true, why })
-const fail = (why: HealthReason): ProbeResult => ({ ok: false, why })
+const pass = (why: HealthReason): ProbeResult => ({ ok: true, reason: why })
+const fail = (why: HealthReason): ProbeResult => ({ ok: false, reason: why })

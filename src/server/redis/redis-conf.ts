@@ -2,7 +2,7 @@ import { type ClusterSecrets, deriveSecrets } from '../../config/secrets.ts'
 import { readUsableMemoryBytes } from '../../platform/memory.ts'
 import { type Paths, resolvePaths } from '../../platform/paths.ts'
 import { REDIS_PORT, REPLICA_USER } from '../../store/client/constants.ts'
-import { MAX_REPLICA_LAG_S } from '../../store/client/replica-lag.ts'
+import { MAX_REPLICA_LAG_S } from '../../store/client/replication.ts'
 import { buildRedisAcl } from './acl.ts'
 import { formatConfigHash } from './config-hash.ts'
 import { listBindAddresses } from './sockets.ts'
@@ -30,11 +30,11 @@ const backlogBytes = (memory: number) => Math.max(2 ** 20, Math.min(256 * 2 ** 2
  * The longest argument of a command, in bytes: a batch has 1 MiB, and an entry of the log that a backup
  * brings back the rows before it, too. The room for one is taken as soon as it is announced.
  */
-const MAX_ARGUMENT_BYTES = 4 * 2 ** 20
+const REDIS_MAX_ARGUMENT_BYTES = 4 * 2 ** 20
 /** The most that is kept of a connection before it is carried out. */
-const MAX_QUERY_BUFFER_BYTES = 4 * MAX_ARGUMENT_BYTES
+const MAX_QUERY_BUFFER_BYTES = 4 * REDIS_MAX_ARGUMENT_BYTES
 /** A connection on which nothing is said for so many seconds is ended: twice the longest heartbeat. */
-const IDLE_TIMEOUT_SECONDS = 600
+const REDIS_IDLE_SECONDS = 600
 
 export interface RedisStartOptions {
   /** The server's own address; undefined before it has one (a single server listens on all). */
@@ -59,10 +59,10 @@ export function formatRedisConfig(
   limit = Number.POSITIVE_INFINITY,
 ): string {
   const memory = Math.min(readUsableMemoryBytes(), limit)
-  return `# Written by cts-auth at every start of Redis; a change made here does not last.\n${REDIS_CONFIG_HASH}\n${formatSettings(paths, secrets, admin, options, memory)}`
+  return `# Written by cts-auth at every start of Redis; a change made here does not last.\n${REDIS_CONFIG_HASH}\n${formatRedisSettings(paths, secrets, admin, options, memory)}`
 }
 
-function formatSettings(
+function formatRedisSettings(
   paths: Paths,
   secrets: ClusterSecrets,
   admin: string,
@@ -98,9 +98,9 @@ function formatSettings(
     'client-output-buffer-limit replica 1gb 512mb 120',
     // Whoever is no replica and no subscriber: netqd reads large tables, and reads them at once.
     'client-output-buffer-limit normal 1gb 256mb 60',
-    `proto-max-bulk-len ${MAX_ARGUMENT_BYTES}`,
+    `proto-max-bulk-len ${REDIS_MAX_ARGUMENT_BYTES}`,
     `client-query-buffer-limit ${MAX_QUERY_BUFFER_BYTES}`,
-    `timeout ${IDLE_TIMEOUT_SECONDS}`,
+    `timeout ${REDIS_IDLE_SECONDS}`,
     'tcp-keepalive 30',
     `maxmemory ${Math.floor(memory / 2) + clientMemoryBytes(memory)}`,
     `maxmemory-clients ${clientMemoryBytes(memory)}`,
@@ -118,7 +118,7 @@ function formatSettings(
 
 /** The settings of this version, whatever the server and its role; see isOfOthers. */
 export const REDIS_CONFIG_HASH = formatConfigHash(
-  formatSettings(
+  formatRedisSettings(
     resolvePaths('/'),
     deriveSecrets(''),
     '',

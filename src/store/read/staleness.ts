@@ -1,7 +1,7 @@
 import { queryWarnings, type Warning } from '../../model/messages/warnings.ts'
 import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../client/replica-lag.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
 
 type Copy = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
 

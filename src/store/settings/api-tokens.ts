@@ -2,7 +2,7 @@ import { createHash, randomBytes } from 'node:crypto'
 import type { Redis } from 'ioredis'
 import type { ApiToken, TokenEdit, TokenOutcome } from '../../model/settings/api-token.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { waitForReplicaAck } from '../client/replica-lag.ts'
+import { waitForReplicaAck } from '../client/replication.ts'
 
 const FORM = /^netq_[\w-]{43}$/
 

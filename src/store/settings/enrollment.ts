@@ -8,7 +8,7 @@ import {
   type EnrollmentOutcome,
 } from '../../model/settings/enrollment.ts'
 import type { StoreHandle } from '../client/local-connection.ts'
-import { waitForReplicaAck } from '../client/replica-lag.ts'
+import { waitForReplicaAck } from '../client/replication.ts'
 
 /** A token that lets new hosts in; nobody can guess it: 32 bytes by chance. */
 export const generateEnrollmentToken = () => `enrol_${randomBytes(32).toString('base64url')}`

@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import type { DecommissionPeerResponse } from '../../model/protocol/peer.ts'
-import { waitForReplicaAck } from '../client/replica-lag.ts'
+import { waitForReplicaAck } from '../client/replication.ts'
 
 /** Keys that are looked at in one call: Redis answers others in between. */
 const KEYS_AT_ONCE = 1000

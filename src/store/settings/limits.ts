@@ -1,6 +1,6 @@
 import type { Redis } from 'ioredis'
 import { type LimitEdit, toLimitField } from '../../model/settings/limits.ts'
-import { waitForReplicaAck } from '../client/replica-lag.ts'
+import { waitForReplicaAck } from '../client/replication.ts'
 
 /**
  * Sets a limit on the master, and returns once a replica has it, where there are any. Rejects if that cannot

@@ -4,7 +4,7 @@ import { ApiError, apiErrors } from '../../../model/messages/errors.ts'
 import { commandResults, formatCommandResults } from '../../../model/messages/results.ts'
 import type { JsonRequest } from '../../../model/protocol/local-api.ts'
 import { REDIS_PORT } from '../../../store/client/constants.ts'
-import { waitForReplicaAck } from '../../../store/client/replica-lag.ts'
+import { waitForReplicaAck } from '../../../store/client/replication.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { parseAnonymousClients } from '../../redis/client-list.ts'
 import {

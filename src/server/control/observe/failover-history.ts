@@ -3,7 +3,7 @@ import { parseMasterChangeCause } from '../../../model/messages/failover-causes.
 import { parseLogEntry, type RawStreamEntry } from '../../../model/protocol/batch.ts'
 import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
-import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replica-lag.ts'
+import { MASTER_HEARTBEAT_STALE_MS } from '../../../store/client/replication.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { formatWriteGap, type WriteGap } from '../../../text/format/write-gap.ts'
 

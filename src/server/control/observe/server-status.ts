@@ -6,7 +6,7 @@ import {
   filterResponsiveReplicas,
   MASTER_HEARTBEAT_STALE_MS,
   MAX_REPLICA_LAG_S,
-} from '../../../store/client/replica-lag.ts'
+} from '../../../store/client/replication.ts'
 import { formatAge } from '../../../text/format/duration.ts'
 import { formatTable } from '../../../text/format/table.ts'
 import { findSentinelMaster, getHeartbeatClock, lacksQuorum } from '../decide/cluster-facts.ts'
