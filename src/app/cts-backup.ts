@@ -7,9 +7,9 @@ import { EXIT } from '../model/messages/exit.ts'
 import { createLog, errorMessage, isStderrJournal, type Log } from '../platform/log.ts'
 import type { Paths } from '../platform/paths.ts'
 import { createBackup } from '../server/backup/create.ts'
-import { readSpareDiskBytes } from '../server/backup/disk-space.ts'
 import { listBackups } from '../server/backup/files.ts'
-import { consumeBackupRequest } from '../server/backup/trigger.ts'
+import { readSpareDiskBytes } from '../server/backup/retention.ts'
+import { consumeBackupRequest } from '../server/backup/service.ts'
 
 /**
  * Space that a history backup leaves for the next store backup, relative to the last one: that run needs the

@@ -16,7 +16,13 @@ import {
 /** How often it is looked whether the certificate is there, or another one, in milliseconds. */
 const LOOK_MS = 1000
 /** Everybody on the network may ask; a question that comes in more slowly is not taken (ms). */
-const PLACES = { all: 256, each: 48, eachPerSecond: 50, strangersPerSecond: 200, questionsPerSecond: 300 }
+const PLACES = {
+  maxConnections: 256,
+  maxConnectionsPerClient: 48,
+  connectsPerClientPerSecond: 50,
+  anonymousConnectsPerSecond: 200,
+  requestsPerSecond: 300,
+}
 const QUESTION_MS = 5000
 /** In milliseconds: so long somebody may take to read an answer, and to read why there is none. */
 const [STALL_MS, TELL_MS] = [60_000, 1000]
@@ -32,7 +38,7 @@ export interface HttpsServerOptions {
 
 /**
  * A port of a telemetry server to which everybody on the network may connect: HTTPS, with the certificate
- * that cts-auth makes for it at its first start (server/pki/https-certificate.ts).
+ * that cts-auth makes for it at its first start (server/pki/service-certificates.ts).
  */
 export class HttpsServer {
   private readonly parts: HttpsServerOptions

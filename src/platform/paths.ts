@@ -19,7 +19,7 @@ export function resolvePaths(root: string) {
     identityCopy: at('var/lib/cts/identity.pem'),
     secretsCopy: at('var/lib/cts/secrets.json'),
     secrets: at('etc/cts/secrets.json'),
-    /** What netqd and the console show over TLS: a key and its certificates (server/pki/https-certificate.ts). */
+    /** What netqd and the console show over TLS: a key and its certificates (server/pki/service-certificates.ts). */
     httpsCertificate: at('etc/cts/door/door.pem'),
     /** What the services of this server need of the secrets, and no more: they may read it. */
     serviceSecrets: at('etc/cts/run/services.json'),
@@ -27,7 +27,7 @@ export function resolvePaths(root: string) {
     adminPassword: at('etc/cts/admin.json'),
     redisConfig: at('etc/cts/run/redis/redis_6379.conf'),
     sentinelConfig: at('etc/cts/run/redis/snt1.conf'),
-    /** What Redis and Sentinel show who connects over TLS (server/pki/redis-certificate.ts). */
+    /** What Redis and Sentinel show who connects over TLS (server/pki/service-certificates.ts). */
     storeKey: at('etc/cts/run/redis/tls.key'),
     storeCertificate: at('etc/cts/run/redis/tls.crt'),
     /** The certificates of the servers that they believe where they speak TLS with each other. */

@@ -12,8 +12,8 @@ import { resolvePaths } from '../../src/platform/paths.ts'
 import { createRestListener, type RestDeps } from '../../src/query/rest/handler.ts'
 import { createQueryHttpsServer } from '../../src/query/service/https-server.ts'
 import { createQueryRpcListener } from '../../src/query/service/rpc-handler.ts'
-import { ensureHttpsCertificate } from '../../src/server/pki/https-certificate.ts'
 import { loadIdentity } from '../../src/server/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from './addresses.ts'
 
 export interface Got {
@@ -73,7 +73,7 @@ export class TestDoor {
   /** Questions one after the other have one connection: an address may open so many a second only. */
   private readonly agent = new Agent({ keepAlive: true })
 
-  constructor(parts: Omit<RestDeps, 'log' | 'unread'>) {
+  constructor(parts: Omit<RestDeps, 'log' | 'responseBudget'>) {
     const [address] = freshAddresses()
     this.address = address
     this.folder = mkdtempSync(join(tmpdir(), 'rest-'))

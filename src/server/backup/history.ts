@@ -21,7 +21,7 @@ import {
   sumFileSizes,
 } from '../../store/history-backup.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { readSpareDiskBytes } from './disk-space.ts'
+import { readSpareDiskBytes } from './retention.ts'
 
 /** Disk space for an import, relative to the backup: the staged copy and the imported rows. */
 const IMPORT_SPACE_FACTOR = 2

@@ -1,8 +1,29 @@
-import { rmSync, statSync } from 'node:fs'
+import { readFileSync, rmSync, statSync } from 'node:fs'
+import { statfs } from 'node:fs/promises'
 import type { BackupSettings } from '../../config/netq-yml.ts'
 import { formatSiUnits } from '../../text/format/units.ts'
-import { readSpareDiskBytes } from './disk-space.ts'
 import type { BackupFile } from './files.ts'
+
+/**
+ * Of a file system this much is left to others, whatever it is for: a share, and no less than these bytes.
+ */
+const RESERVED_FRACTION = 0.05
+const MIN_RESERVED_BYTES = 128 * 1024 * 1024
+
+/**
+ * How many bytes may be written below this folder without filling its disk; below zero if it is too full
+ * already.
+ */
+export async function readSpareDiskBytes(directory: string): Promise<number> {
+  const { bavail, blocks, bsize } = await statfs(directory)
+  return bavail * bsize - Math.max(MIN_RESERVED_BYTES, RESERVED_FRACTION * blocks * bsize)
+}
+
+/** How much memory programs can still have without swapping, in bytes. */
+export function readAvailableMemory(): number {
+  const [, kib = '0'] = /^MemAvailable:\s+(\d+) kB$/m.exec(readFileSync('/proc/meminfo', 'utf8')) ?? []
+  return Number(kib) * 1024
+}
 
 /**
  * The backups that are to go, of all that there are (the newest first): those beyond the number, and those

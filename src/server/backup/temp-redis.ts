@@ -21,7 +21,7 @@ import { readLiveProcess } from '../../platform/process.ts'
 import { type AofEncoding, checkAofFile, readAofEncoding } from '../../store/aof/format.ts'
 import { connectRedis } from '../../store/client/connection.ts'
 import { RedisInfo } from '../../store/client/info.ts'
-import { readSpareDiskBytes } from './disk-space.ts'
+import { readSpareDiskBytes } from './retention.ts'
 
 /** How often the room on the disk is looked at while a backup is unpacked, in bytes. */
 const SPACE_CHECK_INTERVAL_BYTES = 16 << 20

@@ -4,8 +4,8 @@ import type { Redis } from 'ioredis'
 import type { Paths } from '../../platform/paths.ts'
 import { RedisInfo } from '../../store/client/info.ts'
 import { AofSnapshot } from './aof.ts'
-import { readAvailableMemory } from './disk-space.ts'
 import { findCopyMismatch, readBackupSummary, readStoreSummary, type StoreSummary } from './inspect.ts'
+import { readAvailableMemory } from './retention.ts'
 import { TempRedis } from './temp-redis.ts'
 
 /** Memory that loading a copy needs, relative to the store's own. */

@@ -24,6 +24,26 @@ import { buildServerRows } from './observe/server-status.ts'
 import { StatusAges } from './observe/status-age.ts'
 import { ConditionTimers } from './observe/timers.ts'
 
+/**
+ * A watch of the control loop that also says that the loop is alive: after every round that looked at the
+ * servers and came to its end. One whose action failed counts, because a full disk, say, is no reason to end
+ * what tells the operator of it; one that could not look, or never ends, does not.
+ */
+export function withWatchdog(listener: LoopListener, feedWatchdog: () => void): LoopListener {
+  let hasObserved = false
+  return {
+    onObserved: (view, at) => {
+      hasObserved = true
+      listener.onObserved(view, at)
+    },
+    onRoundEnd: () => {
+      listener.onRoundEnd()
+      if (hasObserved) feedWatchdog()
+      hasObserved = false
+    },
+  }
+}
+
 /** How soon the loop looks again: after an action, and when all is in order; milliseconds. */
 const AFTER_ACTION_INTERVAL_MS = 50
 const IDLE_INTERVAL_MS = 500

@@ -15,7 +15,7 @@ import {
   type RedisClientInfo,
   selectExcessClients,
 } from '../redis/client-list.ts'
-import { MAX_REDIS_CONNECTIONS } from '../redis/redis-conf.ts'
+import { MAX_REDIS_CONNECTIONS } from '../redis/config.ts'
 import { killTopClientSockets } from '../redis/sockets.ts'
 
 /** Between two looks, in milliseconds. Each is one short question; the list is read only when it is full. */

@@ -37,7 +37,7 @@ export function buildRedisAcl(secrets: ClusterSecrets, admin: string): string[] 
     // A replica at its master: the stream of all data.
     formatUser(REPLICA_USER, secrets.replica, 'resetchannels -@all +psync +replconf +ping'),
     // The Sentinels: INFO and PING to see how it is, their hellos, and the one transaction that makes a
-    // master or a replica. By SLAVEOF the members also send a former one away (evict-removed.ts).
+    // master or a replica. By SLAVEOF the members also send a former one away (membership.ts).
     formatUser(
       SENTINEL_USER,
       secrets.sentinel,
@@ -71,7 +71,7 @@ export function buildSentinelAcl(secrets: ClusterSecrets, admin: string): string
     formatUser(ADMIN_USER, admin, '~* &* +@all'),
     // The other Sentinels: their hellos, and whether this one holds the master for lost, which is also how
     // votes are asked for. By REMOVE the members have the Sentinel of a former one forget the cluster
-    // (evict-removed.ts).
+    // (membership.ts).
     formatUser(
       SENTINEL_USER,
       secrets.sentinel,

@@ -48,7 +48,7 @@ const FOREIGN: Readonly<Record<string, { readonly why: string; readonly literals
     why: 'Sentinel, and its configuration',
     literals: ['/No such master/', '/s_down|disconnected/', '/^tls-replication yes$/m'],
   },
-  'src/server/redis/config-hash.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
+  'src/server/redis/config.ts': { why: 'a line of a file', literals: ['/^# settings [0-9a-f]+$/m'] },
   'src/store/history-backup.ts': { why: 'names of files', literals: ['/^\\d{6}\\.(base|delta|tail)$/'] },
   'src/store/client/stream.ts': { why: 'Redis', literals: ['/no such key/'] },
   'src/store/client/admin-connection.ts': {

@@ -3,7 +3,7 @@ import { type EmitProgress, progressSteps } from '../../../model/messages/progre
 import type { Paths } from '../../../platform/paths.ts'
 import { findNewestHistoryBackup, sumFileSizes } from '../../../store/history-backup.ts'
 import { listBackups } from '../../backup/files.ts'
-import { triggerBackup } from '../../backup/trigger.ts'
+import { triggerBackup } from '../../backup/service.ts'
 import { ProgressReporter } from '../core/progress.ts'
 
 /** How often it is looked whether it has to be said that it goes on, in milliseconds. */

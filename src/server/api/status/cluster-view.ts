@@ -2,7 +2,7 @@ import { encodeStatus } from '../../../model/messages/server-status.ts'
 import type { ClusterView } from '../../../model/protocol/local-api.ts'
 import { readMasterChanges } from '../../control/observe/failover-history.ts'
 import { buildServerRows } from '../../control/observe/server-status.ts'
-import { parseValidity } from '../../pki/validity.ts'
+import { parseValidity } from '../../pki/x509.ts'
 import type { CommandDeps } from '../core/deps.ts'
 import { pollCluster } from '../core/poll.ts'
 

@@ -1,11 +1,39 @@
 import type { Redis } from 'ioredis'
-import type { MemoryBreakdown } from '../../../model/cluster/report.ts'
+import type { MemoryBreakdown, ServerReport } from '../../../model/cluster/report.ts'
 import { parseEntryTime } from '../../../model/protocol/entry-id.ts'
 import { resolveLimits } from '../../../model/settings/limits.ts'
 import { buildStoreKeys } from '../../../store/client/keys.ts'
-import { callStoreFunction } from '../../redis/fcall.ts'
-import { parseDataMemory, StreamRetention } from './stream-retention.ts'
-import { StreamSizeEstimator } from './stream-size.ts'
+import { FINGERPRINT_PATTERN } from '../../../text/net/fingerprint.ts'
+import { callStoreFunction } from '../../redis/admin-connections.ts'
+import { collectReports } from '../decide/cluster-facts.ts'
+import type { ControlView } from '../decide/types.ts'
+import { parseDataMemory, StreamRetention, StreamSizeEstimator } from './stream-retention.ts'
+
+/**
+ * What the agents are told of the servers' certificates: `<address> <fingerprint> ...`. An agent speaks with
+ * a server that it knows over TLS only, so that a server is named once all of it listens for that. One that
+ * does not answer now stays as it was.
+ */
+export function formatPublishedPins(view: ControlView): string {
+  const { mine } = view
+  const reports = collectReports(view)
+  const published = mine.redis?.certificates?.split(' ') ?? []
+  const previousPin = (ip: string) =>
+    published.indexOf(ip) < 0 ? undefined : published[published.indexOf(ip) + 1]
+  return (mine.desired?.order ?? [mine.ip])
+    .flatMap((ip) => {
+      const report = reports.get(ip)
+      const fingerprint = report ? getPublishablePin(report) : previousPin(ip)
+      return fingerprint === undefined ? [] : [`${ip} ${fingerprint}`]
+    })
+    .join(' ')
+}
+
+function getPublishablePin({ redis, fingerprint, outdated }: ServerReport): string | undefined {
+  const offersTls =
+    redis?.tls === true && !outdated?.includes('sentinel') && FINGERPRINT_PATTERN.test(fingerprint)
+  return offersTls ? fingerprint : undefined
+}
 
 /** So long without a look it was not the master: what it knows is of before. */
 const STALE_AFTER_MS = 5000

@@ -6,9 +6,8 @@ import type { Log } from '../../../platform/log.ts'
 import type { Paths } from '../../../platform/paths.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import type { ClusterState } from '../../peers/cluster-state.ts'
-import { isAofCorrupt, prepareDataDirectory } from '../../redis/aof-check.ts'
-import { moveToArchive } from '../../redis/archive.ts'
-import { formatRedisConfig, type RedisStartOptions } from '../../redis/redis-conf.ts'
+import { formatRedisConfig, type RedisStartOptions } from '../../redis/config.ts'
+import { isAofCorrupt, moveToArchive, prepareDataDirectory } from '../../redis/data-directory.ts'
 
 /**
  * A Redis that has ended so often while it loaded its data is started again only as often as this, in

@@ -1,5 +1,44 @@
 import { RedisInfo } from '../../../store/client/info.ts'
 
+/** How often it is written down how much there was, in milliseconds: a day has 17,280 of them. */
+const CHECKPOINT_INTERVAL_MS = 5000
+
+interface Point {
+  readonly at: number
+  /** Bytes that were ever added by then. */
+  readonly total: number
+}
+
+/**
+ * How many bytes a stream has that grows at one end and is shortened at the other: the store says how many
+ * were added, and nobody how many went. What was added between two looks is spread evenly over that time.
+ */
+export class StreamSizeEstimator {
+  /** Oldest first; at least one of them is not after the oldest entry. */
+  private points: Point[] = []
+  private last: Point = { at: 0, total: 0 }
+
+  /** @param bytes how many bytes there are now, since `oldest` (ms since the epoch) */
+  begin(oldest: number, bytes: number, now: number): void {
+    this.last = { at: now, total: bytes }
+    this.points = [{ at: oldest, total: 0 }, this.last]
+  }
+
+  add(bytes: number, now: number): void {
+    this.last = { at: now, total: this.last.total + bytes }
+    if (now - this.points.at(-1)!.at >= CHECKPOINT_INTERVAL_MS) this.points.push(this.last)
+  }
+
+  /** The bytes that were added since then; what is older is forgotten. */
+  bytesSince(oldest: number): number {
+    while (this.points.length > 1 && this.points[1]!.at <= oldest) this.points.shift()
+    const [from, to = this.last] = this.points
+    if (!from || oldest <= from.at) return this.last.total - (from?.total ?? 0)
+    const fraction = Math.min(1, (oldest - from.at) / Math.max(1, to.at - from.at))
+    return this.last.total - (from.total + fraction * (to.total - from.total))
+  }
+}
+
 /** What the store keeps at most, in milliseconds. */
 const MAX_RETENTION_MS = 24 * 3600 * 1000
 /**
@@ -56,7 +95,7 @@ export interface RetentionInput extends DataMemory {
 /**
  * Of the answers of INFO memory and CONFIG GET. What Redis holds for connections, for replicas and for its
  * disk is no data: nobody shortens the past of others by connecting, or by changes that a replica has not
- * read yet. The room for all that is on top (redis-conf.ts).
+ * read yet. The room for all that is on top (server/redis/config.ts).
  */
 export function parseDataMemory(info: string, config: readonly string[]): DataMemory {
   const memory = new RedisInfo(info)

@@ -8,9 +8,9 @@ import { LEGACY_ADMIN_USER, SENTINEL_MASTER_NAME } from '../../../store/client/c
 import { RedisInfo } from '../../../store/client/info.ts'
 import { buildStoreKeys, requireSupportedStore } from '../../../store/client/keys.ts'
 import type { AdminConnections } from '../../redis/admin-connections.ts'
-import { parseFieldPairs } from '../../redis/fcall.ts'
-import { FENCE_ADDRESS } from '../../redis/redis-conf.ts'
-import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel-start.ts'
+import { parseFieldPairs } from '../../redis/admin-connections.ts'
+import { FENCE_ADDRESS } from '../../redis/config.ts'
+import { SENTINEL_INFO_PERIOD_MS } from '../../redis/sentinel.ts'
 
 /** The part of a server's report that its processes answer: what is running, and what it says. */
 export interface LocalProbeResult {

@@ -7,7 +7,7 @@ import { formatAge } from '../../../text/format/duration.ts'
 import { convertTimesToSeconds } from '../../../text/format/json-times.ts'
 import { pluralize } from '../../../text/format/plural.ts'
 import { formatBytes } from '../../../text/format/units.ts'
-import { parseValidity } from '../../pki/validity.ts'
+import { parseValidity } from '../../pki/x509.ts'
 import { getHeartbeatClock } from '../decide/cluster-facts.ts'
 import { formatReplicas, type ServerRow, toServersJson } from './server-status.ts'
 

@@ -18,8 +18,8 @@ import { resolvePaths } from '../../../../src/platform/paths.ts'
 import { QueryRelay } from '../../../../src/query/relay/relay.ts'
 import { readUpstreamServers } from '../../../../src/query/relay/upstreams.ts'
 import { createQueryRpcListener } from '../../../../src/query/service/rpc-handler.ts'
-import { ensureHttpsCertificate } from '../../../../src/server/pki/https-certificate.ts'
 import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
+import { ensureHttpsCertificate } from '../../../../src/server/pki/service-certificates.ts'
 import { freshAddresses } from '../../../support/addresses.ts'
 
 const question: ShowRequest = { question: 'interfaces', hostname: 'leaf*', args: { json: true, state: 'up' } }
@@ -256,7 +256,7 @@ describe('a node asks', () => {
     await netqd(servers[1], async () => toProblemReply(wrong, { exitStatus: 3 }))
     const { asked } = await netqd(servers[2], says('third'))
     const reply = await relayTo(...servers).show(question)
-    expect(reply).toMatchObject({ status: 400, problem: wrong, exit: 3 })
+    expect(reply).toMatchObject({ status: 400, problem: wrong, exitStatus: 3 })
     expect(reply.warningText).toContain(
       `${servers[0]} does not answer: Redis does not answer.\nThis is the answer of ${servers[1]}`,
     )

@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
-import { ensureHttpsCertificate } from '../../../../src/server/pki/https-certificate.ts'
 import { loadIdentity, type ServerIdentity } from '../../../../src/server/pki/identity.ts'
-import { ensureRedisCertificate } from '../../../../src/server/pki/redis-certificate.ts'
+import {
+  ensureHttpsCertificate,
+  ensureRedisCertificate,
+} from '../../../../src/server/pki/service-certificates.ts'
 
 let paths: Paths
 let identity: ServerIdentity

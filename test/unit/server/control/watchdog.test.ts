@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
+import { withWatchdog } from '../../../../src/server/control/controller.ts'
 import type { ControlView } from '../../../../src/server/control/decide/types.ts'
-import { withWatchdog } from '../../../../src/server/control/watchdog.ts'
 
 it('the watchdog is fed by rounds that have looked at the servers, and by no other', () => {
   const told: string[] = []

@@ -3,8 +3,8 @@ import {
   parseDataMemory,
   type RetentionInput,
   StreamRetention,
+  StreamSizeEstimator,
 } from '../../../../../src/server/control/act/stream-retention.ts'
-import { StreamSizeEstimator } from '../../../../../src/server/control/act/stream-size.ts'
 
 const NOW = Date.UTC(2026, 10, 23, 15)
 const MINUTE = 60_000

@@ -1,10 +1,14 @@
 import { spawn } from 'node:child_process'
 import { existsSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { readNetqConfig } from '../../config/netq-yml.ts'
+import type { BackupStatus } from '../../model/cluster/report.ts'
 import { BUNDLE_DIR } from '../../platform/daemon/supervisor.ts'
 import { hasSystemd } from '../../platform/daemon/systemd.ts'
 import { replaceFile } from '../../platform/files.ts'
 import type { Paths } from '../../platform/paths.ts'
+import { findNewestHistoryBackup } from '../../store/history-backup.ts'
+import { listBackups } from './files.ts'
 
 /** Where it is written that the next run of cts-backup makes a backup, due or not. */
 const getRequestPath = (paths: Paths) => join(paths.backupTempDir, 'asked-for')
@@ -39,4 +43,37 @@ function runBackup(paths: Paths): Promise<boolean> {
     child.once('error', reject)
     child.once('exit', (code) => resolve(code === 0))
   })
+}
+
+/** How often it looks, in milliseconds. */
+const POLL_INTERVAL_MS = 60_000
+
+/** Looks now and then whether backups are made here: who reports of them each second reads no folder. */
+export class BackupMonitor {
+  status: BackupStatus | undefined
+  private readonly paths: Paths
+  private readonly since = Date.now()
+
+  constructor(paths: Paths) {
+    this.paths = paths
+  }
+
+  /**
+   * Rejects with ConfigMistakes: cts-backup makes none then.
+   * @returns the milliseconds until the next look
+   */
+  async poll(): Promise<number> {
+    const { backup } = await readNetqConfig(this.paths)
+    const [newest] = listBackups(this.paths)
+    const historyMs = findNewestHistoryBackup(this.paths.historyBackups)?.manifest.createdMs
+    this.status = {
+      ...{ every: backup.intervalMs, since: this.since },
+      ...(newest ? { last: newest.time } : {}),
+      ...(existsSync(this.paths.history)
+        ? { history: historyMs === undefined ? {} : { last: historyMs } }
+        : {}),
+      ...(backup.on === 'master' ? { onMaster: true } : {}),
+    }
+    return POLL_INTERVAL_MS
+  }
 }

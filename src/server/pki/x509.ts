@@ -1,0 +1,48 @@
+import { execFileSync } from 'node:child_process'
+import { X509Certificate } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+/**
+ * When a certificate is valid, ms since the epoch; undefined: it cannot be read. A server may send any text
+ * for one.
+ */
+export function parseValidity(pem: string): { readonly from: number; readonly until: number } | undefined {
+  try {
+    const { validFrom, validTo } = new X509Certificate(pem)
+    return { from: Date.parse(validFrom), until: Date.parse(validTo) }
+  } catch {
+    return undefined
+  }
+}
+
+const OPENSSL_REQ_ARGS =
+  'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 36500'.split(' ')
+
+/**
+ * A new key and its certificate, as PEM, good for 100 years. Throws what openssl says.
+ * @param subject such as `CN=netq-telemetry-store`
+ * @param extensions as `openssl req -addext` takes them
+ * @param signer the files of who signs it; undefined: it is signed by itself
+ */
+export function generateKeyPair(
+  subject: string,
+  extensions: readonly string[],
+  signer?: { readonly key: string; readonly certificate: string },
+): { key: string; certificate: string } {
+  const directory = mkdtempSync(join(tmpdir(), 'netq-pair-'))
+  try {
+    const [key, certificate] = [join(directory, 'key'), join(directory, 'crt')]
+    const argv = [
+      ...[...OPENSSL_REQ_ARGS, '-subj', `/${subject}`],
+      ...extensions.flatMap((extension) => ['-addext', extension]),
+      ...(signer ? ['-CA', signer.certificate, '-CAkey', signer.key] : []),
+      ...['-keyout', key, '-out', certificate],
+    ]
+    execFileSync('openssl', argv, { stdio: 'pipe' })
+    return { key: readFileSync(key, 'utf8'), certificate: readFileSync(certificate, 'utf8') }
+  } finally {
+    rmSync(directory, { recursive: true, force: true })
+  }
+}
