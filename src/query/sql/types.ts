@@ -1,5 +1,5 @@
 import type { SqlColumnType } from '../../model/queries/sql-column.ts'
-import { parseJsonObject } from '../../store/read/stored-row.ts'
+import { parseUntrustedObject } from '../../store/read/stored-row.ts'
 
 /** What SQLite answers with, as JSON has it. */
 export type SqlValue = string | number | null
@@ -23,7 +23,7 @@ const FITS: Readonly<Record<SqlColumnType, (value: SqlValue) => boolean>> = {
   real: (value) => typeof value === 'number',
   boolean: (value) => value === 0 || value === 1,
   list(value) {
-    const list = parseJsonObject(String(value))
+    const list = parseUntrustedObject(String(value))
     return Array.isArray(list) && list.every((item) => typeof item === 'string')
   },
   time: (value) => /^\d{4}-\d\d-\d\dT[\d:.]{12}Z$/.test(String(value)),
@@ -46,5 +46,5 @@ export function inferColumnType(declared: string | null, values: readonly SqlVal
 /** A value as the other answers in JSON have it: SQLite knows neither truth nor lists. */
 export function sqlValueToJson(value: SqlValue, type: SqlColumnType): unknown {
   if (value === null) return null
-  return type === 'boolean' ? value === 1 : type === 'list' ? parseJsonObject(String(value)) : value
+  return type === 'boolean' ? value === 1 : type === 'list' ? parseUntrustedObject(String(value)) : value
 }

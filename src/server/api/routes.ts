@@ -34,7 +34,7 @@ import type { Paths } from '../../platform/paths.ts'
 import { findNewestHistoryBackup } from '../../store/history-backup.ts'
 import { toSafeJson } from '../../text/format/safe-json.ts'
 import { isListedBackup, listBackups, listSafetyCopies } from '../backup/files.ts'
-import { formatBackupListing, toBackupListingJson } from '../backup/render.ts'
+import { formatBackupListing, toBackupListingJson } from '../backup/listing.ts'
 import {
   formatFailoverHistory,
   readMasterChanges,
@@ -61,7 +61,7 @@ import { listValidations } from './settings/validations.ts'
 import { fetchClusterView, serializeClusterView } from './status/cluster-view.ts'
 import { buildServerConfigRows, formatServerConfigTable } from './status/config-view.ts'
 import { fetchConsoleOverview } from './status/console-view.ts'
-import { type ServerStatusDeps, showServers } from './status/show-servers.ts'
+import { renderServerStatus, type ServerStatusDeps } from './status/show-servers.ts'
 
 export interface AdminApiDeps extends ServerStatusDeps {
   /** The address that this server works with; undefined as long as it knows none. */
@@ -192,7 +192,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     return peers.past(ip, question)
   })
   server.post<{ Body: ShowServersRequest }>('/v1/servers/show', async (call, reply) => {
-    const answer = await showServers(parts, call.body ?? {})
+    const answer = await renderServerStatus(parts, call.body ?? {})
     return 'json' in answer ? answer.json : reply.type('text/plain').send(answer.text)
   })
   return server

@@ -21,7 +21,7 @@ import type { LocalRedisConnection, StoreHandle } from '../client/local-connecti
 import { scanHash } from '../client/paging.ts'
 import { readValidationResults } from '../settings/validations.ts'
 import { RowBuffer } from './row-buffer.ts'
-import { parseJsonObject } from './stored-row.ts'
+import { parseUntrustedObject } from './stored-row.ts'
 
 /**
  * Commands in one pipeline: bounds what is in memory at a time without costing round trips that matter.
@@ -222,7 +222,7 @@ export function parsePendingAgents(list: Readonly<Record<string, string>>): Pend
 }
 
 function agentRecord(hostname: string, hash: Record<string, string>): AgentRecord {
-  const said = parseJsonObject(hash.info ?? '{}') ?? {}
+  const said = parseUntrustedObject(hash.info ?? '{}') ?? {}
   const number = (name: keyof AgentInfo) => (typeof said[name] === 'number' ? said[name] : 0)
   const unreadable = unreadableIn(said.unreadable)
   const leftOut = Object.entries(said.leftOut ?? {}).filter(([, rows]) => Number.isSafeInteger(rows))

@@ -9,7 +9,7 @@ export function parseStoredRow(
   hostname: string,
   { taken, changed, row: json }: StoredRowText,
 ): StoredRow | undefined {
-  const row = parseJsonObject(json)
+  const row = parseUntrustedObject(json)
   if (!row || !Object.values(row).every(isValue)) return undefined
   return {
     hostname,
@@ -20,7 +20,7 @@ export function parseStoredRow(
 }
 
 /** The object in a text of anybody; undefined if that is none. */
-export function parseJsonObject(json: string): Record<string, unknown> | undefined {
+export function parseUntrustedObject(json: string): Record<string, unknown> | undefined {
   try {
     const value: unknown = JSON.parse(json)
     return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined

@@ -36,7 +36,7 @@ export interface AgentSummary {
 }
 
 /** The screen of all servers, or of one of them. Throws Declined for one that is in no list. */
-export async function showServers(
+export async function renderServerStatus(
   parts: ServerStatusDeps,
   request: ShowServersRequest,
 ): Promise<{ text: string } | { json: object }> {
