@@ -1,6 +1,6 @@
 /**
- * The rogue host, as a process of its own: `attacker-main.ts <attack> <target as JSON>`. It ends when the time is
- * over, or with who has started it, and says how many connections it has opened and lost.
+ * The attacker process: `attacker.js <attack> <target as JSON>`. It exits when its time is up or its parent
+ * is gone, and reports how many connections it opened and lost.
  */
 import { type AttackName, attacks } from './kinds/index.ts'
 import { AttackSockets, type AttackTarget } from './kinds/sockets.ts'

@@ -2,13 +2,13 @@ import { asAdmin } from '../cluster/admin-connection.ts'
 import type { LabCluster } from '../cluster/cluster.ts'
 import type { AttackName } from './kinds/index.ts'
 
-/** Those that a host on this machine, which has plenty of memory, could not do in a minute. */
+/** Attacks that would need more than a minute to exhaust the memory of a development machine. */
 const LOW_MEMORY_ATTACKS: ReadonlySet<AttackName> = new Set(['empty-the-log', 'fill-the-store'])
 
-/** As on a small machine: 400 MiB for the data, and what connections and the backlog take. */
+/** A small server: 400 MiB for data, plus client buffers and the replication backlog. */
 const SETTINGS = { maxmemory: '424mb', 'maxmemory-clients': '16mb', 'repl-backlog-size': '8mb' }
 
-/** Runs an attack, where it takes that, on servers that have little memory meanwhile. */
+/** Runs `run` with reduced Redis memory limits if the attack needs them. */
 export async function withLowMemory<T>(
   cluster: LabCluster,
   attack: AttackName,
@@ -18,7 +18,7 @@ export async function withLowMemory<T>(
   const [any] = cluster.servers
   const setLogMinutes = (amount: string) =>
     cluster.netq(any!.name, 'config', 'ts', 'set', 'limit', 'log-minutes', amount)
-  // What a host may add to the log follows from how far that is to reach back.
+  // The per-host log quota is derived from the log retention.
   await setLogMinutes('1')
   const previous = await applyRedisConfig(cluster, SETTINGS)
   try {
@@ -29,7 +29,7 @@ export async function withLowMemory<T>(
   }
 }
 
-/** @returns what was set before */
+/** @returns the previous settings */
 async function applyRedisConfig(
   { servers }: LabCluster,
   settings: Readonly<Record<string, string>>,

@@ -15,22 +15,22 @@ import { type AttackName, attackNames } from './kinds/index.ts'
 import { type AttackResult, isWithinLimits, runAttack } from './trial.ts'
 
 const ADDRESSES = ['127.0.66.5', '127.0.66.6', '127.0.66.7']
-/** Where the rogue host is; the agents are at 127.0.0.1. */
+/** The agents connect from 127.0.0.1. */
 const ROGUE_ADDRESS = '127.0.66.9'
 const AGENTS = 5
 const CHANGES_PER_SECOND = 40
-/** How long each attack lasts, in milliseconds. */
 const ATTACK_MS = 15_000
 /** This file is bundled as dist/attack.js. */
 const programs = import.meta.dirname
 
 const usage = `Usage: npm run lab -- attack [name...]
-  attacks three servers on this machine as a host on their network may, while ${AGENTS} agents push
-  names: ${attackNames.join(', ')} (all, one after the other)
+  attacks three local lab servers as an unauthenticated host would, while ${AGENTS} agents push
+  names: ${attackNames.join(', ')} (default: all, in order)
 `
 
 /**
- * @returns the exit status: 0 if every acknowledged change is there once, and no attack did harm
+ * @returns the exit status: 0 if every acknowledged change is stored once and every attack stayed within
+ *   limits
  */
 async function main(words: readonly string[]): Promise<number> {
   const names = attackNames.filter((name) => words.length === 0 || words.includes(name))
@@ -41,7 +41,7 @@ async function main(words: readonly string[]): Promise<number> {
   const busyPorts = await findPortsInUse(ADDRESSES)
   if (busyPorts.length > 0) {
     process.stderr.write(
-      `lab: it needs ports that are taken; nothing was started.\n  ${busyPorts.join('\n  ')}\n`,
+      `lab: required ports are in use. Nothing was started.\n  ${busyPorts.join('\n  ')}\n`,
     )
     return 1
   }
@@ -101,11 +101,11 @@ async function runAttacks(
   await until('everything is acknowledged', () => history.complete())
   let violations = 0
   for (const server of cluster.servers) {
-    // Some of them have the log shortened; what it has is held against what was made.
+    // Some attacks cause the log to be trimmed, so only its remainder is verified.
     await until(`${server.name} holds everything`, async () => (await history.check(server, true)).lost === 0)
     const { acknowledged, lost, duplicated, faults } = await history.check(server, true)
     process.stdout.write(
-      `${server.name}: acknowledged ${acknowledged}, lost ${lost}, doubled ${duplicated}, other faults ${faults.length}\n`,
+      `${server.name}: acknowledged ${acknowledged}, lost ${lost}, duplicated ${duplicated}, other faults ${faults.length}\n`,
     )
     violations += lost + duplicated + faults.length
   }
@@ -126,12 +126,12 @@ function formatResult({
 }: AttackResult): string {
   const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
   return [
-    `      longest gap ${gapMs} ms, for newcomers ${refusedMs} ms; master: ${masterChanges.join(', ') || 'the same'}`,
-    `connections of Redis took ${mebibytes(redisBytes)}, of Sentinel ${mebibytes(sentinelBytes)}`,
-    `${connections.opened} were opened, ${connections.ended} of them ended`,
-    `in order ${recoveredMs} ms after its end`,
-    `${hosts} hosts are known, the log reached back ${Math.round(logMs / 1000)} s`,
-    `check said: ${healthMessages.join(' | ')}`,
+    `      longest gap ${gapMs} ms, for new connections ${refusedMs} ms; master: ${masterChanges.join(', ') || 'unchanged'}`,
+    `client memory: Redis ${mebibytes(redisBytes)}, Sentinel ${mebibytes(sentinelBytes)}`,
+    `${connections.opened} connections opened, ${connections.ended} closed by the server`,
+    `healthy ${recoveredMs} ms after the attack`,
+    `${hosts} known hosts, log covers ${Math.round(logMs / 1000)} s`,
+    `health check: ${healthMessages.join(' | ')}`,
   ].join('; ')
 }
 

@@ -5,23 +5,22 @@ import { endChild } from '../util/child.ts'
 import type { AttackName } from './kinds/index.ts'
 import type { AttackTarget } from './kinds/sockets.ts'
 
-/** What an attacker says of itself at its end. */
+/** The attacker's final report. */
 export interface ConnectionCounts {
   readonly opened: number
   readonly ended: number
 }
 
 export interface Attacker {
-  /** Resolves when it has ended by itself. Rejects if it could not do what it is for. */
+  /** Resolves when the attack's time is up. Rejects if the process exits without a report. */
   readonly finished: Promise<ConnectionCounts>
-  /** Ends it now. */
   stop(): Promise<void>
 }
 
 /**
- * Starts an attack as a process of its own, which ends by itself after the target's time.
- * @param programs the folder of the bundled programs
- * @param inside what enters its network namespace and becomes the command behind it
+ * Starts an attack in a child process, which exits after `target.ms`.
+ * @param programs directory of the bundles
+ * @param inside command prefix that enters the attacker's network namespace
  */
 export function startAttack(
   programs: string,
@@ -37,10 +36,10 @@ export function startAttack(
     counts = message as ConnectionCounts
   })
   const finished = once(child, 'exit').then(([status]) => {
-    if (counts === undefined) throw new Error(`the attacker ${name} ended with ${status}`)
+    if (counts === undefined) throw new Error(`the attacker ${name} exited with status ${status}`)
     return counts
   })
-  // Who stops it does not wait for it.
+  // A caller of `stop` does not await `finished`.
   finished.catch(() => {})
   return { finished, stop: () => endChild(child) }
 }

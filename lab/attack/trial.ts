@@ -12,44 +12,41 @@ import { type AttackName, isLocalUserAttack } from './kinds/index.ts'
 import { withLowMemory } from './low-memory.ts'
 import { type ConnectionCounts, startAttack } from './spawn.ts'
 
-/** What was seen of one attack. */
 export interface AttackResult {
   readonly attack: AttackName
-  /** The longest time without an acknowledged change, from its beginning to the recovery, in milliseconds. */
+  /** Longest time without an acknowledged change, from the start of the attack until recovery. */
   readonly gapMs: number
-  /** The longest time in which no new connection could be made, in milliseconds. */
+  /** Longest time in which no new connection succeeded. */
   readonly refusedMs: number
-  /** The masters that were seen after the first. */
+  /** Each new master that was observed. */
   readonly masterChanges: readonly string[]
-  /**
-   * The most that the connections of the master's Redis and of its Sentinel took of their memory, in bytes.
-   */
+  /** Peak client memory of the master's Redis and Sentinel. */
   readonly redisBytes: number
   readonly sentinelBytes: number
-  /** How long it took until all servers were in order again after its end, in milliseconds. */
+  /** Time from the end of the attack until all servers were healthy. */
   readonly recoveredMs: number
-  /** What `netq config ts check` said on the master while it lasted, each sentence once. */
+  /** Distinct messages of `netq config ts check` on the master during the attack. */
   readonly healthMessages: readonly string[]
   readonly connections: ConnectionCounts
-  /** Hosts that the servers know at its end. */
+  /** Known hosts after the attack. */
   readonly hosts: number
-  /** How far back the log reached at its end, in milliseconds. */
+  /** Time span that the log covered after the attack. */
   readonly logMs: number
 }
 
 const POLL_INTERVAL_MS = 250
-/** The most that an attack may cost: without an acknowledged change, and until all is in order; ms. */
+/** The acceptable impact of an attack. */
 export const MAX_IMPACT = { gapMs: 3000, recoveredMs: 60_000 }
-/** A user of this machine by number, who need not exist. */
+/** The user need not exist. */
 const UNPRIVILEGED_UID = 61_234
 
-/** Whether the promise was kept: no other master, and no longer trouble than that. */
+/** True if there was no failover and the impact stayed within `MAX_IMPACT`. */
 export const isWithinLimits = ({ masterChanges, gapMs, recoveredMs }: AttackResult): boolean =>
   masterChanges.length === 0 && gapMs <= MAX_IMPACT.gapMs && recoveredMs <= MAX_IMPACT.recoveredMs
 
 /**
- * One attack against the master, from this address or, if a user of a server does it, from that of a replica,
- * and what became of the cluster meanwhile.
+ * Runs one attack against the master and measures its impact. A local-user attack comes from a replica's
+ * address.
  */
 export function runAttack(
   programs: string,
@@ -89,7 +86,7 @@ async function measureAttack(
   const healthMessages = new Set<string>()
   const peakBytes = { redis: 0, sentinel: 0 }
   const sampleMemory = async (service: 'redis' | 'sentinel') => {
-    // With the product's limits: who waits here does not see what the servers say meanwhile.
+    // Uses the product's short timeouts: a long wait here would miss health messages.
     const connection = await asAdmin(master, service, {})
     try {
       const clients = (await connection.call('CLIENT', 'LIST')) as string
@@ -129,7 +126,7 @@ async function measureAttack(
   const connections = await ended
   await connecting
   const storeStats = await readStoreStats(master)
-  await until('all servers are in order again', async () => {
+  await until('all servers are healthy again', async () => {
     for (const { name } of cluster.servers)
       if ((await cluster.netq(name, 'config', 'ts', 'check')).status !== 0) return false
     return true

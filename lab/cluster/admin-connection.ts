@@ -3,10 +3,10 @@ import { readSecrets } from '../../src/config/secrets.ts'
 import { connectAsAdmin } from '../../src/store/client/admin-connection.ts'
 import type { LabServer } from './server.ts'
 
-/** The product gives up within a second. A busy machine is later than that, and no test is about it. */
+/** The product's timeouts of about a second are too short for a loaded test machine. */
 export const LAB_TIMEOUTS = { connectMs: 30_000, commandMs: 60_000 }
 
-/** A connection to the Redis or the Sentinel of a server as its administrator; the caller disconnects it. */
+/** Connects to a server's Redis or Sentinel as administrator. The caller must disconnect. */
 export function asAdmin(
   { paths, address }: LabServer,
   service: 'redis' | 'sentinel' = 'redis',

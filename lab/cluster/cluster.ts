@@ -8,23 +8,23 @@ import { LabServer, stopServers } from './server.ts'
 import { transcript } from './transcript.ts'
 
 /**
- * Three telemetry servers and a node on this machine, below one folder, and the `netq` command to use them
- * with. The same for the demo and the tests; only the addresses differ.
+ * Three telemetry servers and a node under one directory on this machine, and the `netq` command to operate
+ * them. The demo and the tests use it with different addresses.
  */
 export class LabCluster {
   readonly folder: string
   readonly servers: LabServer[]
   readonly node: Paths
   readonly nodeServices: ServiceSupervisor
-  /** The file that tells `netq` where the servers and the node are. */
+  /** The file that lists the servers and the node for `netq --on`. */
   targetsFile: string
-  /** The bundled command line. */
+  /** Path of the CLI bundle. */
   readonly program: string
 
   /**
-   * @param program the bundled command line, dist/netq.cjs
-   * @param inside see childServices; by address
-   * @param environment see LabServer; by address
+   * @param program path of dist/netq.cjs
+   * @param inside command prefix that enters a server's network namespace, by address
+   * @param environment extra environment variables, by address
    */
   constructor(
     folder: string,
@@ -48,14 +48,14 @@ export class LabCluster {
     return this.servers.map(({ address }) => address)
   }
 
-  /** Another server of this machine; `start` starts it. */
+  /** Adds a server without starting it. */
   add(server: LabServer): void {
     this.servers.push(server)
   }
 
   getServer(name: string): LabServer {
     const server = this.servers.find((server) => server.name === name)
-    if (!server) throw new Error(`there is no server ${name}`)
+    if (!server) throw new Error(`unknown server ${name}`)
     return server
   }
 
@@ -75,7 +75,7 @@ export class LabCluster {
     await stopServers(this.servers)
   }
 
-  /** `netq ...` as typed on a server, or, without one, on the node. */
+  /** Runs `netq` in this process, on the named server or, without a name, on the node. */
   async netq(on: string | undefined, ...args: string[]): Promise<CommandOutput> {
     if (on !== undefined && args[0] !== 'config') await this.getServer(on).ensureNetqd()
     const argv = this.buildArgs(on, args)
@@ -84,7 +84,7 @@ export class LabCluster {
     return result
   }
 
-  /** The same as a process of its own, which can be ended before it ends by itself. */
+  /** Runs `netq` in a child process, which can be killed. */
   spawnNetq(on: string | undefined, ...args: readonly string[]): RunningCommand {
     return spawnCommand([process.execPath, this.program, ...this.buildArgs(on, args)], this.environment())
   }
@@ -98,14 +98,14 @@ export class LabCluster {
     return { ...env, NETQ_DEMO: this.targetsFile }
   }
 
-  /** Resolves when `netq` may be typed on this server: its cts-auth answers. */
+  /** Waits until the server's cts-auth responds. */
   async waitUntilResponsive(name: string): Promise<void> {
-    await until(`${name} answers`, async () => {
+    await until(`${name} responds`, async () => {
       return (await this.netq(name, 'config', 'ts', 'show', 'server')).status === 0
     })
   }
 
-  /** The page's command on each of these servers, as soon as its cts-auth answers. */
+  /** Runs `config ts add server` on each of these servers as soon as its cts-auth responds. */
   async addServers(addresses: readonly string[] = this.addresses): Promise<void> {
     for (const { name } of this.servers.filter(({ address }) => addresses.includes(address))) {
       await until(`add server works on ${name}`, async () => {
@@ -114,7 +114,7 @@ export class LabCluster {
     }
   }
 
-  /** The master, once there is one that is ok: a report that comes late is enough for one look to fail. */
+  /** Waits for a healthy master. One late peer report is enough to fail a single poll. */
   async master(): Promise<LabServer> {
     let master: LabServer | undefined
     await until('there is a master', async () => {
@@ -124,7 +124,7 @@ export class LabCluster {
     return master!
   }
 
-  /** The master that is ok by the first server that answers, or undefined. */
+  /** Returns the healthy master according to the first server that responds. */
   async findMaster(): Promise<LabServer | undefined> {
     for (const server of this.servers) {
       const { out, status } = await this.netq(server.name, 'config', 'ts', 'show', 'server', 'json')
@@ -138,19 +138,19 @@ export class LabCluster {
     return undefined
   }
 
-  /** The servers in order that a server has, as `netq config ts show server config` says. */
+  /** Returns a server's configured server list, from `netq config ts show server config`. */
   async readServerList(name: string): Promise<string> {
     const { out } = await this.netq(name, 'config', 'ts', 'show', 'server', 'config', 'json')
     const { servers, sentence } = JSON.parse(out) as {
       servers?: { server: string; configured: string[] }[]
       sentence?: string
     }
-    // What to do about it stands in the lines after the first.
+    // The lines after the first are only advice.
     if (!servers) throw new Error(sentence?.split('\n')[0])
     return servers.find(({ server }) => server === this.getServer(name).address)!.configured.join(' ')
   }
 
-  /** Whether this server shows all three as ok. */
+  /** True if this server shows all three servers as ok. */
   async allOk(server: LabServer): Promise<boolean> {
     const { out, status } = await this.netq(server.name, 'config', 'ts', 'show', 'server', 'json')
     if (status !== 0) return false

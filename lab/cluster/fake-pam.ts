@@ -4,7 +4,7 @@ import type { Paths } from '../../src/platform/paths.ts'
 
 export const PASSWORD = 'geheim "ß" $x'
 
-/** Has PAM ask a script below this root instead of the machine's accounts: every user has this password. */
+/** Configures a fake PAM service under this root that accepts `password` for every user. */
 export function installFakePam(password: string, paths: Paths): void {
   const check = join(paths.root, 'check')
   mkdirSync(paths.root, { recursive: true })
@@ -18,7 +18,7 @@ export function installFakePam(password: string, paths: Paths): void {
   )
 }
 
-/** Configures the service by which people log in to netq. */
+/** Writes the PAM service file that netq authenticates with. */
 export function writePamConfig(paths: Paths, ...lines: string[]): void {
   mkdirSync(paths.pam, { recursive: true })
   writeFileSync(join(paths.pam, 'netq'), `${lines.join('\n')}\n`)

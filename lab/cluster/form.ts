@@ -3,14 +3,14 @@ import { until } from '../util/until.ts'
 import type { LabCluster } from './cluster.ts'
 
 /**
- * The page's own command, on each of the three that is in no cluster. Servers that have a list keep it, in
- * the order that an operator gave it: to type the first order again would change the master.
+ * Runs `config ts add server` on each server that is not in a cluster. An existing server list keeps its
+ * order, because reapplying the default order would move the master.
  */
 export async function formCluster(cluster: LabCluster, progress: Progress): Promise<void> {
   const lists = await Promise.all(
     cluster.servers.map(async ({ name }) => {
       let list = ''
-      await until(`cts-auth on ${name} answers`, async () => {
+      await until(`cts-auth on ${name} responds`, async () => {
         list = await cluster.readServerList(name)
         return true
       })
@@ -21,8 +21,8 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
   const stored = lists.find(isComplete)
   const order = stored ?? cluster.addresses.join(' ')
   const label = stored
-    ? `the servers have their list: ${order}`
-    : `netq config ts add server ${order}, on each of them`
+    ? `using the stored server list: ${order}`
+    : `netq config ts add server ${order}, on each server`
   await progress.step(label, async () => {
     for (const [i, { name }] of cluster.servers.entries()) {
       if (!isComplete(lists[i]!))
@@ -32,7 +32,7 @@ export async function formCluster(cluster: LabCluster, progress: Progress): Prom
   })
 }
 
-/** Resolves to the command's output. Rejects with its message if it failed. */
+/** Returns the command's output, or rejects with its error message. */
 export async function expectSuccess(result: ReturnType<LabCluster['netq']>): Promise<string> {
   const { out, err, status } = await result
   if (status !== 0) throw new Error((err || out).trim())

@@ -2,21 +2,18 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { LabCluster } from './cluster.ts'
 
-/**
- * A machine of the lab's network: its name, at most 8 letters or digits, and its IPv4 address, in one /24
- * with the others'.
- */
+/** A host of the lab network. Names have at most 8 letters or digits; all addresses share one /24. */
 interface Host {
   readonly name: string
   readonly address: string
 }
 
-/** What packets are sent to while two hosts cannot reach each other: nobody has this hardware address. */
+/** A partition points the neighbor entry at this MAC address, which no host has. */
 const UNUSED_MAC = '02:00:00:00:00:01'
 
 /**
- * Waits until whoever made the namespaces $@ has ended, however that was: its input ends then. What is left
- * of them by that time it removes, with all that runs in them.
+ * Waits for end of input, which means that the creator of the namespaces $@ has exited for any reason. Then
+ * kills the processes left in them and deletes them.
  */
 const GUARD = `
 cat >/dev/null
@@ -27,36 +24,36 @@ for name; do
   done
 done 2>/dev/null`
 
-/** Why there can be no network of namespaces here, in a few words; undefined if there can be one. */
+/** Returns why network namespaces are unavailable, or undefined if they work. */
 export function findNetworkBlocker(): string | undefined {
   if (process.getuid?.() !== 0) return 'network namespaces need root'
-  // Files of tests try it at the same time, each in a process of its own.
+  // Test files run this probe concurrently in separate processes.
   const probe = `nqt-${process.env.NETQ_TEST_RUN}-probe${process.pid}`
   try {
     ip('netns', 'add', probe)
     ip('-n', probe, 'link', 'add', 'br0', 'type', 'bridge')
     return undefined
   } catch (error) {
-    return `this system cannot make network namespaces with a bridge (${(error as Error).message.trim()})`
+    return `this system cannot create network namespaces with a bridge (${(error as Error).message.trim()})`
   } finally {
     if (existsSync(`/run/netns/${probe}`)) ip('netns', 'delete', probe)
   }
 }
 
 /**
- * Hosts in network namespaces of their own, joined by a bridge in another one, so that nothing of it is seen
- * outside. What is cut is cut silently: packets leave and nobody takes them. (A blackhole route would tell
- * the sender at once, "Invalid argument", which a cable that was pulled does not.)
+ * Hosts in separate network namespaces, joined by a bridge in another namespace, invisible to the host
+ * system. A cut drops packets silently, like a pulled cable; a blackhole route would return "Invalid
+ * argument" to the sender.
  */
 export class LabNetwork {
   private readonly prefix: string
   private readonly hosts: readonly Host[]
   private readonly onExit = () => this.remove()
   private guard: ChildProcess | undefined
-  /** "<from> <to>" -> how many cuts of this direction are in force: each is mended by whoever made it. */
+  /** Reference count of active cuts by "<from> <to>", because faults can overlap. */
   private readonly cuts = new Map<string, number>()
 
-  /** @param prefix how the names of the namespaces begin, e.g. `nqt-x1-` */
+  /** @param prefix prefix of the namespace names, such as `nqt-x1-` */
   constructor(prefix: string, hosts: readonly Host[]) {
     this.prefix = prefix
     this.hosts = hosts
@@ -64,7 +61,7 @@ export class LabNetwork {
 
   create(): void {
     process.on('exit', this.onExit)
-    // In a session of its own, as Ctrl-C goes to all of the terminal's group.
+    // Detached, because Ctrl-C signals the whole foreground process group.
     this.guard = spawn('sh', ['-c', GUARD, 'lab-guard', ...this.namespaces], {
       cwd: '/',
       detached: true,
@@ -88,8 +85,8 @@ export class LabNetwork {
   }
 
   /**
-   * Joins others to the network: each gets a link `eth0`, which is down and has no address yet.
-   * @param others their names, at most 8 letters or digits, and what `ip` calls their network namespaces
+   * Attaches existing namespaces. Each gets an `eth0` that is down and has no address.
+   * @param others host names (at most 8 letters or digits) with their `ip netns` identifiers
    */
   join(others: readonly { readonly name: string; readonly namespace: string }[]): void {
     const bridge = this.namespace('bridge')
@@ -102,30 +99,29 @@ export class LabNetwork {
     execFileSync('ip', ['-n', bridge, '-batch', '-'], { input: ports.join('') })
   }
 
-  /** What to put before a command to run it on this host. */
+  /** Returns the command prefix that enters this host's namespace. */
   inside(address: string): string[] {
     return ['nsenter', `--net=${this.namespacePath(address)}`]
   }
 
-  /** The file that stands for this host's namespace. */
   namespacePath(address: string): string {
     return `/run/netns/${this.namespace(this.host(address).name)}`
   }
 
-  /** These two do not reach each other any more; the others do. */
+  /** Cuts both directions between two hosts. */
   partition(a: string, b: string): void {
     this.cut(a, b)
     this.cut(b, a)
   }
 
-  /** What `from` sends does not reach `to` any more; the other direction is as it was. */
+  /** Drops packets from `from` to `to`; the reverse direction is unaffected. */
   cut(from: string, to: string): void {
     const cuts = this.cuts.get(`${from} ${to}`) ?? 0
     if (cuts === 0) ip(...this.neighborArgs(from, 'replace', to), 'lladdr', UNUSED_MAC, 'nud', 'permanent')
     this.cuts.set(`${from} ${to}`, cuts + 1)
   }
 
-  /** Takes one cut of this direction back. */
+  /** Undoes one `cut` of this direction. */
   restore(from: string, to: string): void {
     const cuts = this.cuts.get(`${from} ${to}`) ?? 0
     if (cuts === 1) ip(...this.neighborArgs(from, 'delete', to))
@@ -134,10 +130,10 @@ export class LabNetwork {
   }
 
   /**
-   * What this host sends goes through a narrow line with a short queue: it comes late, and what is too much
-   * is lost. (Loss and delay by themselves would take netem, which not every kernel has.)
-   * @param rate as `tc` writes it, e.g. `1mbit`
-   * @param queueMs how much may wait, in milliseconds of that rate
+   * Rate-limits a host's egress with a short queue, which causes delay and loss. netem would be more direct,
+   * but some kernels lack it.
+   * @param rate in `tc` syntax, such as `1mbit`
+   * @param queueMs queue length at that rate
    */
   throttle(address: string, rate: string, queueMs: number): void {
     tc(
@@ -158,22 +154,20 @@ export class LabNetwork {
     )
   }
 
-  /** The line is as wide as before. */
   unthrottle(address: string): void {
     tc('-n', this.namespace(this.host(address).name), 'qdisc', 'delete', 'dev', 'eth0', 'root')
   }
 
-  /** Every address in this network. */
   get addresses(): string[] {
     return this.hosts.map(({ address }) => address)
   }
 
-  /** This host reaches nobody any more. */
+  /** Cuts this host off from all others. */
   isolate(address: string): void {
     for (const other of this.hosts) if (other.address !== address) this.partition(address, other.address)
   }
 
-  /** Everybody reaches everybody again. */
+  /** Removes all cuts. */
   heal(): void {
     for (const cut of this.cuts.keys()) {
       const [at = '', other = ''] = cut.split(' ')
@@ -182,7 +176,7 @@ export class LabNetwork {
     this.cuts.clear()
   }
 
-  /** Ends what still runs on the hosts, and removes all of it. */
+  /** Kills all processes on the hosts and deletes the namespaces. */
   remove(): void {
     process.off('exit', this.onExit)
     for (const namespace of this.namespaces) {
@@ -203,7 +197,7 @@ export class LabNetwork {
 
   private host(address: string): Host {
     const host = this.hosts.find((one) => one.address === address)
-    if (!host) throw new Error(`there is no host ${address} in this network`)
+    if (!host) throw new Error(`unknown host ${address}`)
     return host
   }
 
@@ -212,19 +206,18 @@ export class LabNetwork {
   }
 }
 
-/** Where the agents of a cluster in namespaces are, beside its servers on .5, .6 and .7. */
+/** The agents' host; the servers are .5, .6 and .7. */
 export const AGENTS_ADDRESS = '10.99.1.9'
-/** Where a host is that belongs to nobody. */
+/** The attacker's host. */
 export const ROGUE_ADDRESS = '10.99.1.66'
-/** Where another server may be started, to take the place of one of them. */
+/** The host of a replacement server. */
 export const SPARE_ADDRESS = '10.99.1.8'
 
 /**
- * A cluster whose three servers are hosts of a network of their own, which has others for agents, a spare
- * server and a stranger. The network has to be created before the cluster is started, and removed after it
- * was stopped.
+ * Creates a cluster on its own network, with further hosts for agents, a spare server and an attacker. Create
+ * the network before starting the cluster, and remove it after stopping the cluster.
  * @param prefix see LabNetwork
- * @param environment see LabServer; by address
+ * @param environment extra environment variables, by address
  */
 export function createNamespacedCluster(
   prefix: string,
@@ -262,6 +255,6 @@ function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // It has ended by itself meanwhile.
+    // The process has already exited.
   }
 }

@@ -7,7 +7,7 @@ import { REDIS_PORT, SENTINEL_PORT, toTlsPort } from '../../src/store/client/con
 const STORE_PORTS = [REDIS_PORT, SENTINEL_PORT].flatMap((port) => [port, toTlsPort(port)])
 const REQUIRED_PORTS = [...STORE_PORTS, PEER_PORT, SHOW_PORT, HEALTH_PORT]
 
-/** Why the servers cannot run on these addresses, a sentence a reason; none if they can. */
+/** Returns one message for each required port that cannot be bound. */
 export async function findPortsInUse(
   addresses: readonly string[],
   ports = REQUIRED_PORTS,
@@ -32,7 +32,7 @@ function tryPort(host: string, port: number): Promise<string | undefined> {
   })
 }
 
-/** Who has the port, as far as the kernel tells this user. */
+/** Names the process that listens on the port, if this user may see it. */
 function describePortOwner(address: string, port: number): string {
   try {
     const lines = execFileSync('ss', ['-Hltnp', `sport = :${port}`], { encoding: 'utf8' }).split('\n')
@@ -45,7 +45,7 @@ function describePortOwner(address: string, port: number): string {
       return where === address ? by : `${by}, which listens on every address (${local})`
     }
   } catch {
-    // Without ss the operator still learns which port it is.
+    // Without ss the message still names the port.
   }
   return ''
 }

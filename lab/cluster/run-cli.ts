@@ -1,24 +1,21 @@
 import { execFile } from 'node:child_process'
-import { run as netq } from '../../src/cli/main.ts'
+import { runCommandLine as netq } from '../../src/cli/main.ts'
 
-/** What a command printed, and its exit status. */
 export interface CommandOutput {
   readonly out: string
   readonly err: string
   readonly status: number
 }
 
-/** A command that has been started: what it comes to, and a way to end it before. */
 export interface RunningCommand {
-  /** Never rejects; what is ended early, or could not be started, has the status 1. */
+  /** Never rejects. A command that was killed or could not start has status 1. */
   readonly done: Promise<CommandOutput>
   end(): void
 }
 
 /**
- * `netq` with these words in this process: the same from the words to the screen and the status. As a process
- * of its own it takes
- * 0.1 s of a core, and whoever waits for something on a screen asks every few milliseconds.
+ * Runs `netq` in this process, with the same output and exit status. A child process costs 0.1 s of CPU, and
+ * tests poll every few milliseconds.
  */
 export async function runNetqInProcess(
   args: readonly string[],

@@ -16,24 +16,24 @@ import { killProcessesUnder } from '../util/cleanup.ts'
 import { until } from '../util/until.ts'
 import { transcript } from './transcript.ts'
 
-/** One telemetry server of several on this machine: its own address and its own root folder. */
+/** One of several telemetry servers on this machine, with its own address and root directory. */
 export class LabServer {
   readonly name: string
   readonly address: string
   readonly paths: Paths
   readonly services: ServiceSupervisor
-  /** What is started with the server beyond what it cannot be without, in this order. */
+  /** Optional services to start, in order. */
   extras: readonly ServiceName[] = []
   /**
-   * Whether netqd runs only once something is asked of it (`answersQuestions`). Most tests of a cluster never
-   * ask; three starts of it were a sixth of what such a test costs.
+   * Delays netqd until `ensureNetqd`. Most cluster tests never query it, and starting it three times is a
+   * sixth of their cost.
    */
   startsNetqdOnDemand = false
   private netqdStarting: Promise<void> | undefined
 
   /**
-   * @param inside see childServices
-   * @param environment of its processes, on top of that of this one
+   * @param inside command prefix that enters the server's network namespace
+   * @param environment extra environment variables of its processes
    */
   constructor(
     name: string,
@@ -63,7 +63,7 @@ export class LabServer {
     for (const name of this.extras) await this.services.start(name)
   }
 
-  /** As the package has it: this machine's accounts, by its own rules. What is there already stays. */
+  /** Uses the host's accounts and PAM rules, as the package does. An existing configuration is kept. */
   private configurePam(): void {
     const file = join(this.paths.pam, 'netq')
     if (existsSync(file)) return
@@ -72,10 +72,10 @@ export class LabServer {
   }
 
   /**
-   * Gives a service that runs another share of the processor, as `CPUWeight` in its unit does: each has a
-   * session, among which Linux shares first (sched(7), "autogroup"). Ten steps are ten times as much.
-   * @param nice -20 to 19; below 0 it takes root
-   * @returns whether the kernel took it
+   * Changes the CPU share of a running service, like `CPUWeight` in its unit. Each service has its own
+   * session, and Linux schedules sessions first (sched(7), "autogroup"). Ten nice levels are a factor of ten.
+   * @param nice -20 to 19; negative values need root
+   * @returns true if the kernel accepted it
    */
   async setCpuWeight(name: ServiceName, nice: number): Promise<boolean> {
     const running = await this.services.running(name)
@@ -86,7 +86,7 @@ export class LabServer {
     )
   }
 
-  /** Has netqd run, if it has been waiting for that. */
+  /** Starts netqd if it is started on demand and is not running. */
   async ensureNetqd(): Promise<void> {
     if (!this.startsNetqdOnDemand || (!this.netqdStarting && (await this.services.running('netqd')))) return
     this.netqdStarting ??= this.startNetqd().finally(() => {
@@ -97,30 +97,28 @@ export class LabServer {
 
   private async startNetqd(): Promise<void> {
     await this.services.start('netqd')
-    await until(`netqd answers on ${this.name}`, async () => {
+    await until(`netqd responds on ${this.name}`, async () => {
       await callDaemon(this.paths.netqdSocket, '/v1/alive')
       return true
     })
   }
 
-  /**
-   * What was started with it before and is dead by now runs again: after `kill`, or whatever else ended it.
-   */
+  /** Starts the server with the optional services that it ran before it died. */
   async restart(): Promise<void> {
     const recorded = listStartedServices(this.paths)
-    // Of what `kill` has ended nothing is written down any more.
+    // `kill` removes the pid files, so `extras` counts too.
     const ran = (name: ServiceName) => recorded.includes(name) || this.extras.includes(name)
     this.extras = filterServices(({ optional }) => optional === true).filter(ran)
     await this.start()
   }
 
-  /** What a power loss would end: everything of this server at once. */
+  /** Kills all processes of the server at once, like a power loss. */
   async kill(): Promise<void> {
     await Promise.all(this.started().map((name) => this.services.kill(name)))
     await killProcessesUnder(this.paths.root)
   }
 
-  /** In order: first what would start the others again, the store last. */
+  /** Stops cts-auth first, because it would restart the others, and the store last. */
   async stop(): Promise<void> {
     for (const name of listServicesInStopOrder()) await this.services.stop(name, 8000)
     await killProcessesUnder(this.paths.root)
@@ -133,7 +131,7 @@ export class LabServer {
   }
 }
 
-/** Stops them all; the control loops first, so that none reacts to the end of another. */
+/** Stops all control loops first, so that none reacts to another server's shutdown. */
 export async function stopServers(servers: readonly LabServer[]): Promise<void> {
   await Promise.all(servers.map((server) => server.services.stop('cts-auth')))
   await Promise.all(servers.map((server) => server.stop()))

@@ -8,42 +8,38 @@ import { findTable } from '../../src/tables/index.ts'
 
 export interface SyntheticAgentOptions {
   readonly host: string
-  /** The folder of its files, which it makes. */
+  /** The agent's root directory; created if missing. */
   readonly root: string
   readonly servers: readonly string[]
-  /** Changes a second that it makes up. */
   readonly changesPerSecond: number
   /**
-   * How often they are told, in milliseconds; 100 if left out. What agents and servers take of a processor
-   * goes by the batch. Who measures a time without writes needs them more often: `CLOSELY`.
+   * Interval between batches; default 100. CPU cost grows with the number of batches. Use `FINE_GRAINED` to
+   * measure write gaps.
    */
   readonly intervalMs?: number
-  /** Is told what the agent makes and what is acknowledged. */
+  /** Receives each spooled batch and each acknowledgment. */
   readonly history: { watch(host: string): NonNullable<AgentOptions['observer']> }
-  /** Where the MTUs go on from that an earlier agent of this node made up. */
+  /** First MTU, to continue the sequence of an earlier agent of this node. */
   readonly from?: number
-  /** Whether interfaces go and come back, too. */
+  /** Also removes and re-adds interfaces. */
   readonly flapping?: boolean
-  /** How much the agent logs, on the standard error. */
+  /** The agent logs to standard error. */
   readonly logLevel?: LogLevel
 }
 
 export interface SyntheticAgent {
   readonly agent: Agent
-  /** Ends the changes; what was made is still pushed. */
+  /** Stops generating changes; spooled ones are still pushed. */
   pause(): void
-  /** Goes on with changes. */
   resume(): void
-  /** What the node has now. */
+  /** The node's current rows. */
   rows(): readonly Row[]
 }
 
 const INTERFACES = 40
 export const FINE_GRAINED = { everyMs: 20 }
 
-/**
- * The real agent, spool and all, over a node that is made up: in this process, with its files below `root`.
- */
+/** Creates the real agent, including its spool, in this process and with a fake row source. */
 export function createLabAgent(
   node: Pick<SyntheticAgentOptions, 'host' | 'root' | 'servers' | 'logLevel'> &
     Required<Pick<AgentOptions, 'heartbeatMs' | 'createSource' | 'observer'>>,
@@ -64,8 +60,8 @@ export function createLabAgent(
 }
 
 /**
- * The real agent over a node that is made up: interfaces whose MTU counts up, so that every change is one of
- * its kind and can be looked for in the log.
+ * Creates the real agent over fake interfaces. Their MTU counts up, so every change is unique and can be
+ * found in the log.
  */
 export function createSyntheticAgent({
   host,
@@ -96,7 +92,7 @@ export function createSyntheticAgent({
   }
 }
 
-/** One in so many of the MTUs is not shown: the interface is gone until its next change. */
+/** With flapping, an interface disappears while its MTU is a multiple of this. */
 const FLAP_PERIOD = 7
 
 class FakeInterfaces implements RowSource {
@@ -125,7 +121,7 @@ class FakeInterfaces implements RowSource {
     this.intervalMs = intervalMs
     this.flapping = flapping
     this.onRows = onRows
-    // The interface of an MTU follows from the MTU: a node that goes on has the rows that it had.
+    // The MTU determines the interface, so a restarted node continues with the same rows.
     this.next = from + INTERFACES
     this.mtus = Array.from(
       { length: INTERFACES },

@@ -1,19 +1,18 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 
-/** So much of what was typed is kept, and of each answer and log, in characters. */
 const MAX_COMMANDS = 40
 const MAX_OUTPUT_CHARS = 600
 const MAX_LOG_BYTES = 3000
 
 /**
- * What was typed on the servers of this process with what it answered, and the ends of their logs: it
- * explains a test that fails once in a hundred runs, on a machine that nobody can look at.
+ * Records recent commands, their output and the tails of the server logs, to diagnose a rare test failure on
+ * a CI machine.
  */
 class Transcript {
   private commands: string[] = []
-  /** By what was typed: the same answer once more is not worth a line. */
+  /** Last output by command; repeats are not recorded. */
   private readonly lastOutputs = new Map<string, string>()
-  /** By the server's log: its name, and what it said at last if it was stopped. */
+  /** By log path: the server's name and, once it has stopped, the tail of its log. */
   private readonly logs = new Map<string, { readonly name: string; end?: string }>()
 
   recordCommand(args: readonly string[], output: string): void {
@@ -29,7 +28,7 @@ class Transcript {
     this.logs.set(log, { name })
   }
 
-  /** Its log may be removed from now on. */
+  /** Saves the log tail, because the file may be deleted after the server stops. */
   recordStop(log: string): void {
     const entry = this.logs.get(log)
     if (entry) entry.end = readLogTail(log)

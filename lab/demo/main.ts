@@ -34,16 +34,16 @@ const program = join(BUNDLE_DIR, 'netq.cjs')
 const pidFile = join(folder, 'demo.pid')
 
 const inCheckout = INSTALLATION_KIND === 'checkout'
-/** The commands that the hints name. */
+/** The commands shown in hints. */
 const netq = findNetqCommand(process.env)
 const demoCommand = (options?: string) => formatDemoCommand(process.env, options)
 
 const usage = `Usage: ${demoCommand()} [${inCheckout ? '-- ' : ''}--check | --fabric | --fresh | --start <server>]
-  (nothing)  three telemetry servers and an agent on this machine, until Ctrl-C
-  --fabric   the same with a leaf-spine network of eleven nodes instead of this host (root)
-  --fresh    the same, without what an earlier demo left
-  --check    form, load, kill the master, back up, restore, and count what was lost; ends by itself
-  --start    starts a server of the running demo again that was killed, e.g. --start ts01
+  (default)  run three telemetry servers and an agent on this machine until Ctrl-C
+  --fabric   monitor an eleven-node leaf-spine network instead of this host (needs root)
+  --fresh    delete the data of an earlier demo first
+  --check    self-test: form a cluster, kill the master under load, back up, restore, count lost writes
+  --start    restart a killed server of the running demo, for example: --start ts01
 `
 
 async function main(words: readonly string[]): Promise<number> {
@@ -57,7 +57,7 @@ async function main(words: readonly string[]): Promise<number> {
   const other = findRunningDemo()
   if (other !== undefined) {
     process.stderr.write(
-      `demo: a demo runs already (pid ${other}). Stop it with Ctrl-C there; nothing was changed here.\n`,
+      `demo: a demo is already running (pid ${other}). Stop it with Ctrl-C in its terminal. Nothing was changed.\n`,
     )
     return 1
   }
@@ -73,18 +73,17 @@ async function main(words: readonly string[]): Promise<number> {
   if (!clusterFolder.startsWith(folder)) createPrivateDirectory(clusterFolder)
   const cluster = fabric?.cluster ?? new LabCluster(clusterFolder, ADDRESSES, program)
   const progress = new Progress(process.stdout)
-  // An earlier demo that was killed leaves its processes; they are known by their files, and only these are
-  // ended.
+  // A killed demo leaves processes behind. Only those named in its pid files are stopped.
   await cluster.stop()
-  // The servers of a fabric have addresses of their own.
+  // A fabric's servers run in their own namespaces.
   const shared = fabric ? [] : ADDRESSES
   const reasons = await findPortsInUse(shared)
   if (reasons.length > 0) {
     process.stderr.write(
-      `demo: it needs ports that are taken; nothing was started.\n${reasons.map((r) => `  ${r}\n`).join('')}`,
+      `demo: required ports are in use. Nothing was started.\n${reasons.map((r) => `  ${r}\n`).join('')}`,
     )
     process.stderr.write(
-      'End what uses them, e.g. Debian\'s own Redis with: systemctl stop redis-server redis-sentinel\n(or let it listen on 127.0.0.1 only: "bind 127.0.0.1" in /etc/redis/redis.conf), and start the demo again.\n',
+      'Free the ports and start the demo again. For Debian\'s Redis, run: systemctl stop redis-server redis-sentinel\n(or set "bind 127.0.0.1" in /etc/redis/redis.conf).\n',
     )
     return 1
   }
@@ -104,9 +103,7 @@ async function main(words: readonly string[]): Promise<number> {
       : runInteractive(cluster, progress, interrupted, fabric)
     return await Promise.race([run, interrupted.then(() => 130)])
   } catch (error) {
-    process.stderr.write(
-      `demo: ${errorMessage(error)}\nWhat happened is in the logs below ${cluster.folder}/*/var/log\n`,
-    )
+    process.stderr.write(`demo: ${errorMessage(error)}\nSee the logs in ${cluster.folder}/*/var/log\n`)
     return 1
   } finally {
     await runCleanups(
@@ -118,7 +115,6 @@ async function main(words: readonly string[]): Promise<number> {
   }
 }
 
-/** The main job, for a person. */
 async function runInteractive(
   cluster: LabCluster,
   progress: Progress,
@@ -138,27 +134,27 @@ async function runInteractive(
   }
   const master = (await cluster.findMaster()) ?? cluster.servers[0]!
   process.stdout.write(`
-It runs. From a second terminal${inCheckout ? ', in this folder' : ''}:
-  ${netq} show interfaces                     what the agents see
+The demo is running. From a second terminal${inCheckout ? ', in this directory' : ''}:
+  ${netq} show interfaces                     state collected by the agents
   ${netq} show ip routes
-  ${netq} show interface-stats                what the interfaces count, from InfluxDB (a sample every 15 s)
-  ${netq} show notifications                  what the notifier told, and ${netq} config ts show notifier
-  ${netq} --on ts02 config ts show server     as if typed on ts02
-  ${netq} help                                everything else
+  ${netq} show interface-stats                interface counters from InfluxDB (sampled every 15 s)
+  ${netq} show notifications                  notification log; see also ${netq} config ts show notifier
+  ${netq} --on ts02 config ts show server     run a command on ts02
+  ${netq} help                                all commands
 
-To see another take over, watch it in a third terminal and kill the master's server (${master.name}):
+To see a failover, watch the cluster in a third terminal and kill the master (${master.name}):
   ${netq} --on ${cluster.servers.find((one) => one !== master)!.name} config ts show server --watch 1
   kill -9 $(cut -d' ' -f1 ${formatPath(master.paths.pids)}/*)
-  ${demoCommand(`--start ${master.name}`).padEnd(netq.length + 36)} starts it again
+  ${demoCommand(`--start ${master.name}`).padEnd(netq.length + 36)} restarts it
 ${hints}
-Ctrl-C stops everything; what it collected stays in ${formatPath(folder)} (${demoCommand('--fresh')} starts over).
+Ctrl-C stops everything; the data stays in ${formatPath(folder)} (${demoCommand('--fresh')} starts over).
 `)
   await interrupted
   process.stdout.write('\nStopping.\n')
   return 0
 }
 
-/** The agent of this host. @returns what else to tell a person */
+/** Starts an agent for this host. @returns further hints for the user */
 async function startOnHost(cluster: LabCluster, progress: Progress): Promise<string> {
   await progress.step('an agent collects the state of this host', async () => {
     await cluster.nodeServices.start('netqd')
@@ -175,15 +171,15 @@ async function startOnHost(cluster: LabCluster, progress: Progress): Promise<str
       )
     })
   })
-  const accounts = process.getuid?.() === 0 ? 'the accounts of this machine' : 'your account on this machine'
+  const accounts = process.getuid?.() === 0 ? 'any account of this machine' : 'your account on this machine'
   return `
-  ${netq} --on node show agents               as if typed on the node, whose netqd asks the servers over HTTPS
+  ${netq} --on node show agents               run on the node, whose netqd queries the servers over HTTPS
 
-In a browser, with ${accounts}:
+Web console (log in with ${accounts}):
 ${ADDRESSES.map((address) => `  https://${address}:${CONSOLE_PORT}\n`).join('')}`
 }
 
-/** Starts a server of the demo that runs, if it was killed. */
+/** Restarts a killed server of the running demo. */
 async function restartServer(words: readonly string[]): Promise<number> {
   if (!inCheckout) createPrivateDirectory(folder)
   const cluster = findRunningCluster()
@@ -195,23 +191,23 @@ async function restartServer(words: readonly string[]): Promise<number> {
   }
   if (findRunningDemo() === undefined || !existsSync(cluster.targetsFile)) {
     process.stderr.write(
-      `demo: no demo runs in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoCommand()}\n`,
+      `demo: no demo is running in ${inCheckout ? 'this checkout' : folder}. Nothing was started. To start one: ${demoCommand()}\n`,
     )
     return 1
   }
   if (await server.services.running('cts-auth')) {
-    process.stdout.write(`${server.name} runs already.\n`)
+    process.stdout.write(`${server.name} is already running.\n`)
     return 0
   }
   await server.restart()
   await cluster.waitUntilResponsive(server.name)
   process.stdout.write(
-    `${server.name} is started. To see it: ${netq} --on ${server.name} config ts show server\n`,
+    `${server.name} started. Check it with: ${netq} --on ${server.name} config ts show server\n`,
   )
   return 0
 }
 
-/** That of the demo that runs, if one does: it may be on a network of its own. */
+/** Returns the running demo's cluster, which may be on a fabric network. */
 function findRunningCluster(): LabCluster {
   const pid = findRunningDemo()
   const fabric = pid === undefined ? undefined : new FabricDemo(folder, PACKAGE_ROOT, pid).cluster
@@ -220,8 +216,7 @@ function findRunningCluster(): LabCluster {
 }
 
 /**
- * Those of the interface statistics, where there is an InfluxDB to run and its ports are free; else says why
- * not.
+ * Returns the statistics services if InfluxDB is installed and its ports are free; otherwise prints why not.
  */
 async function chooseStatsServices(addresses: readonly string[]): Promise<ServiceName[]> {
   const missing = spawnSync('influxd', ['version'], { stdio: 'ignore' }).error !== undefined
@@ -229,8 +224,8 @@ async function chooseStatsServices(addresses: readonly string[]): Promise<Servic
     ? []
     : await findPortsInUse(addresses, [INFLUX_PROXY_PORT, INFLUX_HTTP_PORT, INFLUX_BACKUP_PORT])
   if (!missing && busyPort === undefined) return ['netq-influxdb', 'netq-stats-pushd']
-  const blocker = busyPort ?? 'there is no influxd (Debian: apt-get install influxdb)'
-  process.stdout.write(`  Without interface statistics: ${blocker}.\n`)
+  const blocker = busyPort ?? 'influxd is not installed (Debian: apt-get install influxdb)'
+  process.stdout.write(`  Interface statistics are disabled: ${blocker}.\n`)
   return []
 }
 

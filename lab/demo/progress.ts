@@ -1,7 +1,4 @@
-/**
- * Tells a person what is going on: on a terminal a line that is rewritten when the step is done, elsewhere
- * plain lines.
- */
+/** Prints progress steps. On a terminal the line is rewritten when the step ends. */
 export class Progress {
   private readonly out: NodeJS.WriteStream
   private readonly startedAt = Date.now()
@@ -10,7 +7,7 @@ export class Progress {
     this.out = out
   }
 
-  /** Runs one step and says how long it took. What it rejects with is passed on. */
+  /** Runs one step and prints its duration. Errors are rethrown. */
   async step<T>(label: string, run: () => Promise<T>): Promise<T> {
     const start = Date.now()
     if (this.out.isTTY) this.out.write(`  ... ${label}`)
@@ -19,12 +16,11 @@ export class Progress {
       this.end(`  ok  ${label} (${formatElapsed(start)})`)
       return result
     } catch (error) {
-      this.end(`  NOT ${label} (${formatElapsed(start)})`)
+      this.end(`  FAILED ${label} (${formatElapsed(start)})`)
       throw error
     }
   }
 
-  /** Seconds since the beginning. */
   elapsed(): string {
     return formatElapsed(this.startedAt)
   }

@@ -10,17 +10,14 @@ import { checkRestore } from './restore-test.ts'
 
 const AGENTS = 5
 const CHANGES_PER_SECOND = 60
-/**
- * How long the load runs before the master is killed, and after writes are acknowledged again; milliseconds.
- */
+/** Duration of the load before the master is killed, and after writes resume. */
 const BEFORE_MS = 4000
 const AFTER_MS = 3000
 
 /**
- * The main job without a person: five agents push while the master's whole server is killed and comes back,
- * and then every server has to hold every acknowledged change exactly once and in order. The same has
- * to hold after a backup is made and restored.
- * @returns the exit status: 0 if nothing was lost and nothing doubled
+ * `demo --check`: five agents push while the master's server is killed and restarted. Every server must then
+ * hold each acknowledged change exactly once and in order, also after a backup and restore.
+ * @returns the exit status: 0 if nothing was lost or duplicated
  */
 export async function runSmokeTest(cluster: LabCluster, progress: Progress): Promise<number> {
   await progress.step('three telemetry servers start', () => cluster.start())
@@ -48,23 +45,23 @@ export async function runSmokeTest(cluster: LabCluster, progress: Progress): Pro
   })
   try {
     for (const { agent } of agents) agent.start()
-    await progress.step(`${AGENTS} agents push ${AGENTS * CHANGES_PER_SECOND} changes a second`, async () => {
-      await until('the first change is acknowledged', () => history.acknowledged() > 0)
-      await new Promise((resolve) => setTimeout(resolve, BEFORE_MS))
-    })
-    const master = await cluster.master()
-    const killed = Date.now()
-    const gap = await progress.step(
-      `the master's server, ${master.name}, is killed; writes are acknowledged again`,
+    await progress.step(
+      `${AGENTS} agents push ${AGENTS * CHANGES_PER_SECOND} changes per second`,
       async () => {
-        await master.kill()
-        const dead = Date.now()
-        await until('a change is acknowledged', () => history.acknowledgedSince(dead))
-        await new Promise((resolve) => setTimeout(resolve, AFTER_MS))
-        return history.longestGap(killed - 500, Date.now())
+        await until('the first change is acknowledged', () => history.acknowledged() > 0)
+        await new Promise((resolve) => setTimeout(resolve, BEFORE_MS))
       },
     )
-    await progress.step(`${master.name} is started again, and has caught up`, async () => {
+    const master = await cluster.master()
+    const killed = Date.now()
+    const gap = await progress.step(`the master (${master.name}) is killed and writes resume`, async () => {
+      await master.kill()
+      const dead = Date.now()
+      await until('a change is acknowledged', () => history.acknowledgedSince(dead))
+      await new Promise((resolve) => setTimeout(resolve, AFTER_MS))
+      return history.longestGap(killed - 500, Date.now())
+    })
+    await progress.step(`${master.name} restarts and catches up`, async () => {
       await master.start()
       await until('all three servers are ok', () => cluster.allOk(master))
     })
@@ -101,7 +98,7 @@ async function verifyServers(cluster: LabCluster, history: WriteRecorder): Promi
   const verify = async () =>
     mergeWorst(await Promise.all(cluster.servers.map((server) => history.check(server))))
   // A loss is reported by the verdict, not as a timeout.
-  await until('all three servers hold the same', async () => (await verify()).lost === 0).catch(() => {})
+  await until('all three servers are in sync', async () => (await verify()).lost === 0).catch(() => {})
   return verify()
 }
 
@@ -109,7 +106,7 @@ function isClean({ acknowledged, lost, duplicated, faults }: VerificationResult)
   return acknowledged > 0 && lost === 0 && duplicated === 0 && faults.length === 0
 }
 
-/** The servers' verdicts as one: the worst of each figure counts. */
+/** Combines the results of all servers, taking the worst of each figure. */
 function mergeWorst(verdicts: readonly VerificationResult[]): VerificationResult {
   return {
     acknowledged: Math.min(...verdicts.map((verdict) => verdict.acknowledged)),

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { ensureLabCache } from '../machines/base-image.ts'
 
 /**
- * The folder with the programs of Debian's package chrony; undefined where it cannot be had. It is unpacked
- * and not installed: that would take this machine's own time daemon away.
+ * Unpacks Debian's chrony package and returns its directory, or undefined if the download fails. Installing
+ * it would replace the host's time daemon.
  */
 export function unpackChrony(): string | undefined {
   const folder = join(ensureLabCache(), 'chrony')
@@ -13,7 +13,7 @@ export function unpackChrony(): string | undefined {
   const staging = `${folder}.${process.pid}`
   mkdirSync(staging)
   try {
-    // A machine that was made from an image may have no lists of packages yet, or old ones.
+    // A machine created from an image may have missing or stale package lists.
     const script = `apt-get -q download chrony || { apt-get -q update && apt-get -q download chrony; } &&
       dpkg-deb --extract chrony_*.deb . && rm chrony_*.deb`
     const { status, stderr } = spawnSync('timeout', ['60', 'sh', '-c', script], {
@@ -21,10 +21,10 @@ export function unpackChrony(): string | undefined {
       encoding: 'utf8',
     })
     if (status !== 0) {
-      process.stderr.write(`${stderr}The nodes have no NTP: the package chrony could not be had.\n`)
+      process.stderr.write(`${stderr}The nodes run without NTP: cannot download the chrony package.\n`)
       return undefined
     }
-    // Another run may have made it meanwhile.
+    // A concurrent run may have created it.
     if (!existsSync(folder)) renameSync(staging, folder)
     return folder
   } finally {
@@ -32,16 +32,15 @@ export function unpackChrony(): string | undefined {
   }
 }
 
-/** All nodes have the clock of this machine (`-x`): it is not theirs to set. */
+/** All nodes share the host's clock, so `-x` forbids setting it. */
 const chronyd = (chrony: string) => [join(chrony, 'usr/sbin/chronyd'), '-x', '-u', 'root']
 
-/** What to run where the nodes get their time from. */
 export const buildTimeServerCommand = (chrony: string, pidFile: string) => [
   ...chronyd(chrony),
   ...['local stratum 2', 'allow', 'cmdport 0', 'bindcmdaddress /', `pidfile ${pidFile}`],
 ]
 
-/** A script that starts the time daemon of a node, and waits until the clock follows the server. */
+/** Returns a script that starts a node's NTP client and waits until it is synchronized. */
 export const buildTimeClientScript = (chrony: string, server: string) => `
 mkdir -p /run/chrony
 ${chronyd(chrony).join(' ')} 'server ${server} iburst minpoll 2 maxpoll 4' &&

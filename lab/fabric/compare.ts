@@ -4,20 +4,18 @@ import { until } from '../util/until.ts'
 import { comparisons, type StateComparison } from './expected-state.ts'
 import type { FabricNetwork } from './network.ts'
 
-/** Between two looks, in milliseconds: each asks all nodes. */
+/** Each poll runs commands on all nodes. */
 const POLL_INTERVAL_MS = 1000
-/** Between the answers of a node to several questions. */
+/** Separates the outputs of several commands in one script. */
 const SEPARATOR = '--- next ---'
 
-/** So many differences are told. */
 const MAX_REPORTED = 20
 
-/** Types a question on a telemetry server. */
+/** Runs `netq` on a telemetry server. */
 export type NetqRunner = (...words: string[]) => Promise<CommandOutput>
 
 /**
- * Waits until netq shows of every node what the node says itself, in each view. Rejects with what is still
- * different after `ms` milliseconds.
+ * Waits until netq's output matches each node's own tools. Rejects with the remaining differences after `ms`.
  */
 export async function expectMatchingState(
   fabric: FabricNetwork,
@@ -26,7 +24,7 @@ export async function expectMatchingState(
 ): Promise<void> {
   let pending = comparisons
   await until(
-    'netq shows what every node says itself',
+    'netq matches the state of every node',
     async () => {
       const mismatches = await findDifferences(fabric, runNetq, pending)
       pending = pending.filter((view) => mismatches.has(view))
@@ -38,13 +36,13 @@ export async function expectMatchingState(
   )
 }
 
-/** What only one of the two says, by view: `leaf01: netq show bgp only: swp51 65020 ...`. */
+/** Returns the lines that only netq or only the node reports, per comparison. */
 async function findDifferences(
   fabric: FabricNetwork,
   runNetq: NetqRunner,
   pendingViews: readonly StateComparison[],
 ): Promise<Map<StateComparison, string[]>> {
-  // One after another: netqd takes so many questions of one user at a time, and no more.
+  // Sequential, because netqd limits concurrent queries per user.
   const shown: { hostname: string }[][] = []
   for (const { query } of pendingViews) {
     const { out, err, status } = await runNetq(...query.split(' '), 'json')

@@ -8,7 +8,7 @@ import { scenarios } from './scenarios.ts'
 import { installShellCommands } from './shell-commands.ts'
 import { DEFAULT_SIZES } from './topology.ts'
 
-/** What the demo has instead of this host: a leaf-spine network, on which the telemetry servers are, too. */
+/** `demo --fabric`: a leaf-spine network and three telemetry servers on its management network. */
 export class FabricDemo {
   readonly cluster: LabCluster
   private readonly network: LabNetwork
@@ -17,15 +17,15 @@ export class FabricDemo {
   private readonly checkout: string
 
   /**
-   * @param folder of the demo
-   * @param pid of the process that made the network, or makes it
+   * @param folder the demo's directory
+   * @param pid the process that owns the network
    */
   constructor(folder: string, checkout: string, pid: number) {
     this.folder = join(folder, 'fabric')
     this.checkout = checkout
     const program = join(checkout, 'dist/netq.cjs')
     const { cluster, network } = createNamespacedCluster(`nqd${pid}-`, this.folder, program)
-    // Where bin/netq looks.
+    // bin/netq reads the targets from this path.
     cluster.targetsFile = join(folder, 'places.json')
     this.cluster = cluster
     this.network = network
@@ -37,17 +37,17 @@ export class FabricDemo {
     })
   }
 
-  /** Makes the network of the servers. */
+  /** Creates the management network. */
   create(): void {
     this.network.create()
   }
 
-  /** Makes the nodes, and waits until their agents are heard. @returns what to tell a person */
+  /** Creates the nodes and waits until their agents are Fresh. @returns hints for the user */
   async start(progress: Progress): Promise<string> {
     const { cluster, fabric } = this
     const count = fabric.nodes.length
     await progress.step(`${count} nodes start, with FRR, lldpd and an agent each`, () => fabric.create())
-    await progress.step('BGP is established, and the agents are heard', async () => {
+    await progress.step('BGP is established and all agents report', async () => {
       await fabric.waitForConvergence()
       await until('all agents are fresh', async () => {
         const { out } = await cluster.netq('ts01', 'show', 'agents')

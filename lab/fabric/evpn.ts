@@ -10,9 +10,8 @@ import {
 } from './topology.ts'
 
 /**
- * BGP with EVPN over a leaf-spine network: unnumbered sessions but for those of the exits, VLANs that reach
- * from one pair of leaves to the other by VXLAN, an L3 VNI to what is beyond the exits, and OSPF between the
- * leaves of every other pair.
+ * BGP EVPN on a leaf-spine network: unnumbered sessions except on the exits, two VLANs stretched across the
+ * leaf pairs with VXLAN, an L3 VNI for external routes, and OSPF within every second leaf pair.
  */
 export const evpn: Scenario = {
   name: 'evpn',
@@ -22,18 +21,18 @@ export const evpn: Scenario = {
   expects: listExpectations,
 }
 
-/** VLANs and their VNIs: the first is that of the servers with odd numbers, the second that of the others. */
+/** VLAN IDs, equal to their VNIs. Odd-numbered servers are in the first, even-numbered ones in the second. */
 const VLANS = [10, 20] as const
 const serverVlan = ({ number }: Node) => VLANS[(number - 1) % VLANS.length]!
 const L3VNI = 4001
 
-/** Announced by OSPF alone. */
+/** Advertised by OSPF only. */
 const ospfLoopback = ({ id }: Node) => `10.0.1.${id}`
-/** What an exit leads to; EVPN alone tells the leaves of it. */
+/** An external address behind an exit, advertised to the leaves by EVPN only. */
 const externalAddress = ({ number }: Node) => `203.0.113.${number}`
 
 const isExit = ({ role }: Node) => role === 'exit'
-/** The leaves of every second pair speak OSPF with each other, those of the first BGP. */
+/** Every second leaf pair runs OSPF on its peer link; the others run BGP. */
 const speaksOspf = ({ role, number }: Node) => role === 'leaf' && Math.ceil(number / 2) % 2 === 0
 
 function assignAsn({ role, number }: Node): number {
@@ -41,7 +40,7 @@ function assignAsn({ role, number }: Node): number {
   return (role === 'exit' ? 65200 : 65100) + number
 }
 
-/** A neighbour by BGP, by its port or, where the session is numbered, by its address. */
+/** A BGP peer, named by its port or, for a numbered session, its address. */
 interface Peer {
   readonly name: string
   readonly numbered: boolean
@@ -56,9 +55,7 @@ function listPeers(node: Node, neighbors: readonly Neighbor[]): Peer[] {
   })
 }
 
-/**
- * The address that a node has on its cable to another, if it has one: with exits, and where OSPF is spoken.
- */
+/** Returns the node's address on its link to `peer`. Only exit links and OSPF links are numbered. */
 function linkAddress(node: Node, peer: Node): string | undefined {
   if (isExit(node) && peer.role === 'spine') return `10.1.${node.number}.${2 * peer.number}`
   if (node.role === 'spine' && isExit(peer)) return `10.1.${peer.number}.${2 * node.number + 1}`
@@ -91,15 +88,15 @@ function configure(topology: Topology, node: Node): NodeConfiguration {
   }
 }
 
-/** The kernel may have no bond: the second link is up, and the first is used. */
+/** The kernel may lack bonding, so both links are up but only the first is used. */
 function serverLines(node: Node): string[] {
   const network = `172.16.${serverVlan(node)}`
   return [`addr add ${network}.${100 + node.number}/24 dev eth1`, `route add default via ${network}.1`]
 }
 
 /**
- * A bridge for each VLAN, as kernels without VLAN filtering have no other. As switches do it, the gateway's
- * address and its hardware address are the same on every leaf.
+ * One bridge per VLAN, because the kernel may lack VLAN filtering. The anycast gateway has the same IP and
+ * MAC address on every leaf.
  */
 function vlanLines(node: Node, neighbors: readonly Neighbor[]): string[] {
   const bridges = VLANS.flatMap((vlan) => [
@@ -114,7 +111,7 @@ function vlanLines(node: Node, neighbors: readonly Neighbor[]): string[] {
   return [...bridges, ...servers.map(({ port, peer }) => `link set ${port} master br${serverVlan(peer)}`)]
 }
 
-/** A bridge and the VXLAN device of its VNI. */
+/** Creates a bridge with the VXLAN device of its VNI. */
 function vniLines(vni: number, node: Node): string[] {
   return [
     `link add br${vni} type bridge`,
@@ -186,7 +183,7 @@ router ospf
 }
 
 /**
- * Every session is established, and every leaf has a way to the others' VLANs and to what is beyond an exit.
+ * Expects all sessions established, and on each leaf a tunnel to every other leaf and a route to every exit.
  */
 function listExpectations(topology: Topology, node: Node): Expectation[] {
   if (node.role === 'server') return []
@@ -207,14 +204,14 @@ function listExpectations(topology: Topology, node: Node): Expectation[] {
       isMet: (output) => countMatches(output, /^00:00:00:00:00:00 dst/gm) === count('leaf') - 1,
     },
     {
-      description: 'a route to what is beyond each exit',
+      description: 'an external route through each exit',
       argv: ['ip', 'route', 'show', 'root', '203.0.113.0/24'],
       isMet: (output) => countMatches(output, /dev br4001/g) === count('exit'),
     },
     ...(speaksOspf(node) && neighbors.some(({ peer }) => peer.role === 'leaf')
       ? [
           {
-            what: 'a neighbour by OSPF',
+            what: 'an OSPF neighbor',
             argv: ['vtysh', '-c', 'show ip ospf neighbor'],
             holds: (output: string) => /\bFull\b/.test(output),
           },

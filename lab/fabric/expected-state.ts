@@ -1,17 +1,17 @@
 import type { ConfiguredNode } from './faults.ts'
 
-/** A row of the JSON answer of `netq show ...`. */
+/** A row of `netq show ... json`. */
 type JsonRow = Readonly<Record<string, unknown>>
 
 /**
- * Two views of one thing: what netq shows of a node, and what the node itself says. Each is made a line a
- * row; the lines have to be the same.
+ * Compares one `netq show` command with the node's own tools. Both sides are reduced to one line per row, and
+ * the lines must match.
  */
 export interface StateComparison {
-  /** After `netq`, without `json`. */
+  /** The command, without `netq` and `json`. */
   readonly query: string
   readonly formatRow: (row: JsonRow) => string
-  /** The command that says the same on the node, in words of its own: not those that the agent reads. */
+  /** The equivalent command on the node. It uses a different output format than the agent does. */
   readonly nodeCommand: string
   readonly parseNodeOutput: (output: string, self: ConfiguredNode) => readonly string[]
 }
@@ -19,7 +19,7 @@ export interface StateComparison {
 const splitLines = (output: string) => output.split('\n').filter((line) => line.trim() !== '')
 const isLocalAddress = (address: string) => /^(127\.|::1$|fe80:)/.test(address)
 
-/** The lines that the expression finds, made of its groups. */
+/** Returns the capture groups of each matching line, joined by spaces. */
 const extractGroups = (pattern: RegExp) => (output: string) =>
   splitLines(output).flatMap((line) => pattern.exec(line)?.slice(1).join(' ') ?? [])
 
@@ -63,7 +63,7 @@ const routes = (version: 4 | 6): StateComparison => ({
     }),
 })
 
-/** What is compared, a line each; whoever adds a table adds its line. */
+/** Add an entry here for each new table. */
 export const comparisons: readonly StateComparison[] = [
   {
     query: 'show interfaces',
@@ -101,7 +101,7 @@ export const comparisons: readonly StateComparison[] = [
           ? []
           : [`${address} ${bridge} ${port} ${vteps.get(`${address} ${port}`) ?? ''}`]
       })
-      // What a bridge has forgotten, its VXLAN device may still know.
+      // A VXLAN device can keep an entry that its bridge has aged out.
       const tunnelled = [...vteps].flatMap(([entry, vtep]) => {
         const [address, port] = entry.split(' ')
         const prefix = `${address} ${new RegExp(`^\\d+: ${port}: .* master (\\S+)`, 'm').exec(output)?.[1]} `
@@ -115,7 +115,7 @@ export const comparisons: readonly StateComparison[] = [
     query: 'show lldp',
     formatRow: ({ interface: port, peerHostname, peerInterface }) =>
       `${port} ${peerHostname} ${peerInterface}`,
-    // What is compared is the wiring itself.
+    // The expected value is the topology itself.
     nodeCommand: ':',
     parseNodeOutput: (_, { neighbors }) =>
       neighbors.map(({ port, peer, peerPort }) => `${port} ${peer.name} ${peerPort}`),
@@ -126,7 +126,7 @@ export const comparisons: readonly StateComparison[] = [
       `${peerName} ${peerAsn} ${state === 'established' ? pfxRx : state}`,
     nodeCommand: "vtysh -c 'show bgp summary' 2>&1",
     parseNodeOutput: (output) => {
-      // A table a family, each with the same neighbours: `leaf01(swp1) 4 65101 ... 00:00:03 2 3 N/A`.
+      // One table per address family, with the same neighbors: `leaf01(swp1) 4 65101 ... 00:00:03 2 3 N/A`.
       const rows = [...output.matchAll(/^(?:\S+\()?([\w.:]+)\)? +4 +(\d+)(?: +\d+){5} +\S+ +(\S+) +\d+ /gm)]
       return [...Map.groupBy(rows, ([, peer]) => peer)].map(([peer, same]) => {
         const counts = same.map(([, , , received]) => received)
@@ -144,7 +144,7 @@ export const comparisons: readonly StateComparison[] = [
     nodeCommand: "vtysh -c 'show ip ospf interface' -c 'show ipv6 ospf6 interface' 2>&1",
     parseNodeOutput: (output) =>
       [
-        // `swp1 is up`, then lines that are indented, and of version 3 `swp1 is up, type BROADCAST`.
+        // Blocks start with `swp1 is up` (OSPFv2) or `swp1 is up, type BROADCAST` (OSPFv3).
         ...output.matchAll(
           /^(\S+) is up\n(?: .*\n)*? .*, Area ([\d.]+).*\n(?: .*\n)*? .*djacent neighbor count is (\d+)/gm,
         ),

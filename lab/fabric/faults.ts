@@ -1,27 +1,27 @@
 import type { NodeConfiguration } from './scenario.ts'
 import type { Neighbor, Node } from './topology.ts'
 
-/** A node as it was configured, and what is around it. */
+/** A node with its configuration and its surroundings. */
 export interface ConfiguredNode {
   readonly node: Node
   readonly neighbors: readonly Neighbor[]
   readonly configuration: NodeConfiguration
   readonly others: readonly NodeConfiguration[]
-  /** Whether it has a time daemon. */
   readonly hasNtp: boolean
 }
 
-/** Something that goes wrong in a network, and its mending. */
+/** A network fault and its repair. */
 export interface FabricFault {
   readonly name: string
   readonly summary: string
   /**
-   * What of a node it can strike, e.g. its ports; `node` where it is the node itself, none where it cannot.
+   * Lists where the fault can be injected on a node: ports or addresses, `node` for the node itself, or
+   * nothing.
    */
   readonly targets: (self: ConfiguredNode) => readonly string[]
-  /** Scripts for a shell of root on the node. */
+  /** Returns a shell script to run as root on the node. */
   readonly begin: (at: string) => string
-  /** Leaves alone what is right: it may be run without the other, and again. */
+  /** Idempotent, and safe to run without `begin`. */
   readonly heal: (at: string) => string
 }
 
@@ -30,30 +30,29 @@ const anyNode = () => ['node']
 const speaksBgp = ({ configuration }: ConfiguredNode) =>
   configuration.frr?.daemons.includes('bgpd') ? ['node'] : []
 
-/** The ports by which switches are joined. */
+/** Ports that connect switches. */
 const fabricPorts = ({ node, neighbors }: ConfiguredNode) =>
   node.role === 'server' ? [] : neighbors.filter(({ peer }) => peer.role !== 'server').map(({ port }) => port)
 
-/** What the first group of an expression finds in these lines. */
+/** Returns the first capture group of each matching line. */
 const extractMatches = (lines: readonly string[], pattern: RegExp) =>
   lines.flatMap((line) => pattern.exec(line)?.[1] ?? [])
 
 const bgpNeighbors = ({ configuration }: ConfiguredNode, pattern: RegExp) =>
   extractMatches(configuration.frr?.text.split('\n') ?? [], pattern)
 
-/** The ports on which a switch has neighbours by OSPF. */
 function ospfPorts({ configuration }: ConfiguredNode): string[] {
   const ports = /^interface (\S+)\n(?: .*\n)*? ip ospf network point-to-point$/gm
   return [...(configuration.frr?.text ?? '').matchAll(ports)].flatMap(([, port]) => port ?? [])
 }
 
-/** The router ids of the others that speak OSPF. */
+/** Router IDs of the other OSPF routers. */
 const otherRouters = ({ configuration, others }: ConfiguredNode) =>
   configuration.frr?.daemons.includes('ospfd')
     ? others.flatMap(({ frr }) => extractMatches(frr?.text.split('\n') ?? [], /^ ospf router-id (\S+)$/))
     : []
 
-/** The addresses that others have beside this one's, in the same network of servers. */
+/** Returns the addresses of the other servers in this server's subnet. */
 function listSubnetPeers({ configuration, others }: ConfiguredNode): string[] {
   const server = /^addr add (172\.16\.\d+)\.\d+\/24 dev eth1$/
   const [network] = extractMatches(configuration.ip, server)
@@ -66,17 +65,16 @@ function listSubnetPeers({ configuration, others }: ConfiguredNode): string[] {
 const configure = (...lines: readonly string[]) =>
   ['vtysh', '-c configure', ...lines.map((line) => `-c "${line}"`)].join(' ')
 const inBgp = (...lines: readonly string[]) => configure('router bgp', ...lines)
-/** ospfd goes by another router id once its neighbours are forgotten. */
+/** ospfd applies a new router ID only after its process is cleared. */
 const inOspf = (line: string) => `${configure('router ospf', line)} && vtysh -c 'clear ip ospf process'`
 const inIpv4 = (line: string) => inBgp('address-family ipv4 unicast', line)
 
-/** Puts the L2 VNIs into bridges as at the start, but for this edit of sed's. */
+/** Re-enslaves the L2 VNIs as at startup, after applying a sed edit to the commands. */
 const bridgeVnis = (edit: string) => `for vni in vni10 vni20; do ip link set $vni down nomaster; done
   grep '^link set vni[12]0 ' /etc/lab/ip | sed '${edit}' | ip -batch -`
 
 /**
- * Processes are found by the files in which they are written down. A pattern of their command lines is part
- * of the command line of the shell that looks for it, too: that shell killed itself, or found itself alive.
+ * Processes are found by pid file. A command-line pattern would also match the shell that searches for it.
  */
 const BGPD = '$(cat /run/frr/bgpd.pid)'
 const WATCHFRR = '$(cat /run/frr/watchfrr.pid)'
@@ -93,7 +91,7 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'link-flap',
-    summary: 'a port goes down and comes up five times',
+    summary: 'a port flaps five times',
     targets: fabricPorts,
     begin: (port) =>
       `for i in 1 2 3 4 5; do ip link set ${port} down; sleep 0.2; ip link set ${port} up; sleep 0.2; done`,
@@ -101,14 +99,14 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'mtu',
-    summary: 'one end of a cable has another MTU',
+    summary: 'MTU mismatch on a link',
     targets: fabricPorts,
     begin: (port) => `ip link set ${port} mtu 1400`,
     heal: (port) => `ip link set ${port} mtu 1500`,
   },
   {
     name: 'vlan',
-    summary: 'the port of a server is in the other VLAN',
+    summary: 'a server port is in the wrong VLAN',
     targets: ({ configuration }) => extractMatches(configuration.ip, /^link set (swp\d+) master br[12]0$/),
     begin: (port) =>
       `sed -n 's/^link set ${port} master br10$/link set ${port} master br20/p; t; s/^link set ${port} master br20$/link set ${port} master br10/p' /etc/lab/ip | ip -batch -`,
@@ -123,50 +121,50 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'bgp-asn',
-    summary: 'a neighbour is configured with an AS number that it does not have',
+    summary: 'a BGP neighbor is configured with the wrong ASN',
     targets: (self) => bgpNeighbors(self, /^ neighbor ([\d.]+) remote-as /),
     begin: (peer) => inBgp(`neighbor ${peer} remote-as 64999`),
     heal: (peer) => inBgp(`$(grep 'neighbor ${peer} remote-as' /etc/lab/frr.conf)`),
   },
   {
     name: 'ospf-hello',
-    summary: 'a port says hello by OSPF more often than its neighbour',
+    summary: 'OSPF hello interval mismatch',
     targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf hello-interval 5'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf hello-interval'),
   },
   {
     name: 'ospf-type',
-    summary: 'OSPF takes a port for one with several routers behind it',
+    summary: 'OSPF network type mismatch (broadcast and point-to-point)',
     targets: ospfPorts,
     begin: (port) => configure(`interface ${port}`, 'ip ospf network broadcast'),
     heal: (port) => configure(`interface ${port}`, 'ip ospf network point-to-point'),
   },
   {
     name: 'ospf-area',
-    summary: 'a port is in another area of OSPF than its neighbour',
-    // Where areas go by `network`, ospfd lets no port have its own.
+    summary: 'OSPF area mismatch',
+    // ospfd rejects per-interface areas when areas are assigned with `network`.
     targets: (self) => (self.configuration.frr?.text.includes(' ip ospf area ') ? ospfPorts(self) : []),
     begin: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 1'),
     heal: (port) => configure(`interface ${port}`, 'no ip ospf area', 'ip ospf area 0'),
   },
   {
     name: 'ospf-router-id',
-    summary: 'a router speaks OSPF by the router id of another one',
+    summary: 'duplicate OSPF router ID',
     targets: otherRouters,
     begin: (id) => inOspf(`ospf router-id ${id}`),
     heal: () => inOspf(`$(grep '^ ospf router-id' /etc/lab/frr.conf)`),
   },
   {
     name: 'address',
-    summary: 'a server has the address of another one, too',
+    summary: 'duplicate IP address on two servers',
     targets: listSubnetPeers,
     begin: (address) => `ip addr add ${address}/24 dev eth1`,
     heal: (address) => `ip addr del ${address}/24 dev eth1 2>/dev/null || :`,
   },
   {
     name: 'mac-misplaced',
-    summary: 'a leaf looks for a host of another one where there is none',
+    summary: 'remote MAC entries point to a nonexistent VTEP',
     targets: ({ configuration }) => extractMatches(configuration.ip, /^link add (vni[12]0) /),
     begin: (port) =>
       `bridge fdb show dev ${port} |
@@ -178,28 +176,28 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'vni-map',
-    summary: 'a leaf has each of its two VNIs in the VLAN of the other',
+    summary: 'the VLAN-to-VNI mapping is swapped on one leaf',
     targets: ({ configuration }) => (configuration.ip.includes('link set vni10 master br10') ? ['node'] : []),
     begin: () => bridgeVnis('s/br10$/br20/; t; s/br20$/br10/'),
     heal: () => bridgeVnis(''),
   },
   {
     name: 'flooding-off',
-    summary: 'a leaf floods to no other, and none to it',
+    summary: 'BUM flooding is disabled on one leaf',
     targets: (self) => (self.node.role === 'leaf' ? speaksBgp(self) : []),
     begin: () => inBgp('address-family l2vpn evpn', 'flooding disable'),
     heal: () => inBgp('address-family l2vpn evpn', 'flooding head-end-replication'),
   },
   {
     name: 'route-missing',
-    summary: 'a router does not announce its loopback any more',
+    summary: 'a router stops advertising its loopback',
     targets: speaksBgp,
     begin: () => inIpv4('no redistribute connected'),
     heal: () => inIpv4(`$(grep -m 1 'redistribute connected' /etc/lab/frr.conf)`),
   },
   {
     name: 'blackhole',
-    summary: 'a router throws away what goes to the loopback of another',
+    summary: 'blackhole route for the loopback of another router',
     targets: (self) =>
       isRouter(self)
         ? self.others.flatMap(({ ip }) => extractMatches(ip, /^addr add (10\.0\.0\.\d+)\/32 dev lo$/))
@@ -209,14 +207,14 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'ntp-stopped',
-    summary: 'the time daemon is stopped, and nothing starts it again',
+    summary: 'the NTP daemon is stopped',
     targets: ({ hasNtp }) => (hasNtp ? ['node'] : []),
     begin: () => `kill $(cat ${CHRONYD}) && while [ -e ${CHRONYD} ]; do sleep 0.1; done`,
     heal: () => `[ -e ${CHRONYD} ] || sh /etc/lab/ntp`,
   },
   {
     name: 'agent-killed',
-    summary: 'netq-agent is killed, and nothing starts it again',
+    summary: 'netq-agent is killed and not restarted',
     targets: anyNode,
     begin: () => `kill -KILL ${AGENT}`,
     heal: () => 'sh /etc/lab/agent',
@@ -230,10 +228,11 @@ export const fabricFaults: readonly FabricFault[] = [
   },
   {
     name: 'bgpd-killed',
-    summary: 'bgpd dies; watchfrr starts it again, after a while if that was not the first time',
+    summary: 'bgpd is killed; watchfrr restarts it, with backoff',
     targets: speaksBgp,
     begin: () => `kill -KILL ${BGPD}`,
-    // Two that start it would end each other's: watchfrr is held while we look, and what it began may end.
+    // Pause watchfrr and let a restart in progress finish: two concurrent restarts would kill each other's
+    // bgpd.
     heal: () => `kill -STOP ${WATCHFRR}
       while ps -C watchfrr.sh -o stat= | grep -qv Z; do sleep 0.1; done
       kill -0 ${BGPD} 2>/dev/null || /usr/lib/frr/watchfrr.sh start bgpd

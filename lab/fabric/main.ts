@@ -14,7 +14,7 @@ import { type FabricOptions, parseOptions, usage } from './options.ts'
 import { injectRandomFaults, withoutKernelNexthops } from './random-faults.ts'
 import { installShellCommands, runFaultCommand } from './shell-commands.ts'
 
-/** The checkout: this file is dist/fabric.js in it. */
+/** This file is bundled as dist/fabric.js. */
 const checkout = dirname(import.meta.dirname)
 
 async function main(words: readonly string[]): Promise<number> {
@@ -58,25 +58,25 @@ async function run(
   }
   const startNodes = async () => {
     await progress.step(`${fabric.nodes.length} nodes start`, () => fabric.create())
-    await progress.step('the network is as it was configured', () => fabric.waitForConvergence())
+    await progress.step('the network has converged', () => fabric.waitForConvergence())
   }
   const compareState = () => expectMatchingState(fabric, (...words) => cluster.netq('ts01', ...words))
   const injectFaults = async (count: number) => {
-    await progress.step('netq shows what the nodes say', compareState)
+    await progress.step('netq matches the state of the nodes', compareState)
     if (count === 0) return
     const print = (line: string) => process.stdout.write(`      ${line}\n`)
-    await progress.step(`${count} faults, and all are healed`, () =>
+    await progress.step(`${count} faults are injected and healed`, () =>
       injectRandomFaults(fabric, new Random(seed), count, print),
     )
-    await progress.step('the network is as it was configured', () => fabric.waitForConvergence())
-    await progress.step('netq shows what the nodes say', compareState)
+    await progress.step('the network has converged', () => fabric.waitForConvergence())
+    await progress.step('netq matches the state of the nodes', compareState)
   }
   const runAll = async () => {
     if (!bare) network.create()
     await Promise.all([startNodes(), ...(bare ? [] : [startServers()])])
     if (faults !== undefined) return injectFaults(faults)
     const hints = installShellCommands(folder, checkout, fabric, bare ? undefined : { cluster, network })
-    process.stdout.write(`${hints}Ctrl-C ends and removes everything.\n`)
+    process.stdout.write(`${hints}Ctrl-C stops and removes everything.\n`)
     return interrupted
   }
   try {

@@ -9,59 +9,58 @@ import { LabNode } from './node.ts'
 import type { NodeConfiguration, Scenario } from './scenario.ts'
 import { type FabricSizes, listNeighbors, type Topology } from './topology.ts'
 
-/** Where the agents of the nodes report to. */
+/** The network over which the agents reach the telemetry servers. */
 export interface ManagementNetwork {
   readonly network: LabNetwork
-  /** The addresses of the telemetry servers there. */
+  /** Addresses of the telemetry servers. */
   readonly servers: readonly string[]
-  /** The folder that has `bin/netq` and `dist`. */
+  /** The directory that contains `bin/netq` and `dist`. */
   readonly checkout: string
-  /** Whether the agents sample the counters of the interfaces. */
+  /** Enables interface statistics in the agents. */
   readonly stats?: boolean
 }
 
 /**
- * Brings a node up by the files in its /etc/lab: its devices, chronyd, FRR as Debian's service starts it,
- * lldpd, and the agent as an operator starts it.
+ * Starts a node from the files in its /etc/lab: devices, chronyd, FRR (as Debian's service does), lldpd and
+ * the agent.
  */
 const START_SCRIPT = `
 ip link set lo up
 ip -batch /etc/lab/ip || exit
-# As switches do: a bridge knows the address of its gateway. Else it floods what goes there into its tunnel,
-# too, which tells the sender that no more than 1450 bytes pass.
+# Add the gateway MAC to the bridge, as switches do. Otherwise frames for it are also flooded into the tunnel,
+# which reports a path MTU of 1450 to the sender.
 awk '/ type macvlan / { print "fdb add", $7, "dev", $5, "self local" }' /etc/lab/ip | bridge -batch - || exit
 [ ! -e /etc/lab/ntp ] || sh /etc/lab/ntp &
 if [ -e /etc/lab/frr.conf ]; then
   echo 1 >/proc/sys/net/ipv4/ip_forward
   echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
-  # As switches do: ports have a say in which of several equal ways is taken, and each packet is answered.
+  # As on switches: ECMP hashes on L4 ports, and ICMP is not rate-limited.
   echo 1 >/proc/sys/net/ipv4/fib_multipath_hash_policy
   echo 1 >/proc/sys/net/ipv6/fib_multipath_hash_policy
   echo 0 >/proc/sys/net/ipv4/icmp_ratelimit
   echo 0 >/proc/sys/net/ipv6/icmp/ratelimit
   install -o frr -g frr -m 640 /etc/lab/frr.conf /etc/frr/frr.conf
   sed -i -f /etc/lab/daemons /etc/frr/daemons
-  # After 20 s, as usual, it would end a start that a busy machine has not finished, before the configuration is read.
+  # On a loaded machine the default of 20 s aborts the start before the configuration is loaded.
   echo 'watchfrr_options="--restart-timeout=300"' >>/etc/frr/daemons
   /usr/lib/frr/frrinit.sh start >/var/log/frr-start.log 2>&1 || { cat /var/log/frr-start.log >&2; exit 1; }
 fi
 mkdir -p /run/lldpd
 lldpd >/dev/null 2>&1
-# An agent that starts before the clock is in sync reports that it is not.
+# Wait for NTP, or the agent reports an unsynchronized clock.
 wait
 [ ! -e /etc/lab/agent ] || exec sh /etc/lab/agent`
 
-/** Why there can be no fabric here, in a few words; undefined if there can be one. */
+/** Returns why a fabric cannot run here, or undefined if it can. */
 export function findFabricBlocker(): string | undefined {
   const missing = ['/usr/lib/frr/frrinit.sh', '/usr/sbin/lldpd'].filter((program) => !existsSync(program))
   if (missing.length > 0) return `a fabric needs ${missing.join(' and ')} (apt-get install frr lldpd)`
   return findNetworkBlocker()
 }
 
-/** How long a scenario may take until it is as it has to be, in milliseconds. */
 const CONVERGENCE_TIMEOUT_MS = 120_000
 
-/** A network of nodes that is real: the kernel's devices, FRR, lldpd and an agent on each. */
+/** A network of nodes with real kernel devices, FRR, lldpd and an agent each. */
 export class FabricNetwork {
   readonly topology: Topology
   readonly nodes: readonly LabNode[]
@@ -72,8 +71,8 @@ export class FabricNetwork {
   private chrony: string | undefined
 
   /**
-   * @param folder where the nodes have their files
-   * @param management without it there are no agents
+   * @param folder parent directory of the nodes' files
+   * @param management omit it to run without agents
    */
   constructor(scenario: Scenario, sizes: FabricSizes, folder: string, management?: ManagementNetwork) {
     const topology = scenario.topology(sizes)
@@ -89,11 +88,10 @@ export class FabricNetwork {
 
   getNode(name: string): LabNode {
     const node = this.nodes.find((one) => one.name === name)
-    if (!node) throw new Error(`there is no node ${name}`)
+    if (!node) throw new Error(`unknown node ${name}`)
     return node
   }
 
-  /** Every node as it was configured. */
   get configured(): ConfiguredNode[] {
     return this.topology.nodes.map((node) => ({
       node,
@@ -104,7 +102,7 @@ export class FabricNetwork {
     }))
   }
 
-  /** Makes the nodes with their cables, and starts what runs on them. Needs root. */
+  /** Creates the nodes and links and starts their daemons. Needs root. */
   async create(): Promise<void> {
     const { topology, nodes, management } = this
     this.chrony = management && unpackChrony()
@@ -125,7 +123,7 @@ export class FabricNetwork {
     await Promise.all(nodes.map((node) => node.script(START_SCRIPT)))
   }
 
-  /** Waits until the network is as the scenario expects it. Rejects with what is not. */
+  /** Waits until all expectations of the scenario are met. */
   async waitForConvergence(): Promise<void> {
     const { topology, scenario } = this
     await Promise.all(
@@ -136,7 +134,7 @@ export class FabricNetwork {
             async () => {
               const { out, err } = await this.getNode(node.name).run(...argv)
               if (isMet(out)) return true
-              throw new Error(`it says: ${(out || err).trim().slice(-500)}`)
+              throw new Error(`output: ${(out || err).trim().slice(-500)}`)
             },
             CONVERGENCE_TIMEOUT_MS,
           ),
@@ -145,19 +143,19 @@ export class FabricNetwork {
     )
   }
 
-  /** Ends everything on the nodes, and the nodes. Their files are left. */
+  /** Stops all nodes. Their files remain. */
   async remove(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.remove()))
   }
 
-  /** Writes the files from which a node is made. */
+  /** Writes a node's configuration files. */
   private prepare(name: string): void {
     const { management, topology } = this
     const node = this.getNode(name)
     const { ip, frr } = this.configurations.get(name)!
     const { id } = topology.nodes.find((one) => one.name === name)!
     const eth0 = management ? [`addr add 10.99.1.${id + 20}/24 dev eth0`, 'link set eth0 up'] : []
-    // Every 30 s, as usual, a neighbour was known a minute after the cable.
+    // With the default of 30 s, a neighbor can take a minute to appear.
     node.write('etc/lldpd.d/lab.conf', 'configure lldp tx-interval 5\n')
     node.write('etc/lab/ip', [...eth0, ...ip, ''].join('\n'))
     if (frr) {

@@ -6,11 +6,9 @@ import { dirname, join } from 'node:path'
 import { type CommandOutput, spawnCommand } from '../cluster/run-cli.ts'
 
 /**
- * Makes a node of the process $1 with its files below $2: a host name, a /proc and a /sys of its own, /run
- * empty, /etc and /var as they are here, and changed for the node alone. It ends with its input, which
- * whoever made it holds; and with it, as the first process of its namespaces, all that runs in them, the
- * namespaces and the mounts. Children that it never had are taken from it by the kernel, as nobody waits for
- * them.
+ * Init of node $1 with its files under $2: own hostname, /proc and /sys, an empty /run, and overlays on /etc
+ * and /var. It exits when its creator closes standard input; as PID 1 it takes all processes, namespaces and
+ * mounts with it. SIGCHLD is ignored so that the kernel reaps orphans.
  */
 const INIT_SCRIPT = `
 echo "$1" >/proc/sys/kernel/hostname &&
@@ -22,13 +20,13 @@ mount --bind "$2/run" /run &&
 echo ready &&
 exec env --ignore-signal=CHLD cat >/dev/null`
 
-/** Enters a node and carries out what it is given; see Answer. */
+/** A fabric node: a set of namespaces in which commands can be run. */
 export class LabNode {
   readonly name: string
-  /** Its files: what it changed of /etc and /var, and its /run. */
+  /** Holds the node's /run and its changes to /etc and /var. */
   readonly root: string
   private process: ChildProcess | undefined
-  /** Its first process, as this machine numbers it. */
+  /** The node's PID 1, as seen from the host. */
   private initPid = 0
 
   constructor(name: string, root: string) {
@@ -36,15 +34,15 @@ export class LabNode {
     this.root = root
   }
 
-  /** Makes it, without any link but its loopback. Needs root. */
+  /** Creates the node with only a loopback interface. Needs root. */
   async create(): Promise<void> {
     const { name, root } = this
-    // Nothing of an earlier node that was here runs any more.
+    // Remove the runtime state of an earlier node.
     for (const directory of ['run', '.work']) rmSync(join(root, directory), { recursive: true, force: true })
     for (const directory of ['etc', 'var', 'run', '.work/etc', '.work/var'])
       mkdirSync(join(root, directory), { recursive: true })
     this.write('etc/hostname', `${name}\n`)
-    // The agents of the nodes are told from each other by it.
+    // Agents are identified by their machine ID.
     this.write('etc/machine-id', `${createHash('md5').update(root).digest('hex')}\n`)
     const namespaces = [
       '--net',
@@ -66,39 +64,39 @@ export class LabNode {
       stderr += text
     })
     const ready = await Promise.race([once(node.stdout, 'data'), once(node, 'exit').then(() => undefined)])
-    if (!ready) throw new Error(`the node ${name} could not be made: ${stderr.trim()}`)
+    if (!ready) throw new Error(`cannot create node ${name}: ${stderr.trim()}`)
     this.initPid = Number(readFileSync(`/proc/${node.pid}/task/${node.pid}/children`, 'utf8'))
   }
 
-  /** What `ip` calls its network namespace. */
+  /** The node's network namespace, as `ip` accepts it. */
   get namespace(): string {
     return String(this.initPid)
   }
 
-  /** What to put before a command to run it on the node. */
+  /** The command prefix that enters the node. */
   get inside(): string[] {
     return ['nsenter', '--all', '--wdns=/', `--target=${this.initPid}`]
   }
 
-  /** Runs a program on the node, as root. */
+  /** Runs a command on the node as root. */
   run(...argv: string[]): Promise<CommandOutput> {
     return spawnCommand([...this.inside, ...argv], { ...process.env, NETQ_ROOT: '/' }).done
   }
 
-  /** Runs a script of `sh` on the node, as root. Rejects with what it said if it fails. */
+  /** Runs a shell script on the node as root. Rejects with its output if it fails. */
   async script(text: string): Promise<string> {
     const { out, err, status } = await this.run('sh', '-c', text)
     if (status !== 0) throw new Error(`${this.name}: ${(err || out).trim() || `status ${status}`}`)
     return out
   }
 
-  /** Writes a file of the node; best before it is created. */
+  /** Writes a file of the node. Call it before `create`: changing a mounted overlay is unreliable. */
   write(path: string, text: string): void {
     mkdirSync(dirname(join(this.root, path)), { recursive: true })
     writeFileSync(join(this.root, path), text)
   }
 
-  /** Ends it, with all that runs on it; what it wrote is left. */
+  /** Stops the node and all its processes. Its files remain. */
   async remove(): Promise<void> {
     const node = this.process
     this.process = undefined

@@ -2,13 +2,12 @@ import type { Scenario } from './scenario.ts'
 import { scenarios } from './scenarios.ts'
 import { DEFAULT_SIZES, type FabricSizes } from './topology.ts'
 
-/** What to make, and what to do with it. */
 export interface FabricOptions {
   readonly scenario: Scenario
   readonly sizes: FabricSizes
-  /** Without telemetry servers and agents. */
+  /** Runs without telemetry servers and agents. */
   readonly bare: boolean
-  /** How many faults are to strike before what netq shows is compared; undefined: it is for a person. */
+  /** Number of faults to inject between two comparisons; undefined for interactive use. */
   readonly faults: number | undefined
   readonly seed: number
 }
@@ -17,10 +16,10 @@ export const usage = `Usage: npm run lab -- fabric [<scenario>] [--spines N] [--
                              [--bare | --faults N [--seed S]]
   starts a leaf-spine network with an agent on each node and three telemetry servers, until Ctrl-C
 ${scenarios.map(({ name, summary }) => `  ${name.padEnd(11)} ${summary}\n`).join('')}  --bare      without telemetry servers and agents: the kernel's devices, FRR and lldpd
-  --faults N  compares what netq shows with what the nodes say, before and after N faults, and ends
+  --faults N  compares netq with the state of the nodes before and after N faults, then exits
 `
 
-/** What was asked for; undefined where it is none of it. */
+/** Returns undefined for invalid arguments. */
 export function parseOptions(words: readonly string[]): FabricOptions | undefined {
   const requested = scenarios.find(({ name }) => name === words[0])
   const numbers: Record<string, number | undefined> = { ...DEFAULT_SIZES, faults: undefined, seed: 1 }

@@ -10,11 +10,11 @@ import {
 } from './topology.ts'
 
 /**
- * OSPF for IPv4 and IPv6 with BFD between all switches, on links that have no address of their own. Servers
- * are routed: each has a network with the first of its leaves.
+ * OSPFv2 and OSPFv3 with BFD between all switches, on unnumbered links. Each server has a routed subnet on
+ * its first leaf.
  *
- * Only OSPFv3 uses BFD. Two ospfd of FRR 8.4 that meet again after a fault can end each other's new BFD
- * session in turn: in 1 of 12 tries for a minute, and once for over two.
+ * Only OSPFv3 uses BFD. After a fault, two ospfd of FRR 8.4 can tear down each other's new BFD session in
+ * turn, for a minute or more in about 1 of 12 tries.
  */
 export const ospf: Scenario = {
   name: 'ospf',
@@ -25,7 +25,7 @@ export const ospf: Scenario = {
     const routers = listNeighbors(topology, node.name).filter(({ peer }) => peer.role !== 'server')
     if (node.role === 'server') return []
     const full = (version: string) => ({
-      what: `${routers.length} neighbours by OSPFv${version}`,
+      what: `${routers.length} OSPFv${version} neighbors`,
       argv: ['vtysh', '-c', `show ip${version === '3' ? 'v6 ospf6' : ' ospf'} neighbor`],
       holds: (output: string) => countMatches(output, /\bFull\b/g) === routers.length,
     })

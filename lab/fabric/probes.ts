@@ -1,12 +1,12 @@
 import type { FabricNetwork } from './network.ts'
 
-/** From a node to an address. */
+/** A source node and a destination address. */
 export interface ProbePair {
   readonly from: string
   readonly ip: string
 }
 
-/** What `netq trace ... bidir json` answers, as far as it is compared. */
+/** The compared part of `netq trace ... bidir json`. */
 interface TraceDirection {
   readonly paths: readonly Path[]
 }
@@ -23,29 +23,31 @@ interface Path {
 
 export type BidirectionalTrace = TraceDirection & { readonly back: TraceDirection }
 
-/** A pair with what follows for a ping from where netq says that packets go. */
+/** A pair with the ping result that its trace predicts. */
 interface TracedPair extends ProbePair {
   readonly forward: TraceDirection
-  /** `some`: some flows may pass, or it is not known: nothing is compared. */
+  /** `some`: only some flows pass, or the result is unknown, so the ping is not compared. */
   readonly expectedReply: 'yes' | 'no' | 'some'
-  /** The largest packet that passes whole there and back, in bytes; undefined: nothing follows for it. */
+  /**
+   * The largest unfragmented packet in both directions, in bytes; undefined if the trace does not predict it.
+   */
   readonly pathMtu: number | undefined
 }
 
-/** Flows that are followed of each pair: they differ by a port, by which routers choose among equal ways. */
+/** Flows traced per pair. They differ in the UDP port, which ECMP hashes on. */
 const FLOWS = 3
 const BASE_PORT = 33_434
-/** What is before the bytes that ping sends, ICMP and the IP of that address. */
+/** Size of the IP and ICMP headers. */
 const headerBytes = (ip: string) => (ip.includes(':') ? 48 : 28)
-/** A virtual cable lets pass as much as the tag of a VLAN takes beyond its MTU. */
+/** A veth link accepts frames that exceed its MTU by a VLAN tag. */
 const OVERSIZE_BYTES = 8
-/** An answer that has to come is waited for as long as a busy machine may take, in seconds. */
+/** Ping timeout by expected result; generous where a reply must come. */
 const PING_TIMEOUT_S = { yes: 10, no: 1, some: 1 } as const
 
 /**
- * Sends real packets, and compares their ways with those that netq says.
- * @param trace asks a telemetry server for the ways there and back
- * @returns the pairs of which something is different, and what
+ * Sends real packets and compares their paths with `netq trace`.
+ * @param trace runs a bidirectional trace on a telemetry server
+ * @returns the pairs that differ, with the reason
  */
 export async function probePairs(
   fabric: FabricNetwork,
@@ -53,18 +55,18 @@ export async function probePairs(
   pairs: readonly ProbePair[],
 ): Promise<(ProbePair & { readonly reason: string })[]> {
   const traced: TracedPair[] = []
-  // netqd takes so many questions of one user at a time, and no more.
+  // Sequential, because netqd limits concurrent queries per user.
   for (const pair of pairs) traced.push(predictOutcome(pair, await trace(pair)))
   const found = [...Map.groupBy(traced, ({ from }) => from)].map(async ([from, all]) => {
-    // A kernel remembers for ten minutes that a way was narrow, also one of a network that has changed since.
+    // The kernel caches a path MTU for ten minutes, even after the network has changed.
     await fabric.getNode(from).script('ip route flush cache; ip -6 route flush cache')
-    // Most of it is waiting for what does not come.
+    // Concurrent, because most of the time is spent in timeouts.
     const outputs = await Promise.all(
       all.map((one) => fabric.getNode(from).run('sh', '-c', buildProbeScript(one))),
     )
     return all.flatMap((one, i) => {
       const mismatch = findMismatch(fabric, one, outputs[i]!.out)
-      const reason = `${from} to ${one.ip}: ${mismatch}; netq trace says ${formatPaths(one.forward)}`
+      const reason = `${from} to ${one.ip}: ${mismatch}; netq trace reports ${formatPaths(one.forward)}`
       return mismatch === undefined ? [] : [{ from, ip: one.ip, why: reason }]
     })
   })
@@ -76,7 +78,7 @@ function predictOutcome({ from, ip }: ProbePair, { back, ...forward }: Bidirecti
   const isAll = (verdict: Path['verdict']) => (one: Set<string>) => one.size === 1 && one.has(verdict)
   const answer = ends.every(isAll('delivered')) ? 'yes' : ends.some(isAll('dropped')) ? 'no' : 'some'
   const paths = [...forward.paths, ...back.paths]
-  // What a tunnel puts around a packet is sent in pieces, if need be: nothing is known of those.
+  // Outer tunnel packets may be fragmented, so a tunneled path predicts no MTU.
   const isUntunneled = paths.every(
     ({ hops }) => hops.length > 1 && hops.every((hop) => hop.outTunnel === null),
   )
@@ -90,21 +92,21 @@ function buildProbeScript({ ip, forward, expectedReply, pathMtu }: TracedPair): 
     return `ping -n -c1 -W${PING_TIMEOUT_S[expectedReply]} ${size} ${ip} >/dev/null 2>&1; echo "${mismatch} $?"`
   }
   const flows = Array.from({ length: FLOWS }, (_, flow) => BASE_PORT + flow)
-  // One hop more than the ways have: who goes further is seen there.
+  // One hop more than the traced paths, to detect packets that go further.
   const hops = Math.max(1, ...forward.paths.map((path) => path.hops.length))
-  // From another port than they go to: two nodes that probe each other would take a probe for an answer.
+  // Use a different source port, or two nodes that probe each other would mistake a probe for a reply.
   const follow = (port: number) =>
     `traceroute -n -q1 -w1 -m${hops} -U -p${port} --sport=${port + FLOWS} ${ip} 2>&1`
   return [
     ping('answered'),
     ...(pathMtu === undefined ? [] : [ping('whole', pathMtu), `${ping('larger', pathMtu + OVERSIZE_BYTES)}`]),
-    // Side by side: where packets get lost, each waits for answers that do not come.
+    // Run the flows concurrently, because each waits for timeouts where packets are dropped.
     ...flows.map((port) => `{ out=$(${follow(port)}); printf 'flow\\n%s\\n' "$out"; } &`),
     'wait',
   ].join('\n')
 }
 
-/** What is different of a pair, in a few words, by what its script has printed. */
+/** Describes how the probe output contradicts the trace, or returns undefined. */
 function findMismatch(
   fabric: FabricNetwork,
   { from, forward, expectedReply, pathMtu }: TracedPair,
@@ -116,20 +118,20 @@ function findMismatch(
   if (pathMtu !== undefined && !output.includes('whole 0')) return `${pathMtu} bytes do not pass`
   const isBottleneck = forward.paths.every(({ mtu }) => mtu === pathMtu)
   if (isBottleneck && output.includes('larger 0')) return `more than ${pathMtu} bytes pass`
-  // Of ways that are not known to their end no others can be excluded.
+  // An incomplete path rules out no other path.
   if (forward.paths.some(({ verdict }) => verdict === 'unknown')) return undefined
   const real = output
     .split('flow\n')
     .slice(1)
     .map((flow) => parseTraceroute(fabric, flow, from))
   const unexpected = real.find((way) => !forward.paths.some((path) => matchesPath(way, listRouters(path))))
-  return unexpected && `packets go by ${unexpected.join(' ')}`
+  return unexpected && `packets take the path ${unexpected.join(' ')}`
 }
 
 const formatPaths = ({ paths }: TraceDirection) =>
-  paths.map((path) => `${path.verdict} by ${listRouters(path).join(' ')}`).join(', ')
+  paths.map((path) => `${path.verdict} via ${listRouters(path).join(' ')}`).join(', ')
 
-/** The routers that a packet sees: not those of the network below a tunnel, nor who only bridges it. */
+/** Lists the routers that traceroute sees: neither underlay hops nor bridges. */
 function listRouters({ hops }: Path): string[] {
   let inUnderlay = false
   return hops.flatMap(({ hostname, inTunnel, outTunnel, inRouterIf }, i) => {
@@ -141,16 +143,15 @@ function listRouters({ hops }: Path): string[] {
 }
 
 /**
- * One that does not answer, `*`, may be anybody. A router that can send to nobody says so up to 3 s late,
- * because it looks for the neighbour first; traceroute has gone on meanwhile, and counts more hops (`* *
- * leaf01 !H` beside leaf01, seen).
+ * `*` matches any router. A router that fails ARP reports it up to 3 s late, when traceroute has already
+ * advanced, so `leaf01 !` matches at any position.
  */
 const matchesPath = (real: readonly string[], routers: readonly string[]) =>
   real.every((name, i) => name === '*' || name === routers[i] || routers.some((one) => name === `${one} !`))
 
 /**
- * Who answered traceroute for the packets of a flow, as far as anybody did: `leaf01`, or `leaf01 !` who says
- * that it cannot send them on. Who sends answers itself where it finds nobody to send to.
+ * Lists the responding routers of one flow; `leaf01 !` reported the destination unreachable. The source
+ * itself responds when its own ARP fails.
  */
 function parseTraceroute(fabric: FabricNetwork, output: string, from: string): string[] {
   const names = [...output.matchAll(/^ *\d+ +(\S+)(.*)/gm)].map(([, address = '', rest = '']) => {
@@ -161,7 +162,7 @@ function parseTraceroute(fabric: FabricNetwork, output: string, from: string): s
   return names.slice(0, names.findLastIndex((name) => name !== '*') + 1)
 }
 
-/** The one node that has an address; `*` if several have it. */
+/** Returns the node that has the address, or `*` if it is not unique. */
 function findOwner({ configured }: FabricNetwork, address: string): string {
   const owners = configured.filter(({ configuration: { ip } }) =>
     ip.some((line) => line.startsWith(`addr add ${address}/`)),

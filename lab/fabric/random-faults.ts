@@ -5,7 +5,7 @@ import type { FabricNetwork } from './network.ts'
 import type { LabNode } from './node.ts'
 import type { Scenario } from './scenario.ts'
 
-/** So many faults are there at the same time, each on another node. */
+/** Concurrent faults are on different nodes. */
 const MAX_CONCURRENT_FAULTS = 3
 
 interface ActiveFault {
@@ -15,8 +15,8 @@ interface ActiveFault {
 }
 
 /**
- * Prints how a node is configured: neither its neighbours nor what it learned from them have a say in it.
- * The flags in /sys tell whether a port was set up, not whether its cable leads anywhere.
+ * Prints a node's configuration, without anything learned from neighbors. The flags in /sys show the admin
+ * state, not the carrier.
  */
 const DUMP_CONFIG_SCRIPT = `
 grep . /sys/class/net/*/flags /sys/class/net/*/mtu
@@ -25,14 +25,14 @@ ip -o address show scope global
 ip -o route show table all proto boot
 [ ! -e /etc/lab/frr.conf ] || vtysh -c 'show running-config'`
 
-/** How long it may take a node to be configured as before, in milliseconds: a daemon may have to start. */
+/** Allows for a daemon restart. */
 const HEAL_TIMEOUT_MS = 30_000
 
 /**
- * A scenario that stands many faults. The kernel drops the next-hop objects of a port that goes down; zebra
- * keeps those that no route uses for three minutes, and takes them for installed when BGP comes back: the
- * routes are refused, or lack a way, for ever (FRRouting issue 14481). Here routes have their next hops in
- * them, as on many switches with SONiC.
+ * Makes a scenario survive repeated link faults. The kernel deletes the nexthop objects of a port that goes
+ * down. zebra keeps unused ones for three minutes and assumes that they are still installed when BGP returns,
+ * so routes are rejected or lack a next hop permanently (FRRouting issue 14481). Inline next hops, as on many
+ * SONiC switches, avoid this.
  */
 export const withoutKernelNexthops = (scenario: Scenario): Scenario => ({
   ...scenario,
@@ -43,8 +43,8 @@ export const withoutKernelNexthops = (scenario: Scenario): Scenario => ({
 })
 
 /**
- * Waits until a node is configured as it was.
- * @param fault what was healed, as the error names it
+ * Waits until a node has its original configuration.
+ * @param fault names the healed fault in the error
  */
 async function expectHealed(fault: string, node: LabNode, before: string): Promise<void> {
   await until(

@@ -1,21 +1,21 @@
 import type { FabricSizes, Node, Topology } from './topology.ts'
 
-/** What makes a network namespace the node: lines for `ip -batch`, and FRR's part. */
+/** A node's `ip -batch` commands and FRR configuration. */
 export interface NodeConfiguration {
   readonly ip: readonly string[]
-  /** The daemons of FRR beside zebra and staticd, and its configuration; servers have none. */
+  /** FRR daemons besides zebra and staticd, and frr.conf. Servers run no FRR. */
   readonly frr?: { readonly daemons: readonly string[]; readonly text: string }
 }
 
-/** What a program on a node says once the network is up. */
+/** A condition on a command's output that holds once the network has converged. */
 export interface Expectation {
-  /** e.g. `3 neighbours by OSPFv2` */
+  /** For example `3 OSPFv2 neighbors`. */
   readonly description: string
   readonly argv: readonly string[]
   readonly isMet: (output: string) => boolean
 }
 
-/** A network to test on: its cables, what is configured on its nodes, and what comes of it. */
+/** A test network: topology, node configuration and convergence conditions. */
 export interface Scenario {
   readonly name: string
   readonly summary: string
@@ -24,5 +24,4 @@ export interface Scenario {
   readonly expects: (topology: Topology, node: Node) => readonly Expectation[]
 }
 
-/** How often a program says it: an exit that does not exist is told of no times. */
 export const countMatches = (output: string, pattern: RegExp) => [...output.matchAll(pattern)].length

@@ -2,5 +2,5 @@ import { evpn } from './evpn.ts'
 import { ospf } from './ospf.ts'
 import type { Scenario } from './scenario.ts'
 
-/** The networks that there are; the first is made where none is asked for. */
+/** The first scenario is the default. */
 export const scenarios: readonly [Scenario, ...Scenario[]] = [evpn, ospf]

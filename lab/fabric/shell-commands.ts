@@ -6,7 +6,7 @@ import { spawnCommand } from '../cluster/run-cli.ts'
 import { fabricFaults } from './faults.ts'
 import type { FabricNetwork } from './network.ts'
 
-/** Carries out a command on a node or a server: how each is entered is in a file. */
+/** Runs a command on a node or server, using the command prefix stored in `enter/<name>`. */
 const ENTER_SCRIPT = `#!/bin/sh
 folder=\${0%/*}
 if [ $# = 0 ] || ! read -r enter 2>/dev/null <"$folder/enter/$1"; then
@@ -19,8 +19,8 @@ exec $enter "$@"
 `
 
 /**
- * Makes the commands \`on\` and \`fault\` in the folder of a network, for whoever is at a second terminal.
- * @returns what to tell that person
+ * Creates the `on` and `fault` commands in the network's directory, for interactive use.
+ * @returns usage hints
  */
 export function installShellCommands(
   folder: string,
@@ -41,17 +41,13 @@ export function installShellCommands(
   writeFileSync(fault, `#!/bin/sh\nexec ${program} fault "\${0%/*}/on" "$@"\n`, { mode: 0o755 })
   return `
 From a second terminal, as root:
-  ${on} leaf01                             a shell there
+  ${on} leaf01                             open a shell on leaf01
   ${on} leaf01 vtysh -c 'show bgp summary'
-${servers ? `  ${on} ts01 netq show bgp\n` : ''}  ${fault}                                   what can go wrong, and how to heal it
+${servers ? `  ${on} ts01 netq show bgp\n` : ''}  ${fault}                                   list, inject and heal faults
 `
 }
 
-/**
- * Begins or heals a fault.
- * @param words the command `on` of the network, `begin` or `heal`, the name of the fault, the node, and what
- * of it is struck
- */
+/** Injects or heals a fault. Arguments: path of `on`, `begin` or `heal`, fault, node, and optional target. */
 export async function runFaultCommand([
   on = '',
   action,
@@ -63,7 +59,7 @@ export async function runFaultCommand([
   if (!fault || node === undefined || (action !== 'begin' && action !== 'heal')) {
     const lines = fabricFaults.map(({ name, summary }) => `  ${name.padEnd(13)} ${summary}\n`)
     process.stdout.write(
-      `Usage: fault begin|heal <fault> <node> [<port, address or neighbour>]\n${lines.join('')}`,
+      `Usage: fault begin|heal <fault> <node> [<port, address or neighbor>]\n${lines.join('')}`,
     )
     return 2
   }

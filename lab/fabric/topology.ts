@@ -1,17 +1,15 @@
-/** What a node does in the fabric. */
 type Role = 'spine' | 'leaf' | 'exit' | 'server'
 
 export interface Node {
-  /** Its host name, at most 8 letters or digits. */
+  /** Hostname of at most 8 letters or digits. */
   readonly name: string
   readonly role: Role
   /** Counts from 1 within its role. */
   readonly number: number
-  /** Tells it from every other node: what its addresses are made of, 1-250. */
+  /** Unique in the fabric (1-250); the node's addresses derive from it. */
   readonly id: number
 }
 
-/** The address by which a switch is known, in IPv4 and IPv6. */
 export const loopback = ({ id }: Node) => `10.0.0.${id}`
 export const loopback6 = ({ id }: Node) => `fd00::${id}`
 
@@ -20,7 +18,6 @@ interface LinkEnd {
   readonly port: string
 }
 
-/** How many there are of each. */
 export interface FabricSizes {
   readonly spines: number
   readonly leaves: number
@@ -30,19 +27,17 @@ export interface FabricSizes {
 
 export const DEFAULT_SIZES: FabricSizes = { spines: 2, leaves: 4, servers: 4, exits: 1 }
 
-/** The first port of a leaf that leads to a spine, and the one that leads to the other leaf of its pair. */
 const FIRST_UPLINK_PORT = 51
 const PEERLINK_PORT = 49
 
 export interface Topology {
   readonly nodes: readonly Node[]
-  /** Every cable by its two ends. */
   readonly cables: readonly (readonly [LinkEnd, LinkEnd])[]
 }
 
 /**
- * Every leaf and every exit has a cable to every spine. Leaves come in pairs that have a cable between them,
- * and a server has one to each leaf of its pair.
+ * Connects every leaf and exit to every spine. Leaves form pairs with a peer link, and each server connects
+ * to both leaves of its pair.
  */
 export function buildLeafSpine(sizes: FabricSizes): Topology {
   const nodes: Node[] = []
@@ -77,14 +72,12 @@ export function buildLeafSpine(sizes: FabricSizes): Topology {
   return { nodes, cables }
 }
 
-/** Where the cable of a port leads to. */
 export interface Neighbor {
   readonly port: string
   readonly peer: Node
   readonly peerPort: string
 }
 
-/** A node's ports with what is at their other ends. */
 export function listNeighbors({ nodes, cables }: Topology, name: string): Neighbor[] {
   return cables.flatMap(([a, b]) =>
     [

@@ -5,12 +5,13 @@ import { dirname, join } from 'node:path'
 import { findNetworkBlocker } from '../cluster/netns.ts'
 import { parseOptions, usage } from './options.ts'
 
-/** The checkout: this file is the bundle dist/faults.js in it. */
+/** This file is bundled as dist/faults.js. */
 const checkout = dirname(import.meta.dirname)
 
 /**
- * `npm run faults`: puts a copy of the programs aside and has the run (lab/faults/run.ts) use those, so that one
- * that takes hours is of one version, whatever is built meanwhile. @returns the exit status
+ * `npm run faults`: runs lab/faults/run.ts from a copy of the bundles, so that a rebuild does not affect a
+ * long run.
+ * @returns the exit status
  */
 async function main(words: readonly string[]): Promise<number> {
   const options = words.includes('--help') ? '' : parseOptions(words)
@@ -32,7 +33,7 @@ async function main(words: readonly string[]): Promise<number> {
   symlinkSync(join(checkout, 'node_modules'), join(folder, 'node_modules'))
   const child = spawn(process.execPath, [join(programs, 'fault-run.js'), ...words], { stdio: 'inherit' })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
-    // From the terminal the run has it, too, and ends by itself; from elsewhere it has not.
+    // The child gets terminal signals directly, but not those sent to this process alone.
     process.on(signal, () => child.kill(signal))
   }
   const status = await new Promise<number>((resolve) => child.once('exit', (code) => resolve(code ?? 1)))

@@ -1,47 +1,45 @@
 import { Random } from './random.ts'
 
-/** What the plan needs to know of a fault. */
+/** The properties of a fault that planning needs. */
 export interface FaultSpec {
   readonly kind: string
-  /** How often it is chosen, against the others. */
+  /** Relative probability. */
   readonly weight: number
-  /** How long it holds before it is healed, least and most, in milliseconds. */
-  readonly hold: readonly [least: number, most: number]
-  /** Why another fault may not begin while it holds: the two together would break what nobody promises. */
+  /** Minimum and maximum duration, in milliseconds. */
+  readonly hold: readonly [min: number, max: number]
+  /** The reason why this fault must not overlap another: together they would exceed the guarantees. */
   readonly exclusive?: string
 }
 
-/** One fault that begins, holds and is healed. */
 export interface Injection {
   readonly kind: string
-  /** When it begins, in milliseconds after the beginning of its episode. */
+  /** Start time, in milliseconds after the start of the episode. */
   readonly at: number
   readonly hold: number
   /**
-   * What else the fault has to choose, e.g. on which server: the same for the same seed. (Which one is the
-   * master by then is not in the plan: it follows from what the faults before have done.)
+   * Seeds the fault's own choices, such as the server. The current master is not planned; it depends on
+   * earlier faults.
    */
   readonly choice: number
 }
 
-/** Faults that hold at the same time, after a time of calm. Milliseconds. */
+/** Overlapping faults after a quiet period. */
 export interface Episode {
   readonly quietMs: number
   readonly injections: readonly Injection[]
 }
 
 const EPISODES = 2
-/** How many of the episodes are of two faults, of which the second begins while the first holds. */
+/** Fraction of episodes in which a second fault starts during the first. */
 const PAIR_PROBABILITY = 0.5
-/** How many of them somebody attacks a server in, too. */
+/** Fraction of episodes that include an attack. */
 const ATTACK_PROBABILITY = 0.4
-/** The attacker has random numbers of its own: a round that failed once stays what it was. */
+/** Attacks use a separate random stream, so that they do not alter the regression rounds. */
 const ATTACKER_SEED = 1
 
 /**
- * What happens in one round. A round follows from the seed and its number alone, so that one that failed can
- * be done again without those before it.
- * @param attacks of which one may begin with an episode, whatever else happens in it
+ * Plans one round from the seed and round number alone, so that a failed round can be rerun by itself.
+ * @param attacks one of these may run during an episode
  */
 export function planRound(
   seed: number,
@@ -66,7 +64,7 @@ function planInjection(random: Random, { kind, hold: [min, max] }: FaultSpec, at
   return {
     kind,
     at,
-    // Most faults are short, as most are in life; squaring keeps the long ones rare.
+    // Squaring makes long faults rare, as they are in practice.
     hold: Math.round(min + (max - min) * random.next() ** 2),
     choice: random.between(0, 2 ** 31),
   }

@@ -1,11 +1,8 @@
-/**
- * Random numbers that are the same for the same seed, on every machine: what happened once can be made to
- * happen again.
- */
+/** A seeded random number generator that gives the same sequence on every machine. */
 export class Random {
   private state: number
 
-  /** @param seeds whole numbers; another one anywhere gives other numbers */
+  /** @param seeds integers */
   constructor(...seeds: readonly number[]) {
     this.state = 0x9e3779b9
     for (const seed of seeds) {
@@ -14,7 +11,7 @@ export class Random {
     }
   }
 
-  /** From 0 (included) to 1 (excluded): mulberry32, whose 32 bits are plenty for choosing faults. */
+  /** Returns a number in [0, 1), using mulberry32. */
   next(): number {
     this.state = (this.state + 0x6d2b79f5) | 0
     let mixed = Math.imul(this.state ^ (this.state >>> 15), 1 | this.state)
@@ -22,7 +19,7 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
   }
 
-  /** A whole number, both ends included. */
+  /** Returns an integer; both bounds are inclusive. */
   between(min: number, max: number): number {
     return min + Math.floor(this.next() * (max - min + 1))
   }
@@ -31,7 +28,6 @@ export class Random {
     return items[this.between(0, items.length - 1)]!
   }
 
-  /** One of them; one that weighs twice as much comes twice as often. */
   pickWeighted<T>(items: readonly T[], weight: (item: T) => number): T {
     let remaining = this.next() * items.reduce((sum, item) => sum + weight(item), 0)
     for (const item of items) {
@@ -41,7 +37,6 @@ export class Random {
     return items.at(-1)!
   }
 
-  /** The same ones in any order. */
   shuffle<T>(items: readonly T[]): T[] {
     const remaining = [...items]
     return items.map(() => remaining.splice(this.between(0, remaining.length - 1), 1)[0]!)

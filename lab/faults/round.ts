@@ -9,15 +9,11 @@ import type { Episode, Injection } from './plan.ts'
 import { Random } from './random.ts'
 import type { Testbed } from './testbed/testbed.ts'
 
-/** From when on it is of interest what kept the servers from agreeing, in milliseconds. */
+/** Convergence slower than this is reported with its cause. */
 const SLOW_CONVERGENCE_MS = 8000
-/**
- * How long something that an operator asked for may take after that, in milliseconds: it waits for the end of
- * a tilt.
- */
+/** Time allowed for a pending operator request, which may wait for TILT mode to end. */
 const PROPOSAL_TIMEOUT_MS = 60_000
 
-/** What a round came to, and how long the servers took to agree once the last fault was healed, in ms. */
 export interface RoundResult extends CheckResult {
   readonly faultsDone: number
   readonly convergenceMs: number
@@ -28,21 +24,17 @@ export interface RoundDeps {
   readonly checker: RoundChecker
   readonly liveness: LivenessChecker
   readonly faults: readonly Fault[]
-  /** Tells a line. */
   print(line: string): void
 }
 
-/**
- * Carries a plan out, heals everything, and has what came of it checked. Rejects with a sentence if nothing
- * can be checked.
- */
+/** Runs a plan, heals all faults and verifies the result. Rejects if verification is impossible. */
 export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promise<RoundResult> {
   const { testbed, checker, liveness, print } = deps
   checker.begin()
   const done: string[] = []
   for (const { quietMs, injections } of plan) {
     await delay(quietMs)
-    // Also where one fails, the other one is ended first: it would go on in the next round.
+    // Wait for all injections even if one fails, or the other would continue into the next round.
     for (const settled of await Promise.allSettled(
       injections.map((injection) => injectFault(deps, injection)),
     )) {
@@ -61,19 +53,17 @@ export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promi
     .waitForConvergence(CONVERGENCE_TIMEOUT_MS, onPending)
     .catch((error: unknown) => problems.push(errorMessage(error)))
   const convergenceMs = Math.round(monotonicMs() - healed)
-  if (convergenceMs > SLOW_CONVERGENCE_MS)
-    print(`what was missing last before the servers agreed: ${missing}`)
-  // Also when they were late: whether they lost anything is one question, whether they found each other in
-  // time another.
+  if (convergenceMs > SLOW_CONVERGENCE_MS) print(`last disagreement before convergence: ${missing}`)
+  // Verify after late convergence too: data loss and slow recovery are separate violations.
   if (problems.length > 0) {
-    print(`the servers do not agree yet: ${problems[0]}`)
+    print(`the servers have not converged yet: ${problems[0]}`)
     await testbed.waitForConvergence(4 * CONVERGENCE_TIMEOUT_MS)
   }
   await until(
-    'what operators asked for is done',
+    'pending operator requests are complete',
     async () => {
       const { waiting } = await testbed.waitForConvergence(CONVERGENCE_TIMEOUT_MS)
-      if (waiting !== undefined) throw new Error(`${waiting} still waits`)
+      if (waiting !== undefined) throw new Error(`${waiting} still has a pending request`)
       return true
     },
     PROPOSAL_TIMEOUT_MS,
@@ -91,8 +81,8 @@ export async function runRound(deps: RoundDeps, plan: readonly Episode[]): Promi
 }
 
 /**
- * One fault from its beginning until it is healed. One that cannot begin, because of another that holds, is
- * told and left out. @returns its kind
+ * Injects, holds and heals one fault. A fault that another active fault prevents is reported and skipped.
+ * @returns its kind
  */
 async function injectFault(
   deps: RoundDeps,
@@ -103,7 +93,7 @@ async function injectFault(
   try {
     active = await findFault(deps, kind).begin(deps.testbed, new Random(choice))
   } catch (error) {
-    deps.print(`${kind}: cannot begin now: ${errorMessage(error)}`)
+    deps.print(`${kind}: skipped: ${errorMessage(error)}`)
     return undefined
   }
   const startedAt = monotonicMs()

@@ -14,11 +14,11 @@ import { Testbed } from './testbed/testbed.ts'
 
 const AGENTS = 5
 const CHANGES_PER_SECOND = 25
-/** This file is the bundle dist/fault-run.js in the folder of the run (lab/faults/main.ts puts it there). */
+/** This file runs as dist/fault-run.js, copied into the run's directory by lab/faults/main.ts. */
 const programs = import.meta.dirname
 const folder = dirname(programs)
 
-/** A field that a round left usable, or undefined where the next one needs a new one. */
+/** The testbed of the previous round if it is reusable. */
 type Session = { testbed: Testbed; checker: RoundChecker; liveness: LivenessChecker } | undefined
 
 async function main(options: FaultRunOptions): Promise<number> {
@@ -52,7 +52,7 @@ async function main(options: FaultRunOptions): Promise<number> {
   return summary.end(folder)
 }
 
-/** Three servers that are a cluster, and agents that push, on nothing that was there before. */
+/** Starts a new cluster with pushing agents. */
 async function openTestbed(round: number, print: (line: string) => void): Promise<NonNullable<Session>> {
   const directory = join(folder, 'field')
   rmSync(directory, { recursive: true, force: true })

@@ -1,7 +1,7 @@
 import type { FaultRunOptions } from './options.ts'
 import type { RoundResult } from './round.ts'
 
-/** Tells a person how a run goes, line by line, and at the end what all of it came to. */
+/** Prints the progress and the totals of a fault injection run. */
 export class RunSummary {
   private readonly options: FaultRunOptions
   private readonly startedAt = Date.now()
@@ -26,7 +26,7 @@ export class RunSummary {
     this.out.write(`S${this.options.seed} R${round} ${seconds} s  ${line}\n`)
   }
 
-  /** @returns whether everything was right */
+  /** @returns true if the round passed */
   add(round: number, result: RoundResult): boolean {
     this.rounds += 1
     this.faults += result.faultsDone
@@ -37,24 +37,27 @@ export class RunSummary {
     this.gap = Math.max(this.gap, result.gap)
     this.convergenceMs = Math.max(this.convergenceMs, result.convergenceMs)
     const passed = result.faults.length === 0
-    const rolledBack = result.rolledBack > 0 ? `, taken back by a restore ${result.rolledBack}` : ''
+    const rolledBack = result.rolledBack > 0 ? `, rolled back by a restore ${result.rolledBack}` : ''
     this.print(
       round,
-      `CHECK ${passed ? 'right' : 'WRONG'}: acknowledged ${result.acknowledged}, lost ${result.lost}, duplicated ${result.duplicated}${rolledBack}, longest write gap ${result.gap} ms, agreed after ${result.convergenceMs} ms`,
+      `CHECK ${passed ? 'passed' : 'FAILED'}: acknowledged ${result.acknowledged}, lost ${result.lost}, duplicated ${result.duplicated}${rolledBack}, longest write gap ${result.gap} ms, converged after ${result.convergenceMs} ms`,
     )
     for (const fault of result.faults) this.print(round, `  VIOLATION ${fault}`)
     if (!passed) this.fail(round)
     return passed
   }
 
-  /** A round that could not be checked at all. */
+  /** Records a round that could not be verified. */
   recordAborted(round: number, reason: string): void {
     this.rounds += 1
-    this.print(round, `  VIOLATION the round could not be ended: ${reason}`)
+    this.print(round, `  VIOLATION the round was aborted: ${reason}`)
     this.fail(round)
   }
 
-  /** @param folder where the rounds that failed are kept. @returns the exit status */
+  /**
+   * @param folder directory of the failed rounds
+   * @returns the exit status
+   */
   end(folder: string): number {
     const { seed } = this.options
     const minutes = ((Date.now() - this.startedAt) / 60_000).toFixed(0)
@@ -75,7 +78,7 @@ export class RunSummary {
     )
     for (const round of this.failed)
       this.out.write(
-        `Round ${round} failed: journals, logs and data are in ${folder}/round-${round}. Again: npm run faults -- --seed ${seed} --round ${round} --rounds 1\n`,
+        `Round ${round} failed: journals, logs and data are in ${folder}/round-${round}. Rerun: npm run faults -- --seed ${seed} --round ${round} --rounds 1\n`,
       )
     return this.violations === 0 ? 0 : 1
   }

@@ -5,20 +5,17 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 
 const SUITE = 'bookworm'
-/** A small Debian with what netq's packages depend on, so that they install without a network. */
+/** A minimal Debian with netq's dependencies, so that the packages install offline. */
 const PACKAGES = [
   ...['systemd-sysv', 'dbus', 'iproute2', 'procps', 'sudo', 'adduser', 'openssl', 'ca-certificates'],
   ...['redis-server', 'redis-sentinel', 'influxdb', 'nftables', 'rsyslog', 'logrotate'],
 ]
-/**
- * What a machine with a kernel of its own needs on top of that, and what its devices and routing are tested
- * with.
- */
+/** Extra packages for User-mode Linux machines and their device and routing tests. */
 const KERNEL_PACKAGES = ['udev', 'kmod', 'frr', 'frr-pythontools', 'ethtool', 'lldpd', 'curl']
-/** The page's operator. */
+/** The user name in the NetQ HA guide. */
 export const OPERATOR = 'cumulus'
 
-/** Why no machines can be booted here, in a few words; undefined if they can. */
+/** Returns why machines cannot be booted here, or undefined if they can. */
 export function findMachineBlocker(): string | undefined {
   if (process.getuid?.() !== 0) return 'booting machines needs root'
   const missing = ['systemd-nspawn', 'debootstrap'].filter((program) => !isOnPath(program))
@@ -26,11 +23,11 @@ export function findMachineBlocker(): string | undefined {
     return `booting machines needs ${missing.join(' and ')} (apt-get install systemd-container debootstrap)`
   const overlay = spawnSync('grep', ['-qw', 'overlay', '/proc/filesystems']).status === 0
   if (!overlay && spawnSync('modprobe', ['overlay'], { stdio: 'ignore' }).status !== 0)
-    return 'booting machines needs the file system overlay, which this kernel has not'
+    return 'booting machines needs overlayfs, which this kernel lacks'
   return undefined
 }
 
-/** Where what takes minutes to make is kept between runs. */
+/** Returns the cache directory for artifacts that take minutes to build. */
 export function ensureLabCache(): string {
   const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'netq-lab')
   mkdirSync(cache, { recursive: true })
@@ -38,11 +35,10 @@ export function ensureLabCache(): string {
 }
 
 /**
- * The folder with the base of all machines. Made once, in a minute, with debootstrap, and kept in the user's
- * cache; it is only ever read after that.
- * @param kernel whether it is for machines with a kernel of their own
- * @param withinS how long debootstrap may take, in seconds; where Debian's servers were slow it took minutes
- * Throws what debootstrap said if it cannot be made, or that it took too long.
+ * Returns the read-only root file system of all machines. debootstrap builds it once, in about a minute, into
+ * the user's cache. Throws if that fails or times out.
+ * @param kernel include the packages for User-mode Linux
+ * @param timeoutS timeout of debootstrap; a slow mirror needs minutes
  */
 export function ensureBaseImage({ kernel = false, withinS: timeoutS = 600 } = {}): string {
   const packages = [...PACKAGES, ...(kernel ? KERNEL_PACKAGES : [])]
@@ -52,18 +48,18 @@ export function ensureBaseImage({ kernel = false, withinS: timeoutS = 600 } = {}
   const staging = `${image}.${process.pid}`
   try {
     const from = findMirror()
-    process.stderr.write(`Making the base of the machines, once, with what ${from} has; that takes minutes\n`)
+    process.stderr.write(`Building the base image from ${from}; this takes a few minutes, once\n`)
     const argv = ['--variant=minbase', `--include=${packages.join()}`, SUITE, staging, from]
-    // By `timeout`, which ends all that debootstrap has started.
+    // `timeout` also kills debootstrap's children.
     const timeoutArgs = ['--kill-after=10', String(timeoutS), 'debootstrap', ...argv]
     const run = spawnSync('timeout', timeoutArgs, { encoding: 'utf8' })
     if (run.status !== 0) {
       const suffix = run.status === 124 ? ` within ${timeoutS} s` : ''
       const output = run.stdout.trim().split('\n').slice(-5).join('\n')
-      throw new Error(`debootstrap could not make the base of the machines from ${from}${suffix}:\n${output}`)
+      throw new Error(`debootstrap could not build the base image from ${from}${suffix}:\n${output}`)
     }
     prepare(staging)
-    // Another run may have made it meanwhile.
+    // A concurrent run may have created it.
     if (!existsSync(image)) renameSync(staging, image)
   } finally {
     rmSync(staging, { recursive: true, force: true })
@@ -76,7 +72,7 @@ function prepare(image: string): void {
   writeFileSync(join(image, 'etc/sudoers.d/operator'), `${OPERATOR} ALL=(ALL) NOPASSWD: ALL\n`, {
     mode: 0o440,
   })
-  // It asks for the runlevel over D-Bus, and fails on a loaded machine when the answer takes too long.
+  // This unit queries the runlevel over D-Bus and times out on a loaded machine.
   symlinkSync('/dev/null', join(image, 'etc/systemd/system/systemd-update-utmp-runlevel.service'))
   for (const folder of ['var/cache/apt/archives', 'var/lib/apt/lists']) {
     for (const entry of readdirSync(join(image, folder)))
@@ -84,7 +80,7 @@ function prepare(image: string): void {
   }
 }
 
-/** Where this machine has its Debian from, if it is one. */
+/** Returns the host's Debian mirror, or the default one. */
 function findMirror(): string {
   const format = ['--format', '$(SITE)', 'Created-By: Packages', 'Origin: Debian', `Codename: ${SUITE}`]
   const { stdout } = spawnSync('apt-get', ['indextargets', ...format], { encoding: 'utf8' })

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { LabNetwork } from '../cluster/netns.ts'
 import { Machine } from './machine.ts'
 
-/** The page's machines: three telemetry servers, the one that replaces one of them, and a switch. */
+/** The hosts of the NetQ HA guide: three telemetry servers, a replacement server and a switch. */
 export const GUIDE_HOSTS = [
   { name: 'ts01', address: '10.0.0.5' },
   { name: 'ts02', address: '10.0.0.6' },
@@ -11,18 +11,18 @@ export const GUIDE_HOSTS = [
   { name: 'switch', address: '10.0.0.20' },
 ] as const
 
-/** A host of the same network that is no machine: what runs there is started from outside. */
+/** A bare namespace on the same network, for processes started from the host. */
 export const EXTERNAL_HOST = { name: 'outside', address: '10.0.0.30' } as const
 
-/** Machines on one network, which nobody else is on. */
+/** Machines on an isolated network. */
 export class MachineSet {
   readonly machines: readonly Machine[]
   private readonly network: LabNetwork
 
   /**
    * @param prefix see LabNetwork
-   * @param folder where their disks are
-   * @param base see baseImage
+   * @param folder directory of their disks
+   * @param base see ensureBaseImage
    */
   constructor(
     prefix: string,
@@ -41,7 +41,7 @@ export class MachineSet {
     )
   }
 
-  /** Makes the network and the disks. Needs root. */
+  /** Creates the network and the disks. Needs root. */
   create(): void {
     this.network.create()
     for (const machine of this.machines) machine.create()
@@ -49,19 +49,16 @@ export class MachineSet {
 
   getMachine(name: string): Machine {
     const machine = this.machines.find((one) => one.name === name)
-    if (!machine) throw new Error(`there is no machine ${name}`)
+    if (!machine) throw new Error(`unknown machine ${name}`)
     return machine
   }
 
-  /** What to put before a command to run it beside the machines, on their network. */
+  /** The command prefix that enters `EXTERNAL_HOST`. */
   get outside(): string[] {
     return this.network.inside(EXTERNAL_HOST.address)
   }
 
-  /**
-   * What to put before a command to run it with the network of a machine, and with rights over that which it
-   * has not itself.
-   */
+  /** Returns the command prefix that enters a machine's network namespace with the host's privileges. */
   enterNetwork(name: string): string[] {
     return this.network.inside(this.getMachine(name).address)
   }

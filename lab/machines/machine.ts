@@ -15,43 +15,39 @@ import { basename, join } from 'node:path'
 import type { CommandOutput } from '../cluster/run-cli.ts'
 import { until } from '../util/until.ts'
 
-/** What commands are typed on: a machine of the lab, with a kernel of its own or without. */
+/** A lab machine that runs commands: a container or a User-mode Linux guest. */
 export interface CommandTarget {
   readonly name: string
   readonly address: string
   readonly on: boolean
-  /** Runs a program as root. */
+  /** Runs a command as root. */
   system(...argv: string[]): Promise<CommandOutput>
-  /** Types a command as a user in a shell of its own. */
+  /** Runs a command in a user's login shell. */
   type(user: string, command: string): Promise<CommandOutput>
 }
 
 export interface MachineOptions {
   readonly name: string
   readonly address: string
-  /** The file that stands for its network namespace; see LabNetwork. */
+  /** Path of its network namespace; see LabNetwork. */
   readonly network: string
-  /** Its base; see baseImage. */
+  /** See ensureBaseImage. */
   readonly base: string
-  /** Where what it changes of that is kept. */
+  /** Directory of its overlay. */
   readonly folder: string
-  /** The names and addresses of all machines. */
+  /** Entries for /etc/hosts. */
   readonly hosts: readonly { readonly name: string; readonly address: string }[]
 }
 
-/** How long a machine may take to boot, in milliseconds; 4 s on a quiet machine with 2 cores. */
+/** A boot takes 4 s on two idle cores. */
 const BOOT_TIMEOUT_MS = 90_000
 
-/**
- * Where control groups are, in the old hierarchy, in both and in the new one; `cgroup.procs` tells which of
- * them are there.
- */
+/** cgroup mount points of the v1, hybrid and v2 layouts. Those in use contain `cgroup.procs`. */
 export const CGROUP_ROOTS = ['/sys/fs/cgroup/systemd', '/sys/fs/cgroup/unified', '/sys/fs/cgroup']
 
 /**
- * Makes the control groups $1 and the disk of a machine (mounted with the options $2 at $3) and becomes its
- * systemd-nspawn. The mount is seen by the machine alone, and is gone with it; the groups are its own:
- * machines that share one take each other's processes for theirs.
+ * Creates the cgroups $1, mounts the overlay (options $2) at $3 and executes systemd-nspawn. The mount is
+ * private and disappears with the machine. Machines that shared a cgroup would manage each other's processes.
  */
 const BOOT_SCRIPT = `
 for group in $1; do mkdir -p "$group" && echo $$ > "$group/cgroup.procs" || exit; done
@@ -59,13 +55,13 @@ mount -t overlay overlay -o "$2" "$3" || exit
 shift 3
 exec systemd-nspawn "$@"`
 
-/** Removes the control group $1 with those in it, within 2 s. */
+/** Removes cgroup $1 and its children, retrying for 2 s. */
 const REMOVE_CGROUP_SCRIPT =
   'for i in $(seq 20); do find "$1" -depth -type d -exec rmdir {} + && exit; sleep 0.1; done'
 
 /**
- * A Debian machine of its own kernel's namespaces, booted with its own systemd by systemd-nspawn: its disk is
- * an overlay over the base image, its network is a namespace that exists before and after it.
+ * A Debian container booted with systemd by systemd-nspawn. Its disk is an overlay on the base image, and its
+ * network namespace outlives it.
  */
 export class Machine implements CommandTarget {
   readonly name: string
@@ -80,7 +76,7 @@ export class Machine implements CommandTarget {
     this.address = options.address
   }
 
-  /** Makes its disk. */
+  /** Creates its disk. */
   create(): void {
     process.on('exit', this.onExit)
     const { folder, hosts, name } = this.options
@@ -92,12 +88,12 @@ export class Machine implements CommandTarget {
     writeFileSync(join(etc, 'machine-id'), `${randomBytes(16).toString('hex')}\n`)
   }
 
-  /** Its root folder as seen from outside, while it is on. */
+  /** Its root directory as seen from the host, while it runs. */
   get root(): string {
     return `/proc/${this.findInitPid()}/root`
   }
 
-  /** Switches it on, and waits until it has booted. */
+  /** Powers it on and waits until it has booted. */
   async boot(): Promise<void> {
     const { base, folder, network } = this.options
     const [root, upper, work] = ['root', 'upper', 'work'].map((name) => join(folder, name))
@@ -116,7 +112,7 @@ export class Machine implements CommandTarget {
     await this.waitForBoot()
   }
 
-  /** Waits until it has booted; how it is, is for the caller to ask. */
+  /** Accepts a degraded system; the caller checks the units. */
   async waitForBoot(): Promise<void> {
     await until(
       `${this.name} has booted`,
@@ -125,12 +121,10 @@ export class Machine implements CommandTarget {
     )
   }
 
-  /** Types a command as a user in a shell of its own. */
   type(user: string, command: string): Promise<CommandOutput> {
     return this.system('runuser', '--login', user, '--command', command)
   }
 
-  /** Runs a program as root. */
   system(...argv: string[]): Promise<CommandOutput> {
     const init = this.findInitPid()
     if (init === undefined) return Promise.resolve({ out: '', err: `${this.name} is off`, status: 255 })
@@ -143,39 +137,34 @@ export class Machine implements CommandTarget {
     })
   }
 
-  /** Installs packages from files, as an operator would. Rejects with what apt-get said. */
+  /** Installs package files with apt-get. Rejects with its output on failure. */
   async install(files: readonly string[]): Promise<string> {
     const targets = files.map((file) => `/root/${basename(file)}`)
     for (const file of files) copyFileSync(file, join(this.root, 'root', basename(file)))
-    // Also again in the version that is there.
+    // Also install a version that is already present.
     const options = ['--yes', '--quiet', '--reinstall']
     const { out, err, status } = await this.system('apt-get', 'install', ...options, ...targets)
-    if (status !== 0) throw new Error(`${this.name}: apt-get ended with status ${status}:\n${out}${err}`)
+    if (status !== 0) throw new Error(`${this.name}: apt-get exited with status ${status}:\n${out}${err}`)
     return out
   }
 
-  /** Whether it is on. */
   get on(): boolean {
     return this.findInitPid() !== undefined
   }
 
-  /** Restarts it as `reboot` does: systemd-nspawn ends then, and leaves the rest to whoever started it. */
+  /** `reboot` makes systemd-nspawn exit, so the machine must be booted again from here. */
   async reboot(): Promise<void> {
     await this.system('systemctl', 'reboot')
     await this.waitForPowerOff(BOOT_TIMEOUT_MS)
     await this.boot()
   }
 
-  /** Waits until it is off by itself. */
   async waitForPowerOff(ms: number): Promise<void> {
     await until(`${this.name} is off`, () => !this.on, ms)
     await this.waitForExit()
   }
 
-  /**
-   * Switches it on again whenever it has gone off, e.g. because somebody rebooted it. Rejects if it does not
-   * boot.
-   */
+  /** Boots the machine again whenever it shuts down. Rejects if a boot fails. */
   async keepOn(): Promise<never> {
     for (;;) {
       await this.waitForExit()
@@ -183,18 +172,18 @@ export class Machine implements CommandTarget {
     }
   }
 
-  /** Pulls its plug: everything in it is gone at once. */
+  /** Kills all its processes at once. */
   async cutPower(): Promise<void> {
     this.kill()
     await this.waitForExit()
   }
 
-  /** Switches it off at once, and removes its disk. */
+  /** Powers it off and deletes its disk. */
   remove(): void {
     process.off('exit', this.onExit)
     this.kill()
     for (const group of this.groups().filter(existsSync)) {
-      // Its groups are empty a moment after its processes were killed.
+      // The cgroups empty shortly after their processes are killed.
       spawnSync('sh', ['-c', REMOVE_CGROUP_SCRIPT, 'sh', group], { stdio: 'ignore' })
     }
     rmSync(this.options.folder, { recursive: true, force: true })
@@ -213,7 +202,7 @@ export class Machine implements CommandTarget {
       try {
         if (pid !== undefined) process.kill(pid, 'SIGKILL')
       } catch {
-        // It has ended meanwhile.
+        // The process has already exited.
       }
     }
   }
@@ -224,7 +213,7 @@ export class Machine implements CommandTarget {
     await new Promise((resolve) => nspawn.once('exit', resolve))
   }
 
-  /** The machine's first process as the kernel numbers it outside: the child of systemd-nspawn. */
+  /** Returns the host PID of the machine's init: the child of systemd-nspawn. */
   private findInitPid(): number | undefined {
     const parent = this.nspawn?.pid
     if (parent === undefined || this.nspawn?.exitCode !== null || this.nspawn.signalCode !== null)
@@ -236,7 +225,7 @@ export class Machine implements CommandTarget {
         const [state, of] = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
         if (Number(of) === parent && state !== 'Z') return Number(name)
       } catch {
-        // It has ended since it was listed.
+        // The process exited after it was listed.
       }
     }
     return undefined

@@ -11,27 +11,25 @@ import { SERVERS, UmlMachineSet } from './uml/machine-set.ts'
 import { runPrompt } from './uml/prompt.ts'
 
 const usage = `Usage: npm run lab -- machines [--kernel]
-  boots the page's machines (${GUIDE_HOSTS.map(({ name }) => name).join(', ')}) with netq's packages, until Ctrl-C
-  --kernel  boots ${SERVERS.map(({ name }) => name).join(', ')} with a kernel of their own (User-mode Linux), and takes commands for them
+  boots Debian containers (${GUIDE_HOSTS.map(({ name }) => name).join(', ')}) with netq's packages, until Ctrl-C
+  --kernel  boots ${SERVERS.map(({ name }) => name).join(', ')} as User-mode Linux guests and reads commands for them
 `
-/** The packages: this file is lab/machines/main.ts in the checkout, or dist/machines.js once bundled. */
+/** This file is bundled as dist/machines.js. */
 const packages = join(dirname(import.meta.dirname), 'dist/deb')
 
-/**
- * `on <machine> [command]`: finds the first process of the machine, which is another one after each reboot.
- */
+/** `on <machine> [command]`. It looks up the machine's init each time, because a reboot changes its PID. */
 const ENTER_SCRIPT = `#!/bin/sh
 name=$1
 shift
 init=$(pgrep -P "$(pgrep -of "^systemd-nspawn .*/@prefix@$name ")") || {
-	echo "$name is off, or no machine of this lab." >&2
+	echo "$name is powered off or is not a machine of this lab." >&2
 	exit 1
 }
 [ $# = 0 ] || set -- --command "$*"
 exec nsenter --all --wdns=/ --target "$init" runuser --login ${OPERATOR} "$@"
 `
 
-/** Boots machines for a person to play with. @returns the exit status */
+/** Boots machines for interactive use. @returns the exit status */
 async function main(words: readonly string[]): Promise<number> {
   const [kind, ...options] = words
   const kernel = options.join(' ') === '--kernel'
@@ -59,14 +57,14 @@ async function main(words: readonly string[]): Promise<number> {
   }
 }
 
-/** The files of a package. */
+/** Returns the .deb files of a package. */
 type PackageFiles = (name: string) => string[]
 
-/** The telemetry servers with a kernel of their own, and commands for them from the terminal. */
+/** Boots the telemetry servers as User-mode Linux guests and reads commands from the terminal. */
 async function runUmlMachines(folder: string, packageFiles: PackageFiles): Promise<void> {
   const progress = new Progress(process.stdout)
   const interrupted = waitForStopSignal()
-  const image = await progress.step('the disk of the machines is there', async () =>
+  const image = await progress.step('the disk image is ready', async () =>
     ensureUmlImage([...packageFiles('netq-agent'), ...packageFiles('netq-ts')]),
   )
   const set = new UmlMachineSet(`nq${process.pid}-kernel`, folder, image)
@@ -77,9 +75,9 @@ async function runUmlMachines(folder: string, packageFiles: PackageFiles): Promi
       Promise.all(machines.map((one) => one.boot())),
     )
     process.stdout.write(`
-A command is typed after the name of its machine, and may take a minute:
+Enter a machine name followed by a command. A command can take a minute:
   ts01 netq config ts add server ${SERVERS.map(({ address }) => address).join(' ')}
-Type it on ts01, ts02 and ts03. Ctrl-C switches them off and removes them.
+Run it on ts01, ts02 and ts03. Ctrl-C powers them off and removes them.
 `)
     await Promise.race([interrupted, runPrompt(set)])
   } finally {
@@ -87,14 +85,14 @@ Type it on ts01, ts02 and ts03. Ctrl-C switches them off and removes them.
   }
 }
 
-/** The page's machines, which share the kernel of this one. */
+/** Boots the hosts of the NetQ HA guide as containers. */
 async function runContainerMachines(folder: string, packageFiles: PackageFiles): Promise<void> {
   const progress = new Progress(process.stdout)
   const interrupted = waitForStopSignal()
   const prefix = `nq${process.pid}-`
   let set: MachineSet | undefined
   try {
-    const base = await progress.step('the base of the machines is there', async () => ensureBaseImage())
+    const base = await progress.step('the base image is ready', async () => ensureBaseImage())
     set = new MachineSet(prefix, folder, base)
     set.create()
     const { machines } = set
@@ -115,9 +113,9 @@ async function runContainerMachines(folder: string, packageFiles: PackageFiles):
     const enter = join(folder, 'on')
     writeFileSync(enter, ENTER_SCRIPT.replace('@prefix@', prefix), { mode: 0o755 })
     const lines = machines.map(({ name, address }) => `  ${enter} ${name.padEnd(7)} # ${address}\n`)
-    process.stdout.write(`\nA shell on each, as root from a second terminal, or a command after its name:\n${lines.join('')}
+    process.stdout.write(`\nFrom a second terminal, as root, open a shell or append a command:\n${lines.join('')}
 On ts01, ts02 and ts03: netq config ts add server 10.0.0.5 10.0.0.6 10.0.0.7
-A machine that you reboot or switch off is switched on again. Ctrl-C switches them off and removes them.\n`)
+A machine that shuts down is booted again. Ctrl-C powers them off and removes them.\n`)
     await Promise.race([interrupted, ...machines.map((machine) => machine.keepOn())])
   } finally {
     set?.remove()

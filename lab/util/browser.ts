@@ -2,14 +2,14 @@ import { mkdirSync } from 'node:fs'
 import { type Browser, chromium, type Page } from 'playwright-core'
 
 /**
- * Debian's; no other is fetched. Without the windows of the whole browser, which takes half as long again for
- * a visit, and in which a page once got no frame for two minutes.
+ * Debian's headless shell; no browser is downloaded. Full Chromium takes 50% longer per page and can stall
+ * without rendering a frame.
  */
 export const CHROMIUM = '/usr/bin/chromium-headless-shell'
-/** A deadline that ends what would never end: a busy machine starts a browser in many seconds. */
+/** Only ends a hang: a loaded machine needs many seconds to start a browser. */
 const TIMEOUT_MS = 120_000
 
-/** @param folder of what it writes */
+/** @param folder the browser's home and temporary directory */
 export function openBrowser(folder: string): Promise<Browser> {
   mkdirSync(folder, { recursive: true })
   return chromium.launch({
@@ -20,7 +20,7 @@ export function openBrowser(folder: string): Promise<Browser> {
   })
 }
 
-/** A page of a new visitor, and what went wrong in it: errors, and what its rules have refused. */
+/** Opens a page in a new browser context, and collects its script errors and CSP violations. */
 export async function openPage(browser: Browser, address: string): Promise<{ page: Page; errors: string[] }> {
   const context = await browser.newContext({ ignoreHTTPSErrors: true, baseURL: address })
   context.setDefaultTimeout(TIMEOUT_MS)

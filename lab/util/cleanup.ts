@@ -1,9 +1,8 @@
 import { readdirSync, readlinkSync, rmSync } from 'node:fs'
 
 /**
- * Ends what still works in this folder, and resolves once nothing does: it could be removed by then. A
- * cts-auth that was ended while it started Redis has left a process that is in no file yet, but is in the
- * server's folder from its first moment on.
+ * Kills all processes whose working directory is under `root`. This also catches a Redis that cts-auth had
+ * started but not yet recorded in a pid file.
  */
 export async function killProcessesUnder(root: string): Promise<void> {
   for (let left = findProcessesUnder(root); left.length > 0; left = findProcessesUnder(root)) {
@@ -12,13 +11,13 @@ export async function killProcessesUnder(root: string): Promise<void> {
   }
 }
 
-/** Removes a folder and ends what works in it. */
+/** Kills the processes under a directory and removes it. */
 export async function removeFolder(folder: string): Promise<void> {
   await killProcessesUnder(folder)
   rmSync(folder, { recursive: true, force: true })
 }
 
-/** The processes whose working folder is this one or below it. */
+/** Lists the processes whose working directory is `root` or below it. */
 export function findProcessesUnder(root: string): number[] {
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
   return pids.map(Number).filter((pid) => {
@@ -26,7 +25,7 @@ export function findProcessesUnder(root: string): number[] {
       const folder = readlinkSync(`/proc/${pid}/cwd`)
       return folder === root || folder.startsWith(`${root}/`)
     } catch {
-      // It has ended by itself, or is the kernel's.
+      // The process has exited or is a kernel thread.
       return false
     }
   })
@@ -36,14 +35,11 @@ function killProcess(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL')
   } catch {
-    // It ended between the look and the signal.
+    // The process has already exited.
   }
 }
 
-/**
- * Runs all of these, in this order, also those after one that fails, and rejects with the first failure: a
- * test or a demo that fails still ends what it started.
- */
+/** Runs all cleanups in order, even after one fails, then rejects with the first failure. */
 export async function runCleanups(...cleanups: (() => unknown)[]): Promise<void> {
   const failures: unknown[] = []
   for (const cleanup of cleanups) {

@@ -1,6 +1,5 @@
 import { closeSync, openSync, readSync, statSync, watch } from 'node:fs'
 
-/** Ends the waiting for a moment. */
 export type CancelWatch = () => void
 
 /**

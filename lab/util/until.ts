@@ -1,15 +1,15 @@
-/** How much longer than that one look may take, in milliseconds. */
+/** Time that one poll may run past the deadline. */
 const POLL_GRACE_MS = 10_000
 
 /**
- * Between two looks, in milliseconds: soon at first, seldom later. Most looks are screens of the servers, for
- * which each of them asks the others: every 40 ms, that was most of what a cluster under test cost.
+ * The interval grows with the wait. Most polls make each server query its peers, which at 40 ms would
+ * dominate the cost of a test cluster.
  */
 const POLL_INTERVAL_MS = { first: 30, last: 200 }
 
 /**
- * Polls until `ready` is true, and fails with `what` and the last error after `ms` milliseconds; so does a
- * look that never ends.
+ * Polls until `ready` is true. Rejects with the description and the last error after `ms`, even if a poll
+ * hangs.
  */
 export async function until(
   description: string,
@@ -24,10 +24,10 @@ export async function until(
       if (await pollWithTimeout(end - performance.now() + POLL_GRACE_MS, ready)) return
       lastError = undefined
     } catch (error) {
-      // What the look before it saw says more than that this one was slow.
+      // The previous poll's error explains more than this poll's timeout.
       lastError =
         error === POLL_TIMED_OUT && lastError !== undefined
-          ? `${POLL_TIMED_OUT.message}; the one before: ${lastError}`
+          ? `${POLL_TIMED_OUT.message}; previous poll: ${lastError}`
           : error
     }
     if (performance.now() > end)
@@ -39,7 +39,7 @@ export async function until(
   }
 }
 
-const POLL_TIMED_OUT = new Error('the last look has not ended')
+const POLL_TIMED_OUT = new Error('the last poll timed out')
 
 async function pollWithTimeout(ms: number, ready: () => Promise<boolean> | boolean): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined

@@ -1,4 +1,4 @@
-/** Resolves at the first signal to stop; until then the process stays. */
+/** Keeps the process alive until SIGINT, SIGTERM or SIGHUP. */
 export function waitForStopSignal(): Promise<void> {
   const keepAlive = setInterval(() => {}, 60_000)
   return new Promise((resolve) => {

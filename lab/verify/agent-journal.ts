@@ -1,9 +1,6 @@
 import { type Batch, isRowChange, parsePayload } from '../../src/model/protocol/batch.ts'
 
-/**
- * One thing that happened to an agent, and when: in ms of the machine's monotonic clock, which all processes
- * share.
- */
+/** One event of an agent. `time` is from `monotonicMs`. */
 export type JournalEntry =
   | { readonly what: 'start'; readonly time: number; readonly life: number }
   | {
@@ -16,56 +13,44 @@ export type JournalEntry =
   | { readonly what: 'ok'; readonly time: number; readonly seq: number; readonly ip: string }
   | { readonly what: 'holds'; readonly time: number; readonly rows: Readonly<Record<string, string>> }
 
-/** Milliseconds since the machine started. */
+/** Returns milliseconds since boot, which are comparable between processes. */
 export function monotonicMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000
 }
 
-/** One acknowledgement as an agent got it. */
 export interface Acknowledgement {
-  /** By which server. */
+  /** The acknowledging server. */
   readonly ip: string
   readonly seq: number
   /**
-   * Between when and when the server must have given it: it cannot be earlier than the batch. Monotonic
-   * milliseconds.
+   * The monotonic interval in which the server acknowledged: from the creation of the batch to the receipt.
    */
   readonly from: number
   readonly to: number
 }
 
 /**
- * What one agent says that happened, from its journal: what the store is held against.
+ * The batches and acknowledgments of one agent: the reference that the store is verified against.
  *
- * The numbers of batches are those that they have in the end. A batch that is made before the agent's first
- * connection has a provisional number: if the store has more than the spool (which then lost what it could
- * not write), all of them move up (src/agent/spool/spool.ts). The journal shows that as a jump between two batches
- * of one process, and they are moved here too.
+ * Batches spooled before the agent's first connection have provisional sequence numbers. If the store is
+ * ahead of the spool, the agent renumbers them (src/agent/spool/spool.ts). The journal shows that as a jump
+ * within one process, and they are renumbered here too.
  */
 export class AgentJournal {
   readonly host: string
-  /**
-   * By number; their times are the journal's, monotonic milliseconds. Two, if the first was lost with the
-   * process that held it in memory, and the number was given again.
-   */
+  /** Batches by sequence number. A number has two if the first was lost in memory with its process. */
   readonly batches = new Map<number, Batch[]>()
-  /** Since `forget`, in order. */
+  /** In order, since the last `discardUpTo`. */
   acknowledgements: Acknowledgement[] = []
-  /** The highest number that was ever acknowledged. */
+  /** The highest sequence number ever acknowledged. */
   acknowledged = 0
-  /** The number that was acknowledged last: less than the highest after an older backup was restored. */
+  /** The most recently acknowledged sequence number; lower than `acknowledged` after a restore. */
   latestAck = 0
-  /** The number of the newest batch. */
+  /** The sequence number of the newest batch. */
   last = 0
-  /**
-   * Numbers that the last batch of a killed process may have, if it was killed between the spool and the
-   * journal.
-   */
+  /** Sequence numbers that a process may have spooled but not journaled before it was killed. */
   readonly unwritten = new Set<number>()
-  /**
-   * What the node has, as it said when it was told to be quiet; undefined while it was not, or has not said
-   * so yet.
-   */
+  /** The node's rows as journaled after a pause; undefined until then. */
   finalRows: ReadonlyMap<string, string> | undefined
   private provisional: Batch[] = []
   private connected = false
@@ -78,18 +63,18 @@ export class AgentJournal {
     for (const entry of entries) this.recordEntry(entry)
   }
 
-  /** Whether everything that it made is acknowledged. */
+  /** True if every batch is acknowledged. */
   get complete(): boolean {
     return this.last > 0 && this.latestAck >= this.last
   }
 
-  /** Batches up to this number, and the acknowledgements so far, are done with. */
+  /** Drops the batches up to `seq` and all recorded acknowledgments. */
   discardUpTo(seq: number): void {
     for (const known of this.batches.keys()) if (known <= seq) this.batches.delete(known)
     this.acknowledgements = []
   }
 
-  /** How many changes it made in these batches that are acknowledged. */
+  /** Counts the row changes in the acknowledged batches of this range. */
   countAcknowledged(from: number, to: number): number {
     let changes = 0
     for (let seq = from; seq <= Math.min(to, this.acknowledged); seq++) {

@@ -10,7 +10,7 @@ import { parseEntryTime } from '../../src/model/protocol/entry-id.ts'
 import type { AgentJournal } from './agent-journal.ts'
 import { StateModel } from './state-model.ts'
 
-/** Up to where the log of an agent was found right, and what its state was there. */
+/** The verified part of an agent's log and the state at its end. */
 export interface VerifiedPrefix {
   readonly seq: number
   readonly model: StateModel
@@ -18,7 +18,7 @@ export interface VerifiedPrefix {
 
 export const EMPTY_PREFIX: VerifiedPrefix = { seq: 0, model: new StateModel() }
 
-/** Where an agent is that made what it made up to this number, and nothing of it was lost. */
+/** Replays an agent's batches up to a sequence number, assuming that none was lost. */
 export function replayPrefix({ batches }: AgentJournal, appliedSeq: number): VerifiedPrefix {
   const model = new StateModel()
   for (let seq = 1; seq <= appliedSeq; seq++) {
@@ -28,33 +28,33 @@ export function replayPrefix({ batches }: AgentJournal, appliedSeq: number): Ver
   return { seq: appliedSeq, model }
 }
 
-/** What may have happened to an agent's batches that is no fault. */
+/** Conditions under which a missing batch is not a violation. */
 export interface AllowedLoss {
   /**
-   * A backup was restored, at the latest then (monotonic milliseconds): what was made before, the backup
-   * lacks and the agent no longer holds is noted as a gap.
+   * Monotonic time by which a backup was restored. Older batches that neither the backup nor the agent has
+   * become a gap.
    */
   readonly restored?: number
   /**
-   * The agent's disk was full: batches that it never sent may be lost with its process, but not in silence.
+   * The agent's disk was full: unsent batches may be lost with the process, but must be reported as a gap.
    */
   readonly diskFull: boolean
 }
 
-/** What the walk along one agent's log came to; counts are changes (lines). */
+/** Counts are row changes. */
 export interface LogVerification {
   readonly base: VerifiedPrefix
-  /** Acknowledged, and not in the log. */
+  /** Acknowledged but not in the log. */
   readonly lost: number
   readonly duplicated: number
-  /** Acknowledged, and in a gap because of a restore. */
+  /** Acknowledged, but in a gap caused by a restore. */
   readonly rolledBack: number
   readonly faults: readonly string[]
-  /** What was carried out, in this order. */
+  /** The applied batches, in order. */
   readonly steps: readonly AppliedBatch[]
 }
 
-/** What an agent made, and when the master took it; ms since the epoch. */
+/** A batch and the time at which the master applied it, in milliseconds since the epoch. */
 export interface AppliedBatch {
   readonly at: number
   readonly payload: string
@@ -80,7 +80,7 @@ export function verifyLog(
   verifier.skipNoOps(appliedSeq)
   if (appliedSeq < journal.acknowledged && permitted.restored === undefined) {
     verifier.faults.push(
-      `${journal.host}: batch ${journal.acknowledged} is acknowledged, and the store's mark is ${appliedSeq}`,
+      `${journal.host}: batch ${journal.acknowledged} is acknowledged, but the store has applied only ${appliedSeq}`,
     )
     verifier.countLost(appliedSeq + 1, journal.acknowledged)
   }
@@ -114,7 +114,7 @@ class LogVerifier {
     if (seq <= this.appliedSeq || prev < this.appliedSeq) {
       this.duplicated += lines.length
       this.faults.push(
-        `${host}: batch ${seq} (entry ${entry.id}) comes again or too late, after ${this.appliedSeq}`,
+        `${host}: batch ${seq} (entry ${entry.id}) is duplicated or out of order, after ${this.appliedSeq}`,
       )
       return
     }
@@ -125,21 +125,20 @@ class LogVerifier {
     this.appliedSeq = seq
   }
 
-  /** The numbers up to this one are not in the log: they may only be of batches that changed nothing. */
+  /** Sequence numbers up to `to` are absent from the log, so their batches must be no-ops. */
   skipNoOps(to: number): void {
     for (let seq = this.appliedSeq + 1; seq <= to; seq++) {
       const batches = this.journal.batches.get(seq) ?? []
       const noOp = batches.find(({ payload }) => this.model.preview(payload).length === 0)
       if (noOp) this.apply(noOp.payload)
       else if (batches.length > 0 || !this.journal.unwritten.has(seq)) {
-        this.faults.push(`${this.journal.host}: batch ${seq} is not in the log, which goes on behind it`)
+        this.faults.push(`${this.journal.host}: batch ${seq} is missing from the log`)
         this.countLost(seq, seq)
       }
     }
     this.appliedSeq = Math.max(this.appliedSeq, to)
   }
 
-  /** Counts what was acknowledged of these batches as lost. */
   countLost(from: number, to: number): void {
     this.lost += this.journal.countAcknowledged(from, to)
   }
@@ -161,14 +160,14 @@ class LogVerifier {
       return
     }
     if (batches.length === 0 && journal.unwritten.has(seq)) {
-      // Killed between the spool and the journal: nobody knows what it was but the store.
+      // The agent was killed between spool and journal, so only the store knows this batch.
       this.apply(text)
       return
     }
     const reason = batches[0]
       ? describeDifference(batches[0], prev, model.preview(batches[0].payload), lines)
-      : 'nobody made it'
-    this.faults.push(`${journal.host}: batch ${seq} (entry ${id}) is not what it should be: ${reason}`)
+      : 'it is not in the journal'
+    this.faults.push(`${journal.host}: batch ${seq} (entry ${id}) differs from the journal: ${reason}`)
     if (this.isRepeated(text)) this.duplicated += lines.length
     this.apply(text)
   }
@@ -187,12 +186,12 @@ class LogVerifier {
       this.lost += acknowledged
       this.faults.push(`${journal.host}: the gap ${from}-${to} (${reason}) has acknowledged changes`)
     } else if (!permitted.diskFull && !restored) {
-      this.faults.push(`${journal.host}: there is a gap ${from}-${to} (${reason}), and no reason for one`)
+      this.faults.push(`${journal.host}: unexplained gap ${from}-${to} (${reason})`)
     }
     this.apply(batchLines.gap(from, to, reason))
   }
 
-  /** Whether these lines are those of a batch that is in the journal under another number. */
+  /** True if the journal has this payload under another sequence number. */
   private isRepeated(text: string): boolean {
     return [...this.journal.batches.values()].some((batches) =>
       batches.some(({ payload }) => payload === text),
@@ -200,10 +199,7 @@ class LogVerifier {
   }
 }
 
-/**
- * The order within a batch does not count: the end of a reading deletes rows in the order in which Redis has
- * them.
- */
+/** Ignores order: the end of a full sync deletes rows in Redis's hash order. */
 function haveSameLines(some: readonly string[], others: readonly string[]): boolean {
   return some.length === others.length && [...some].sort().join('\n') === [...others].sort().join('\n')
 }
@@ -214,15 +210,15 @@ function describeDifference(
   expected: readonly string[],
   lines: readonly string[],
 ): string {
-  if (batches.prev !== prev) return `it follows ${prev} there, and ${batches.prev} at the agent`
+  if (batches.prev !== prev) return `it follows ${prev} in the log and ${batches.prev} at the agent`
   const mismatch =
     lines.find((line) => !expected.includes(line)) ?? expected.find((line) => !lines.includes(line))
   return `${lines.length} lines instead of ${expected.length}, first difference: ${mismatch?.slice(0, 120)}`
 }
 
 /**
- * Whether the store's rows are those of the model, and those that the node really has.
- * @param state of the agent in the store: "<table>\t<key>" -> what is stored
+ * Compares the stored rows with the model and with the node's actual rows.
+ * @param state the agent's stored rows by "<table>\t<key>"
  */
 export function verifyState(
   journal: AgentJournal,
@@ -235,11 +231,11 @@ export function verifyState(
   const violations: string[] = []
   const byModel = differing(base.model.rows)
   if (byModel.length > 0)
-    violations.push(`${journal.host}: ${byModel.length} rows are not what its log makes of them`)
+    violations.push(`${journal.host}: ${byModel.length} rows differ from a replay of the log`)
   const byNode = journal.finalRows ? differing(journal.finalRows) : []
   if (byNode.length > 0)
     violations.push(
-      `${journal.host}: ${byNode.length} rows are not what the node has, e.g. ${byNode[0]!.replace('\t', ' ')}`,
+      `${journal.host}: ${byNode.length} rows differ from the node, e.g. ${byNode[0]!.replace('\t', ' ')}`,
     )
   return violations
 }

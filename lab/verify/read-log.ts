@@ -1,14 +1,14 @@
 import type { Redis } from 'ioredis'
 import { type LogEntry, parseLogEntry, type RawStreamEntry } from '../../src/model/protocol/batch.ts'
 
-/** An entry of the log, and all of its fields as they are, to be compared with those of another server. */
+/** A log entry with its raw fields, for comparison between servers. */
 export interface RawLogEntry extends LogEntry {
   readonly raw: string
 }
 
 const PAGE_SIZE = 2000
 
-/** All entries of the log `key` after the one with the id `after`, in order; '' for the beginning. */
+/** Yields the entries of stream `key` after the ID `after`; '' starts at the beginning. */
 export async function* iterateLog(redis: Redis, key: string, after = ''): AsyncGenerator<RawLogEntry> {
   for (let from = after === '' ? '-' : `(${after}`; ; ) {
     const entries = (await redis.xrange(key, from, '+', 'COUNT', PAGE_SIZE)) as RawStreamEntry[]
@@ -19,7 +19,6 @@ export async function* iterateLog(redis: Redis, key: string, after = ''): AsyncG
   }
 }
 
-/** The same as a list. */
 export async function readLog(redis: Redis, key: string, after = ''): Promise<RawLogEntry[]> {
   const all: RawLogEntry[] = []
   for await (const entry of iterateLog(redis, key, after)) all.push(entry)

@@ -8,19 +8,18 @@ import { EMPTY_PREFIX, replayPrefix, verifyLog, verifyState } from './log-verifi
 import { dumpStore } from './store-dump.ts'
 import { findLongestGap } from './write-gap.ts'
 
-/** What became of the changes that agents made, by what one server holds. */
+/** The result of verifying one server against the agents' writes. */
 export interface VerificationResult {
   readonly acknowledged: number
   readonly lost: number
   readonly duplicated: number
-  /** What else is wrong, a sentence each: order, state. */
+  /** One message per violation of order or state. */
   readonly faults: readonly string[]
 }
 
 /**
- * Records what every agent made and what was acknowledged to it, in this process, and holds that against a
- * server's log and state. Agents that are killed write a journal instead, which the same walk is held against
- * (lab/faults/checkers/checker.ts).
+ * Records the batches and acknowledgments of in-process agents and verifies a server's log and state against
+ * them. Agents that get killed use a journal file instead (lab/faults/checkers/checker.ts).
  */
 export class WriteRecorder {
   private readonly journals = new Map<string, AgentJournal>()
@@ -43,27 +42,26 @@ export class WriteRecorder {
     }
   }
 
-  /** The host names of the agents. */
   get hosts(): readonly string[] {
     return [...this.journals.keys()]
   }
 
-  /** Changes acknowledged so far. */
+  /** Returns the number of acknowledged changes. */
   acknowledged(): number {
     return this.changes
   }
 
-  /** Whether a change was acknowledged after this time (ms since the epoch). */
+  /** @param time milliseconds since the epoch */
   acknowledgedSince(time: number): boolean {
     return (this.acknowledgedAt.at(-1) ?? 0) > time
   }
 
-  /** Whether everything that was made is acknowledged. */
+  /** True if every batch is acknowledged. */
   complete(): boolean {
     return [...this.journals.values()].every(({ last, acknowledged }) => last <= acknowledged)
   }
 
-  /** The longest time, in ms, without any acknowledgement between two moments (ms since the epoch). */
+  /** Returns the longest time without an acknowledgment between two epoch timestamps, in milliseconds. */
   longestGap(from: number, to: number): number {
     return findLongestGap(this.acknowledgedAt, from, to)
   }
@@ -80,7 +78,7 @@ export class WriteRecorder {
       const dump = await dumpStore(server.name, redis, prefix, [...this.journals.keys()], '')
       const verdict = { acknowledged: this.changes, lost: 0, duplicated: 0, faults: [] as string[] }
       for (const [host, journal] of this.journals) {
-        // The batch number 0 is of what the servers saw themselves.
+        // Sequence number 0 marks entries that the servers wrote themselves.
         const entries = dump.log.filter((entry) => entry.host === host && entry.seq !== 0)
         const appliedSeq = dump.appliedSeqs.get(host)!
         const base = trimmed ? replayPrefix(journal, entries[0]?.prev ?? appliedSeq) : EMPTY_PREFIX

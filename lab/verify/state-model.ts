@@ -1,20 +1,20 @@
 import { batchLines, parseBatchLine, splitPayload } from '../../src/model/protocol/batch.ts'
 
 /**
- * What the store has to do with the batches of one agent, done once more by other means: the rules are those
- * of `carry_out` in src/store/lua/batch.lua (docs/architecture.md, "The batch"), which it is held against.
+ * An independent model of how the store applies one agent's batches. It is the reference for
+ * src/store/lua/batch.lua.
  */
 export class StateModel {
-  /** "<table>\t<key>" -> the row as JSON. */
+  /** Row JSON by "<table>\t<key>". */
   readonly rows = new Map<string, string>()
   private readonly fullSyncs = new Map<string, Set<string>>()
 
-  /** Carries the lines of a payload out. @returns the lines that the log has to keep */
+  /** Applies a payload. @returns the lines that the log must record */
   apply(payload: string): string[] {
     return splitPayload(payload).flatMap((text) => this.line(text))
   }
 
-  /** What `apply` would return, without doing it. */
+  /** Returns the result of `apply` without changing the model. */
   preview(payload: string): string[] {
     return this.copy().apply(payload)
   }
@@ -51,7 +51,7 @@ export class StateModel {
       case 'E':
         return this.endFullSync(change.table)
       case 'G':
-        // The gap may have taken rows of the readings under way: their ends delete nothing.
+        // The gap may have lost rows of full syncs in progress, so their ends must delete nothing.
         this.fullSyncs.clear()
         return [text]
       default:

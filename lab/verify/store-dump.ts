@@ -2,27 +2,26 @@ import type { Redis } from 'ioredis'
 import { buildStoreKeys } from '../../src/store/client/keys.ts'
 import { type RawLogEntry, readLog } from './read-log.ts'
 
-/** What one server holds. */
 export interface StoreDump {
   readonly server: string
-  /** How many entries the whole log has. */
+  /** Number of entries in the whole log. */
   readonly length: number
-  /** The entries after a certain one. */
+  /** The entries after the requested ID. */
   readonly log: readonly RawLogEntry[]
-  /** How many batches were ever applied. */
+  /** Total number of applied batches. */
   readonly applied: number
-  /** By host. */
+  /** The last applied sequence number by host. */
   readonly appliedSeqs: ReadonlyMap<string, number>
-  /** By host: "<table>\t<key>" -> "<server time> <agent time> <row>". */
+  /** By host, then by "<table>\t<key>": "<server time> <agent time> <row>". */
   readonly states: ReadonlyMap<string, ReadonlyMap<string, string>>
 }
 
-/** The tables that the harness' agents have. */
+/** The tables of the synthetic agents. */
 const TABLES = ['link'] as const
 
 /**
- * Reads what a server holds, from its own Redis.
- * @param after the id of the last entry of the log that is known already; '' for none
+ * Reads a server's data from its local Redis.
+ * @param after ID of the last log entry to skip; '' for none
  */
 export async function dumpStore(
   server: string,
@@ -32,7 +31,8 @@ export async function dumpStore(
   after: string,
 ): Promise<StoreDump> {
   const keys = buildStoreKeys(prefix)
-  // First, while agents are quiet: who has applied everything by now has everything that is read after it.
+  // Read the counter first: with the agents paused, a server that has caught up by now is complete in all
+  // later reads.
   const applied = Number((await redis.get(keys.applied)) ?? 0)
   const appliedSeqs = new Map<string, number>()
   const states = new Map<string, ReadonlyMap<string, string>>()
@@ -55,7 +55,7 @@ export async function dumpStore(
   }
 }
 
-/** Where two servers' copies differ, a sentence each; none if they are equal. */
+/** Returns one message per difference between two servers. */
 export function diffDumps(first: StoreDump, second: StoreDump): string[] {
   const differences: string[] = []
   const both = `${first.server} and ${second.server}`

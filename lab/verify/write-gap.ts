@@ -1,7 +1,4 @@
-/**
- * The longest time without any of these moments, between two others; all in the same milliseconds, in any
- * order.
- */
+/** Returns the longest interval between `from` and `to` that contains none of the unsorted `times`. */
 export function findLongestGap(times: readonly number[], from: number, to: number): number {
   const within = times.filter((time) => time >= from && time <= to).sort((a, b) => a - b)
   let [longest, previous] = [0, from]

@@ -5,8 +5,8 @@ const CONNECTIONS = 500
 const PADDING = 'x'.repeat(4 << 20)
 
 /**
- * 500 connections wait for nine replicas without an end, which no time-out of Redis ends, and send 4 MB each
- * that is kept until then.
+ * 500 connections block forever in WAIT, which no Redis timeout ends. Each then sends 4 MB that Redis must
+ * buffer.
  */
 export function runBlockedWait(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers

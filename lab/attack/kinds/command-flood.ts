@@ -5,7 +5,7 @@ import type { AttackSockets, AttackTarget } from './sockets.ts'
 const CONNECTIONS = 50
 const PINGS = 'PING\r\n'.repeat(2000)
 
-/** 50 connections to each of the master's Redis and its Sentinel ask as fast as they are answered. */
+/** 50 connections each to the master's Redis and Sentinel send commands as fast as possible. */
 export async function runCommandFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
   const endpoints = [REDIS_PORT, SENTINEL_PORT].map((port) => ({ host, port }))

@@ -6,7 +6,7 @@ const CONNECTIONS = 10
 const HELLOS_PER_WRITE = 200
 const MAX_BUFFERED_BYTES = 100_000
 
-/** Says hello as one host after the other that nobody knows, so that every list is of them. */
+/** Registers an endless series of new hostnames, to crowd the real ones out of every list. */
 export async function runFakeHosts(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
   let hostCount = 0

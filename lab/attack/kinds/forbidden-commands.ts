@@ -4,8 +4,8 @@ import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.
 const CONNECTIONS = 20
 
 /**
- * What would do harm if it were allowed: false hellos of Sentinels, subscriptions, transactions, scripts that
- * run long, pauses, roles.
+ * Sends commands that the ACL must deny: forged Sentinel hellos, subscriptions, transactions, long-running
+ * scripts, pauses and role changes.
  */
 export function runForbiddenCommands(sockets: AttackSockets, { servers, from }: AttackTarget): Promise<void> {
   const hello = `${from},26379,${'a'.repeat(40)},99,${SENTINEL_MASTER_NAME},${from},6379,99`

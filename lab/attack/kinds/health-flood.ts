@@ -2,11 +2,11 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { HEALTH_PORT } from '../../../src/model/protocol/local-api.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-/** On each server; an address has 32 places there. */
+/** Connections per server, just below the per-address limit of 32. */
 const CONNECTIONS = 30
 const REQUESTS = 'GET /health HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(2000)
 
-/** What cts-auth answers to everybody is asked as fast as it is answered, thousands of times at once. */
+/** Pipelines thousands of requests to the unauthenticated health endpoint of cts-auth. */
 export async function runHealthFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const holding = sockets.hold(
     servers.map((host) => ({ host, port: HEALTH_PORT })),

@@ -3,12 +3,11 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
 const CONNECTIONS = 20
-/** The number after which there is none. */
 const MAX_SEQUENCE = String(2 ** 53 - 1)
 
 /**
- * Says hello as each of the hosts that are known, in all spellings, with another secret and as an agent of
- * build f0105f5, and spends all their numbers in one batch.
+ * Impersonates every known host (in each spelling, with a wrong secret, and as an agent of release f0105f5),
+ * and tries to exhaust its sequence numbers in one batch.
  */
 export function runHostnameTakeover(
   sockets: AttackSockets,

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-/** So many connections to the master announce a command of so many bytes each, and trickle it. */
+/** Each connection announces a command of `bytes` to the master, then trickles it byte by byte. */
 const createBulkLengthAttack =
   (connections: number, bytes: number, everyMs: number) =>
   async (sockets: AttackSockets, { servers }: AttackTarget): Promise<void> => {
@@ -17,7 +17,7 @@ const createBulkLengthAttack =
     await holding
   }
 
-/** A huge command each, in 18 bytes. */
+/** 18 bytes per connection announce a command of 500 MB. */
 export const runHugeBulkLength = createBulkLengthAttack(30, 500 << 20, 200)
-/** One that is allowed: together they are gigabytes. */
+/** Each command is within the size limit, but together they amount to gigabytes. */
 export const runManyLargeCommands = createBulkLengthAttack(3000, 1 << 20, 1000)

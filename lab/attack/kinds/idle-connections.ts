@@ -1,10 +1,10 @@
 import { REDIS_PORT, SENTINEL_PORT } from '../../../src/store/client/constants.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-/** More than Redis and Sentinel take. */
+/** Above `maxclients` of Redis and Sentinel. */
 const CONNECTIONS = 10_200
 
-/** All connections of one port of the master's server are held, and nothing is said on them. */
+/** Fills one port of the master with idle connections. */
 const createIdleAttack =
   (port: number) =>
   (sockets: AttackSockets, { servers }: AttackTarget): Promise<void> =>

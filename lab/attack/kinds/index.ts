@@ -20,8 +20,8 @@ import { runTlsFlood } from './tls-flood.ts'
 type Attack = (sockets: AttackSockets, target: AttackTarget) => Promise<void>
 
 /**
- * What a host on the network may try against the servers, without a log-in; `user-...`: and a user of one of
- * them, who has its address.
+ * Abuse that an unauthenticated host on the network can attempt. The `user-` attacks come from an
+ * unprivileged local user of a server, and so from that server's address.
  */
 export const attacks = {
   announce: runHugeBulkLength,

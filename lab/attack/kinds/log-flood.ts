@@ -5,7 +5,7 @@ import type { AttackSockets, AttackTarget } from './sockets.ts'
 const ROWS = 400
 const ROW_LENGTH = 1000
 
-/** One host changes the same rows as fast as it may, so that nothing but its changes has room in the log. */
+/** One host rewrites the same rows as fast as possible, to push all other changes out of the log. */
 export function runLogFlood(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   return pushBatches(sockets, target, ['noisy'], (seq) => {
     const row = `{"a":"${String(seq).padEnd(ROW_LENGTH, 'x')}"}`

@@ -5,7 +5,7 @@ import type { AttackSockets, AttackTarget } from './sockets.ts'
 const PASSWORD_BYTES = 256 << 20
 const CHUNK = 'x'.repeat(1 << 20)
 
-/** A log-in with a password of 256 MB, of which a digest has to be made, at the master and its Sentinel. */
+/** Sends AUTH with a 256 MB password, which the master and its Sentinel would have to hash. */
 export async function runLongPassword(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
   for (const port of [REDIS_PORT, SENTINEL_PORT]) {

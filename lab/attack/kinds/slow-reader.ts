@@ -3,15 +3,15 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { type AttackSockets, type AttackTarget, encodeCommand } from './sockets.ts'
 
 const CONNECTIONS = 10
-/** Of the rows that are asked for again and again: all together hardly less than a batch may have. */
+/** With `ROW_LENGTH`, just below the size limit of a batch. */
 const ROWS = 900
 const ROW_LENGTH = 1000
 const HOST = 'rogue'
 const SESSION = '0abc'
 
 /**
- * Questions in one write, whose answers nobody reads. The rows that f0105f5 told to everybody, and what makes
- * the longest answers of what is left: refusals of a command of one byte.
+ * Pipelines requests and never reads the replies: `netq_rows`, which release f0105f5 allowed without
+ * authentication, and one-byte invalid commands, which have the largest reply per request byte.
  */
 export async function runSlowReader(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers

@@ -2,10 +2,10 @@ import { HEALTH_PORT, SHOW_PORT } from '../../../src/model/protocol/local-api.ts
 import { PEER_PORT } from '../../../src/model/protocol/peer.ts'
 import type { AttackSockets, AttackTarget } from './sockets.ts'
 
-/** More than each of them takes. */
+/** Above the connection limit of each port. */
 const CONNECTIONS = 300
 
-/** All places of the ports for servers, nodes and probes are held, on every server, and nothing is said. */
+/** Fills the peer, query and health ports of every server with idle connections. */
 export function runSlowloris(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const endpoints = servers.flatMap((host) =>
     [PEER_PORT, SHOW_PORT, HEALTH_PORT].map((port) => ({ host, port })),

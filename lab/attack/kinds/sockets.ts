@@ -1,33 +1,32 @@
 import { createConnection, type Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 
-/** Whom an attack is against, from which address, and for how long. */
 export interface AttackTarget {
-  /** The servers, the master first. */
+  /** Server addresses, master first. */
   readonly servers: readonly string[]
-  /** The host names of agents that are known there. */
+  /** Hostnames of enrolled agents. */
   readonly agents: readonly string[]
-  /** The rogue host's own address. */
+  /** The attacker's source address. */
   readonly from: string
   readonly ms: number
 }
 
-/** What an attacker opens in one go, and between two goes, in milliseconds: what a plain host can do. */
+/** A connection rate that an ordinary host can sustain. */
 const CONNECT_BATCH_SIZE = 500
 const CONNECT_INTERVAL_MS = 20
 
-/** A command as it goes over the wire. */
+/** Encodes a command in RESP. */
 export function encodeCommand(...args: readonly string[]): string {
   return `*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`
 }
 
-/** The sockets of one attack. Whatever ends one of them is what the attack is for, and no error. */
+/** The sockets of one attack. Socket errors are expected and ignored. */
 export class AttackSockets {
   private readonly all = new Set<Socket>()
   private readonly ready = new Set<Socket>()
   private readonly target: AttackTarget
   private readonly deadline: number
-  /** How many were opened, and how many of those the other side has ended. */
+  /** Connections opened, and those of them that the server closed. */
   opened = 0
   ended = 0
 
@@ -40,7 +39,7 @@ export class AttackSockets {
     return performance.now() >= this.deadline
   }
 
-  /** @param read whether what is answered is read, and thrown away */
+  /** @param read true to read and discard replies, false to leave them unread */
   open(host: string, port: number, read: boolean, onReady: (socket: Socket) => void): void {
     const socket = createConnection({ host, port, localAddress: this.target.from })
     this.opened += 1
@@ -58,7 +57,7 @@ export class AttackSockets {
     })
   }
 
-  /** Holds so many connections to each of these until the time is over: one that is ended is reopened. */
+  /** Keeps `count` connections to each endpoint open until the deadline, reopening closed ones. */
   async hold(
     endpoints: readonly { readonly host: string; readonly port: number }[],
     count: number,
@@ -77,7 +76,7 @@ export class AttackSockets {
     }
   }
 
-  /** Those that are open, and on which the first was said. */
+  /** Open sockets whose `onReady` callback has run. */
   get connected(): Iterable<Socket> {
     return this.ready
   }

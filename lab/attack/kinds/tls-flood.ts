@@ -8,7 +8,7 @@ import type { AttackSockets, AttackTarget } from './sockets.ts'
 
 const HANDSHAKES_PER_ROUND = 20
 
-/** The first words of a TLS client: they cost it nothing, and the server a signature. */
+/** Captures a ClientHello. Replaying it costs the client nothing and the server a signature. */
 async function captureClientHello(): Promise<Buffer> {
   const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -22,7 +22,7 @@ async function captureClientHello(): Promise<Buffer> {
   return hello
 }
 
-/** Handshakes that are begun and left, one after the other, on every port of the master that speaks TLS. */
+/** Starts and abandons handshakes on every TLS port of the master. */
 export async function runTlsFlood(sockets: AttackSockets, { servers }: AttackTarget): Promise<void> {
   const [host = ''] = servers
   const hello = await captureClientHello()

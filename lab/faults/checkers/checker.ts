@@ -16,34 +16,30 @@ import { type AppliedBatches, HistoryChecker } from './history.ts'
 import type { LivenessChecker } from './liveness.ts'
 import { findConcurrentWriters, findLongestAckGap } from './single-writer.ts'
 
-/** How long after the last fault was healed the servers may take until they agree, in milliseconds. */
+/** Time allowed for the servers to converge after the last fault is healed. */
 export const CONVERGENCE_TIMEOUT_MS = 30_000
-/**
- * How long agents may then take until all that they made is acknowledged, and replicas until they have it;
- * milliseconds.
- */
+/** Time allowed after that for agents to drain their spools and for replicas to catch up. */
 const DRAIN_TIMEOUT_MS = 30_000
 
-/** What one round came to. */
 export interface CheckResult {
-  /** Changes that were acknowledged in this round. */
+  /** Changes acknowledged in this round. */
   readonly acknowledged: number
   readonly lost: number
   readonly duplicated: number
   readonly rolledBack: number
-  /** The longest time without an acknowledgement, in milliseconds. */
+  /** Longest time without an acknowledgment, in milliseconds. */
   readonly gap: number
-  /** What is wrong, a sentence each. */
+  /** One message per violation. */
   readonly faults: readonly string[]
 }
 
-/** Holds what the agents' journals say against what the servers hold, round after round. */
+/** Verifies the servers' data against the agents' journals after each round. */
 export class RoundChecker {
   private readonly testbed: Testbed
   private readonly readers: ReadonlyMap<string, JournalReader>
   private readonly journals: ReadonlyMap<string, AgentJournal>
   private bases = new Map<string, VerifiedPrefix>()
-  /** The last entry of the log that was found right, and how many there were up to it. */
+  /** The last verified log entry, and the number of entries up to it. */
   private verifiedId = ''
   private verifiedEntries = 0
   private readonly historyChecker = new HistoryChecker()
@@ -55,17 +51,17 @@ export class RoundChecker {
     this.journals = new Map(testbed.agents.map(({ host }) => [host, new AgentJournal(host)]))
   }
 
-  /** A round begins, which the gap of writes is measured in. */
+  /** Starts a round; write gaps are measured from here. */
   begin(): void {
     this.since = monotonicMs()
   }
 
-  /** Waits until every agent has been acknowledged so many batches more. */
+  /** Waits until every agent has `batches` more batches acknowledged. */
   async waitForProgress(batches: number, ms: number): Promise<void> {
     this.read()
     const before = new Map([...this.journals.values()].map(({ host, latestAck }) => [host, latestAck]))
     await until(
-      'every agent is acknowledged more',
+      'every agent makes progress',
       () => {
         this.read()
         return [...this.journals.values()].every(
@@ -76,7 +72,6 @@ export class RoundChecker {
     )
   }
 
-  /** For how long no agent has been acknowledged anything, in milliseconds. */
   msSinceLastAck(): number {
     this.read()
     const last = [...this.journals.values()].map(
@@ -86,8 +81,8 @@ export class RoundChecker {
   }
 
   /**
-   * Ends the changes, waits until all is acknowledged and all servers have it, and looks whether everything
-   * is right. The servers agree by then. What was found right is not looked at again, but for how much it is.
+   * Pauses the agents, waits for replication and verifies the round. The servers must have converged. Entries
+   * verified in earlier rounds are only counted.
    */
   async check(permitted: AllowedLoss, liveness: LivenessChecker): Promise<CheckResult> {
     const until = monotonicMs()
@@ -114,7 +109,6 @@ export class RoundChecker {
     return { ...counts, gap, faults }
   }
 
-  /** The agents make changes again. */
   resume(): void {
     for (const agent of this.testbed.agents) agent.resume()
   }
@@ -123,7 +117,7 @@ export class RoundChecker {
     for (const [host, reader] of this.readers) this.journals.get(host)!.record(reader.readNew())
   }
 
-  /** @returns who had not everything acknowledged in time */
+  /** @returns a violation for each agent that did not drain in time */
   private async drain(): Promise<string[]> {
     this.read()
     for (const journal of this.journals.values()) journal.finalRows = undefined
@@ -140,16 +134,16 @@ export class RoundChecker {
     } catch {
       return listPending().map(
         ({ host, last, latestAck }) =>
-          `${host}: of its ${last} batches ${latestAck} are acknowledged ${DRAIN_TIMEOUT_MS / 1000} s after the servers agreed`,
+          `${host}: only ${latestAck} of ${last} batches are acknowledged ${DRAIN_TIMEOUT_MS / 1000} s after convergence`,
       )
     }
   }
 
-  /** What the three servers hold, as soon as they have applied the same number of batches. */
+  /** Dumps the three servers once they have applied the same number of batches. */
   private async dumpServers(): Promise<StoreDump[]> {
     let dumps: StoreDump[] = []
     await until(
-      'the replicas have everything',
+      'the replicas are in sync',
       async () => {
         dumps = await Promise.all(this.testbed.memberServers.map((server) => this.dumpServer(server)))
         return dumps.every(({ applied }) => applied === dumps[0]!.applied)
@@ -200,17 +194,17 @@ export class RoundChecker {
     }
   }
 
-  /** What is in the log that was found right before, and is not as much any more; and what no agent wrote. */
+  /** Detects a change in the number of verified entries, and entries of unknown hosts. */
   private findUnexpectedEntries(dump: StoreDump): string[] {
     const expected = this.verifiedEntries + dump.log.length
     const violations: string[] = []
     if (dump.length !== expected)
       violations.push(
-        `the log has ${dump.length} entries, and ${expected} are known: older ones have changed`,
+        `the log has ${dump.length} entries instead of ${expected}: verified entries have changed`,
       )
     const hosts = new Set(dump.log.filter(({ seq }) => seq !== 0).map(({ host }) => host))
     for (const host of hosts)
-      if (!this.journals.has(host)) violations.push(`the log has changes of ${host}, which is no agent`)
+      if (!this.journals.has(host)) violations.push(`the log has changes of ${host}, which is not an agent`)
     this.verifiedEntries = dump.length
     this.verifiedId = dump.log.at(-1)?.id ?? this.verifiedId
     return violations

@@ -2,10 +2,10 @@ import { readIfRegularFile } from '../../../src/platform/files.ts'
 import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import type { LabServer } from '../../cluster/server.ts'
 
-/** How long a daemon may take to answer, in milliseconds; a frozen one does not answer at all. */
+/** A paused daemon never responds. */
 const REQUEST_TIMEOUT_MS = 2000
 
-/** One line of `netq config ts show server json`. */
+/** One row of `netq config ts show server json`. */
 interface ServerRow {
   readonly server: string
   readonly role: string
@@ -13,7 +13,6 @@ interface ServerRow {
   readonly status: string
 }
 
-/** What `netq config ts show server json` says on a server. Rejects with a sentence if it says nothing. */
 async function fetchServerRows({ paths }: LabServer): Promise<ServerRow[]> {
   const { servers } = await callDaemon<{ servers: ServerRow[] }>(
     paths.ctsAuthSocket,
@@ -24,7 +23,7 @@ async function fetchServerRows({ paths }: LabServer): Promise<ServerRow[]> {
   return servers
 }
 
-/** The servers in order that a server has, as `netq config ts show server config json` says. */
+/** Returns a server's configured server list. */
 async function fetchServerList({ paths, address }: LabServer): Promise<string[]> {
   const { servers } = await callDaemon<{ servers: { server: string; configured: string[] }[] }>(
     paths.ctsAuthSocket,
@@ -35,28 +34,26 @@ async function fetchServerList({ paths, address }: LabServer): Promise<string[]>
   return servers.find(({ server }) => server === address)?.configured ?? []
 }
 
-/** The cluster as all three of its servers see it. */
+/** The cluster state that all three servers agree on. */
 export interface ConvergedState {
-  /** In the operator's order. */
+  /** In configured order. */
   readonly members: readonly string[]
   readonly master: string
-  /** The name of a server on which an operator asked for something that is still to be done. */
+  /** A server with a pending operator request. */
   readonly waiting?: string
 }
 
 /**
- * What a server may say of itself while the servers agree. A Sentinel that saw its clock jump keeps out of
- * every decision for the next 30 s (Redis calls that tilt), which the screen has to show, and which is no
- * disagreement.
+ * A Sentinel enters TILT mode for 30 s after a clock jump. That must be shown, but the servers still agree.
  */
 const HEALTHY_STATUSES = ['ok', 'tilt']
 
 /**
- * What the servers agree on: the same list on the three that are in it, and one master that all of them show
- * as that, with nothing wrong on any. Throws a sentence that says what is missing.
+ * Requires the same server list on all three members, and one master that all show as healthy. Throws a
+ * description of the disagreement otherwise.
  */
 export async function checkConvergence(servers: readonly LabServer[]): Promise<ConvergedState> {
-  // Before the lists: a change that is made between the two looks would be neither in these nor asked for.
+  // Read proposals before the lists, or a change that completes in between would appear in neither.
   const proposers = servers.filter(({ paths }) =>
     /"proposal"/.test(readIfRegularFile(paths.clusterState) ?? ''),
   )
@@ -83,7 +80,7 @@ export async function checkConvergence(servers: readonly LabServer[]): Promise<C
   return { members, master: one!.server, ...(waiting ? { waiting: waiting.name } : {}) }
 }
 
-/** The address of the master that most servers show, or undefined. */
+/** Returns the master address that most servers report. */
 export async function findMajorityMaster(servers: readonly LabServer[]): Promise<string | undefined> {
   const views = await Promise.all(servers.map((server) => fetchServerRows(server).catch(() => [])))
   const votes = new Map<string, number>()

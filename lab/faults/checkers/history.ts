@@ -9,21 +9,21 @@ import type { AppliedBatch } from '../../verify/log-verifier.ts'
 import type { StateModel } from '../../verify/state-model.ts'
 import { Random } from '../random.ts'
 
-/** Moments of a round that are looked at, and those of earlier rounds that are looked at again. */
+/** Timestamps sampled per round; as many from earlier rounds are rechecked. */
 const SAMPLES_PER_ROUND = 50
-/** How long the past may take until it has all of the log, in milliseconds. */
+/** Time allowed for history to consume the whole log. */
 const CATCH_UP_TIMEOUT_MS = 30_000
-/** What the agents of the harness have. */
+/** The only table of the synthetic agents. */
 const TABLE = 'link'
 
-/** What an agent made in a round, in the order in which it was taken, and its rows before that. */
+/** An agent's batches of one round in the order applied, and its rows before them. */
 export interface AppliedBatches {
   readonly host: string
   readonly before: StateModel
   readonly steps: readonly AppliedBatch[]
 }
 
-/** The rows of an agent at a moment, as a text. */
+/** An agent's expected rows at one timestamp. */
 interface StateSample {
   readonly host: string
   readonly at: number
@@ -35,20 +35,17 @@ interface ServerHistory {
   readonly file: HistoryDb
 }
 
-/**
- * Holds the pasts of the servers against what the journals of the agents make of it, in the order of the log,
- * and against each other.
- */
+/** Verifies each server's history against a replay of the agents' journals, and against the other servers. */
 export class HistoryChecker {
   private readonly random = new Random(1)
-  /** What was right once has to stay so. */
+  /** A verified sample must stay correct. */
   private verifiedSamples: readonly StateSample[] = []
   private end = 0
 
   /**
-   * What is wrong after a round, a sentence each.
-   * @param last the id of the newest entry of the log
-   * @param restored the log is not the one that the round had: the servers are held against each other alone
+   * Returns one message per violation in this round.
+   * @param last ID of the newest log entry
+   * @param restored a restore replaced the log, so the servers are only compared with each other
    */
   async findViolations(
     servers: readonly LabServer[],
@@ -57,10 +54,10 @@ export class HistoryChecker {
     restored: boolean,
   ): Promise<string[]> {
     const late = () => servers.filter(({ paths }) => isEntryBefore(readCursor(paths.history), last))
-    await until('the pasts have all of the log', () => late().length === 0, CATCH_UP_TIMEOUT_MS).catch(
+    await until('history has consumed the log', () => late().length === 0, CATCH_UP_TIMEOUT_MS).catch(
       () => {},
     )
-    if (late().length > 0) return late().map(({ name }) => `the past of ${name} does not follow the log`)
+    if (late().length > 0) return late().map(({ name }) => `the history of ${name} does not follow the log`)
     const histories = servers.map(({ name, paths }) => ({ name, file: new HistoryDb(paths.history, true) }))
     try {
       const round = { from: this.end, to: parseEntryTime(last) }
@@ -90,7 +87,7 @@ export class HistoryChecker {
   }
 }
 
-/** The file is opened for each look: a server that has just joined puts its own aside, and begins another. */
+/** Reopens the file on each poll, because a joining server archives its history and starts a new file. */
 function readCursor(path: string): string {
   let file: HistoryDb | undefined
   try {
@@ -109,7 +106,7 @@ const formatRows = (rows: ReadonlyMap<string, string>) =>
     .sort()
     .join('\n')
 
-/** By brute force: the rows of an agent after everything that was taken up to a moment, and each change. */
+/** Replays an agent's batches up to a timestamp; returns its rows and every change. */
 function replay({ before, steps }: AppliedBatches, until: number) {
   const model = before.copy()
   const rows = new Map([...before.rows].map(([place, row]) => [place.slice(TABLE.length + 1), row]))
@@ -132,7 +129,7 @@ function readRows({ file }: ServerHistory, host: string, at: number): string {
   return formatRows(new Map([...readStateAt(file, host, TABLE, at)].map(([key, { row }]) => [key, row])))
 }
 
-/** Whether a server says that it knows all of this while. */
+/** True if the server claims complete history for the time range. */
 function covers({ file }: ServerHistory, { from, to }: HistoryRange): boolean {
   const begin = file.readStartTime()
   return (
@@ -142,7 +139,7 @@ function covers({ file }: ServerHistory, { from, to }: HistoryRange): boolean {
 
 function checkSample(history: ServerHistory, { host, at, rows }: StateSample): string[] {
   if (!covers(history, { from: at, to: at }) || readRows(history, host, at) === rows) return []
-  return [`the past of ${history.name} has other rows of ${host} at ${at} than its journal`]
+  return [`the history of ${history.name} differs from the journal of ${host} at ${at}`]
 }
 
 function compareServers(
@@ -152,10 +149,10 @@ function compareServers(
   const [first, ...others] = histories.filter((history) => covers(history, { from: at, to: at }))
   return others
     .filter((other) => readRows(other, host, at) !== readRows(first!, host, at))
-    .map((other) => `the pasts of ${first!.name} and ${other.name} differ in ${host} at ${at}`)
+    .map((other) => `the histories of ${first!.name} and ${other.name} differ in ${host} at ${at}`)
 }
 
-/** Whether each change of a round is there, and once. */
+/** Checks that each change of the round is recorded exactly once. */
 function checkChanges(history: ServerHistory, applied: AppliedBatches, { from, to }: HistoryRange): string[] {
   const span = { from: Math.max(from, history.file.readStartTime() ?? to), to }
   if (!covers(history, span)) return []
@@ -168,6 +165,6 @@ function checkChanges(history: ServerHistory, applied: AppliedBatches, { from, t
   const mismatch =
     found.find((one) => !expected.includes(one)) ?? expected.find((one) => !found.includes(one))
   return [
-    `the past of ${history.name} has ${found.length} changes of ${applied.host}, ${expected.length} were made: ${mismatch}`,
+    `the history of ${history.name} has ${found.length} changes of ${applied.host}, ${expected.length} expected: ${mismatch}`,
   ]
 }

@@ -2,9 +2,8 @@ import { callDaemon } from '../../../src/platform/net/rpc-client.ts'
 import { type Acknowledgement, monotonicMs } from '../../verify/agent-journal.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 
-/** How often every server is asked, in milliseconds. */
 const POLL_INTERVAL_MS = 1000
-/** An agent is called rotten after 90 s of silence; its heartbeats come every second. Milliseconds. */
+/** An agent becomes Rotten after 90 s of silence; heartbeats are one second apart. */
 const MIN_SILENCE_MS = 85_000
 
 interface RottenReport {
@@ -13,9 +12,7 @@ interface RottenReport {
   readonly time: number
 }
 
-/**
- * Looks at `netq show agents` on every server all the time, and keeps who was called rotten, where and when.
- */
+/** Polls `netq show agents` on every server and records each Rotten status. */
 export class LivenessChecker {
   private readonly testbed: Testbed
   private readonly timer: NodeJS.Timeout
@@ -30,17 +27,16 @@ export class LivenessChecker {
     clearInterval(this.timer)
   }
 
-  /**
-   * Who was called rotten since the last time although a server had just acknowledged something to it; a
-   * sentence each.
-   */
+  /** Returns the Rotten reports since the last call whose agent had a recent acknowledgment. */
   findViolations(acknowledgements: ReadonlyMap<string, readonly Acknowledgement[]>): string[] {
     const reports = this.reports
     this.reports = []
     return reports.flatMap(({ server, host, time }) => {
       const lastAck = (acknowledgements.get(host) ?? []).findLast(({ to }) => to < time)
       if (!lastAck || time - lastAck.to > MIN_SILENCE_MS) return []
-      return [`${server} called ${host} rotten ${Math.round(time - lastAck.to)} ms after it was heard`]
+      return [
+        `${server} showed ${host} as Rotten ${Math.round(time - lastAck.to)} ms after an acknowledgment`,
+      ]
     })
   }
 
@@ -57,7 +53,7 @@ export class LivenessChecker {
           for (const { hostname, status } of agents)
             if (status === 'Rotten') this.reports.push({ server: name, host: hostname, time })
         },
-        // A server that does not answer accuses nobody.
+        // An unresponsive server reports nothing.
         () => {},
       )
     }

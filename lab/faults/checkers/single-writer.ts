@@ -2,20 +2,18 @@ import type { Acknowledgement } from '../../verify/agent-journal.ts'
 import { findLongestGap as longestGapOf } from '../../verify/write-gap.ts'
 
 /**
- * The shortest time in which the role of master can go to another server and come back, in milliseconds: a
- * hand-over takes about 100 each way, and nobody can type two commands as fast.
+ * Lower bound for the master role to move away and back: a switchover takes about 100 ms each way, plus the
+ * operator's commands.
  */
 const MIN_ROUND_TRIP_SWITCHOVER_MS = 400
 
 /**
- * Whether two servers took writes at the same time, a sentence each time.
+ * Detects split brain: returns a message each time two servers accepted writes concurrently.
  *
- * What is known of an acknowledgement is a span: the server gave it after the batch was made and before the
- * agent had it. A server A, then B, then A again, each span wholly before the next one, within less time than
- * the role needs to go and come back, is only possible if both thought they were the master. While two do,
- * and the agents are divided between them, acknowledgements alternate every few milliseconds: such a time
- * does not go unseen. One that is shorter than the distance of two acknowledgements cannot be seen in this
- * way; what it loses or doubles, the log shows.
+ * Each acknowledgment is an interval, from the creation of the batch to its receipt by the agent. The
+ * sequence A, B, A in disjoint intervals, faster than two switchovers, is possible only if both servers acted
+ * as master. With agents on both sides, acknowledgments then alternate every few milliseconds. An overlap
+ * shorter than that is not detected here, but the log shows what it lost or duplicated.
  */
 export function findConcurrentWriters(acknowledgements: readonly Acknowledgement[]): string[] {
   const sorted = [...acknowledgements].sort((a, b) => a.to - b.to)
@@ -38,7 +36,7 @@ export function findConcurrentWriters(acknowledgements: readonly Acknowledgement
   return violations
 }
 
-/** The longest time, in ms, without any acknowledgement between two moments (monotonic milliseconds). */
+/** Returns the longest time without an acknowledgment between two monotonic timestamps, in milliseconds. */
 export function findLongestAckGap(
   acknowledgements: readonly Acknowledgement[],
   from: number,

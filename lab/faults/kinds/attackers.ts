@@ -1,7 +1,7 @@
 import { type AttackName, attackNames, isLocalUserAttack } from '../../attack/kinds/index.ts'
 import { activeFault, type Fault } from './fault.ts'
 
-/** Those that write what the store takes: the log would have changes of hosts that are no agents here. */
+/** Excluded: the store accepts their writes, so the log would have entries of unknown hosts. */
 const WRITING_ATTACKS: ReadonlySet<AttackName> = new Set([
   'unread',
   'empty-the-log',
@@ -10,7 +10,7 @@ const WRITING_ATTACKS: ReadonlySet<AttackName> = new Set([
   'vanishing',
 ])
 
-/** A stranger on the network of the servers attacks one of them, while other faults hold. */
+/** An unauthenticated host attacks one server while other faults are active. */
 const createAttackFault = (name: AttackName): Fault => ({
   kind: `attack ${name}`,
   weight: 1,

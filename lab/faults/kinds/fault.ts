@@ -2,25 +2,24 @@ import type { FaultSpec } from '../plan.ts'
 import type { Random } from '../random.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 
-/** What a fault that has begun needs to be taken back. */
 export interface ActiveFault {
-  /** On whom, and what exactly; for the line that tells of it. */
+  /** Describes where the fault was injected. */
   readonly target: string
-  /** Takes it back. @returns what came of it, if that is worth a word */
+  /** Undoes the fault. @returns its outcome, if worth printing */
   heal(): Promise<string | undefined>
 }
 
-/** One kind of fault: how often it is chosen and how long it holds (see Planned), and how it is done. */
+/** One kind of fault, with its injection. */
 export interface Fault extends FaultSpec {
-  /** Whether it takes acknowledged changes back, as the operator asked for. */
+  /** The fault restores a backup, which rolls back acknowledged changes. */
   readonly restores?: boolean
-  /** Whether an agent may lose what it could not write and has not sent. */
+  /** The fault may make an agent lose batches that it could neither spool nor send. */
   readonly fillsAgents?: boolean
-  /** @param random what it has to choose it takes from here, so that the same seed chooses the same */
+  /** @param random the only source of choices, so that a seed is reproducible */
   begin(testbed: Testbed, random: Random): Promise<ActiveFault>
 }
 
-/** A fault with nothing to say when it is healed. */
+/** Builds an active fault that has no outcome to report. */
 export function activeFault(on: string, heal: () => Promise<void> | void): ActiveFault {
   return {
     target: on,

@@ -4,7 +4,7 @@ import { networkFaults } from './network.ts'
 import { operatorFaults } from './operators.ts'
 import { processFaults } from './processes.ts'
 
-/** Every fault that can be done. @param clocks whether servers' clocks can be set here */
+/** @param clocks true if server clocks can be set on this system */
 export function listFaults(clocks: boolean): readonly Fault[] {
   return [...processFaults, ...networkFaults, ...machineFaults(clocks), ...operatorFaults]
 }

@@ -1,6 +1,6 @@
 import { activeFault, type Fault } from './fault.ts'
 
-/** What happens to a machine rather than to a process or the network: its clock and its disk. */
+/** Clock and disk faults. */
 
 const clockJump: Fault = {
   kind: 'clock jump',
@@ -17,7 +17,7 @@ const clockJump: Fault = {
 }
 
 const serverDiskFull: Fault = {
-  kind: 'disk of a server full',
+  kind: 'server disk full',
   weight: 3,
   hold: [2000, 15_000],
   async begin(testbed, random) {
@@ -28,7 +28,7 @@ const serverDiskFull: Fault = {
 }
 
 const agentDiskFull: Fault = {
-  kind: 'disk of an agent full',
+  kind: 'agent disk full',
   weight: 2,
   hold: [2000, 15_000],
   fillsAgents: true,

@@ -4,7 +4,6 @@ import { activeFault, type Fault } from './fault.ts'
 
 const HOLD_MS = [1000, 20_000] as const
 
-/** Cuts these directions, until it is healed. */
 function cut(testbed: Testbed, on: string, directions: readonly (readonly [from: string, to: string])[]) {
   for (const [from, to] of directions) testbed.network.cut(from, to)
   return activeFault(on, () => {
@@ -24,7 +23,8 @@ const cutOff: Fault = {
   hold: HOLD_MS,
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
-    // With the agents on its side in one case of three: then it is they who could be misled.
+    // In a third of the cases the agents stay on the isolated side, where a stale master could accept their
+    // writes.
     const withAgents = random.next() < 0.33
     const others = testbed.network.addresses.filter(
       (ip) => ip !== server.address && !(withAgents && ip === AGENTS_ADDRESS),
@@ -54,7 +54,7 @@ const oneDirection: Fault = {
 }
 
 const bridge: Fault = {
-  kind: 'two servers apart',
+  kind: 'partition between two servers',
   weight: 3,
   hold: HOLD_MS,
   async begin(testbed, random) {
@@ -75,7 +75,7 @@ const agentsCut: Fault = {
 }
 
 const slowLink: Fault = {
-  kind: 'slow and lossy line',
+  kind: 'slow and lossy link',
   weight: 3,
   hold: [2000, 20_000],
   async begin(testbed, random) {

@@ -3,13 +3,10 @@ import type { CommandOutput, RunningCommand } from '../../cluster/run-cli.ts'
 import type { Testbed } from '../testbed/testbed.ts'
 import type { ActiveFault, Fault } from './fault.ts'
 
-/**
- * How long a command may go on after the fault was healed before it is ended, in milliseconds: nobody waits
- * for ever.
- */
+/** Time that a command may keep running after its fault is healed, before it is killed. */
 const COMMAND_TIMEOUT_MS = 20_000
 
-/** A change that an operator types on a server, and that goes on while the next fault begins. */
+/** Runs an operator command that continues while the next fault is injected. */
 function runAsFault(
   testbed: Testbed,
   on: string,
@@ -34,9 +31,8 @@ async function waitOrKill({ done, end }: RunningCommand): Promise<CommandOutput>
   return output
 }
 
-/** The last line that a command said. */
 function lastLine({ out, err }: CommandOutput): string {
-  return `${out}${err}`.trim().split('\n').at(-1) || 'it said nothing'
+  return `${out}${err}`.trim().split('\n').at(-1) || 'no output'
 }
 
 const switchover: Fault = {
@@ -48,19 +44,22 @@ const switchover: Fault = {
     const on = random.pick(testbed.memberServers).name
     return runAsFault(
       testbed,
-      `to ${order.map((ip) => testbed.getServer(ip).name).join(' ')}, typed on ${on}`,
+      `to ${order.map((ip) => testbed.getServer(ip).name).join(' ')}, run on ${on}`,
       on,
       [...['config', 'ts', 'add', 'server'], ...order],
     )
   },
 }
 
-/** The spare server takes the place of another one, which is shut down first, as the page says, or not. */
+/**
+ * Replaces a member with the spare server. Half of the time the member is shut down first, as the NetQ HA
+ * guide advises.
+ */
 const replacement: Fault = {
   kind: 'replacement',
   weight: 2,
   hold: [1000, 10_000],
-  exclusive: 'two changes of the list at once would leave no server to go back to',
+  exclusive: 'two concurrent membership changes could leave no server to fall back to',
   async begin(testbed, random) {
     const { spare } = testbed
     const leaving = testbed.getServer(random.pick(testbed.members))
@@ -75,8 +74,8 @@ const replacement: Fault = {
       async heal() {
         const [output] = await Promise.all(commands.map(waitOrKill))
         if (down) await leaving.start()
-        // Whoever types a list next has to know the new one: with the former server in it, that would be
-        // another replacement, which nobody has typed on that server. The round says if they do not agree.
+        // Wait for the new list: a later command that still named the removed server would start another
+        // replacement. The round reports a failure to converge.
         await testbed.waitForConvergence(COMMAND_TIMEOUT_MS).catch(() => undefined)
         return lastLine(output!)
       },
@@ -90,11 +89,11 @@ const reset: Fault = {
   hold: [0, 3000],
   async begin(testbed, random) {
     const on = random.pick(testbed.memberServers).name
-    return runAsFault(testbed, `typed on ${on}`, on, ['config', 'ts', 'reset-cluster', 'yes'])
+    return runAsFault(testbed, `run on ${on}`, on, ['config', 'ts', 'reset-cluster', 'yes'])
   },
 }
 
-/** A backup that is made at the beginning takes the place of the store at the end. */
+/** Creates a backup on injection and restores it on healing. */
 const restore: Fault = {
   kind: 'restore',
   weight: 2,
@@ -102,15 +101,15 @@ const restore: Fault = {
   restores: true,
   async begin(testbed, random) {
     const server = testbed.getServer(random.pick(testbed.members))
-    // By what is new and not by time: clocks are set meanwhile, and what is older than this round must not
-    // come back.
+    // Find the backup by name, not by time: clocks may jump, and a backup older than this round must not be
+    // restored.
     const before = await listBackups(testbed, server.name)
     const backup = await waitOrKill(testbed.program(server, 'cts-backup'))
     const newBackup = (await listBackups(testbed, server.name)).find(
       (file) => !before.some((old) => basename(old) === basename(file)),
     )
     return {
-      target: `of a backup made now on ${server.name}`,
+      target: `new backup on ${server.name}`,
       async heal() {
         if (newBackup === undefined) return `no backup: ${lastLine(backup)}`
         return lastLine(
@@ -121,7 +120,7 @@ const restore: Fault = {
   },
 }
 
-/** The backups that cts-backup made on a server. */
+/** Lists the backups that cts-backup created on a server. */
 async function listBackups(testbed: Testbed, on: string): Promise<string[]> {
   const { out, status } = await waitOrKill(testbed.netq(on, 'config', 'ts', 'show', 'backups', 'json'))
   if (status !== 0) return []

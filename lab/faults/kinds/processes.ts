@@ -6,17 +6,14 @@ import { activeFault, type Fault } from './fault.ts'
 
 type Service = Extract<ServiceName, 'redis' | 'sentinel' | 'cts-auth' | 'netqd'>
 
-/**
- * How long the pause at a promotion waits for one, in milliseconds; a failover takes two seconds or three.
- */
 const PROMOTION_TIMEOUT_MS = 15_000
 
-/** The most that a power loss takes from the append only file: about a second of this load, in bytes. */
+/** About one second of this load. */
 const MAX_LOST_AOF_BYTES = 64 * 1024
 
 /**
- * kill -9 of one process of a server. Redis and Sentinel are started again by their cts-auth, the others by
- * systemd.
+ * Kills one process of a server. cts-auth restarts Redis and Sentinel; healing restarts the others, as
+ * systemd would.
  */
 function createKillFault(service: Service, weight: number): Fault {
   return {
@@ -26,11 +23,11 @@ function createKillFault(service: Service, weight: number): Fault {
     async begin(testbed, random) {
       const { server, label } = await testbed.pickVictim(random)
       await server.services.kill(service)
-      // An operator, or a watchdog, may be faster than cts-auth.
+      // An operator or a watchdog may restart it before cts-auth does.
       const restartNow =
         random.next() < 0.3 && (service !== 'sentinel' || existsSync(server.paths.sentinelConfig))
       if (restartNow) await server.services.start(service)
-      return activeFault(`${label}${restartNow ? ', started again at once' : ''}`, async () => {
+      return activeFault(`${label}${restartNow ? ', restarted immediately' : ''}`, async () => {
         if (service === 'cts-auth' || service === 'netqd') await server.services.start(service)
       })
     },
@@ -77,15 +74,12 @@ const powerLoss: Fault = {
   },
 }
 
-/**
- * A power loss takes what the disk did not have yet, too: the end of the append only file, up to a second of
- * it.
- */
+/** A power loss also discards unsynced data: up to one second at the end of the AOF. */
 const powerLossOfOne: Fault = {
   kind: 'power loss of a server',
   weight: 2,
   hold: [0, 10_000],
-  exclusive: 'only the other two have what this one forgets',
+  exclusive: 'only the other two servers have the writes that this one loses',
   async begin(testbed, random) {
     const { server, label } = await testbed.pickVictim(random)
     await server.kill()
@@ -97,7 +91,7 @@ const powerLossOfOne: Fault = {
     const path = join(folder, newest!)
     const lost = Math.min(statSync(path).size, random.between(1, MAX_LOST_AOF_BYTES))
     truncateSync(path, statSync(path).size - lost)
-    return activeFault(`${label}, its append only file lacks the last ${lost} bytes`, () => server.start())
+    return activeFault(`${label}, AOF truncated by ${lost} bytes`, () => server.start())
   },
 }
 
@@ -139,7 +133,7 @@ const pauseAgent: Fault = {
   },
 }
 
-/** The master is lost, and who is promoted in its place is frozen in that very moment. */
+/** Kills the master and pauses its successor at the moment of promotion. */
 const pauseAtPromotion: Fault = {
   kind: 'pause at the promotion',
   weight: 2,
@@ -163,7 +157,7 @@ const pauseAtPromotion: Fault = {
     const ip = await frozen
     for (const cancel of waits) cancel()
     if (ip !== '') await testbed.signal(testbed.getServer(ip), 'SIGSTOP')
-    const on = `${testbed.getServer(master).name} killed, ${ip === '' ? 'nobody promoted' : `${testbed.getServer(ip).name} frozen`}`
+    const on = `${testbed.getServer(master).name} killed, ${ip === '' ? 'no promotion' : `${testbed.getServer(ip).name} frozen`}`
     return activeFault(on, async () => {
       if (ip !== '') await testbed.signal(testbed.getServer(ip), 'SIGCONT')
       await testbed.getServer(master).start()

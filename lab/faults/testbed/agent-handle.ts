@@ -3,9 +3,7 @@ import { closeSync, openSync } from 'node:fs'
 import { endChild, hasEnded } from '../../util/child.ts'
 import type { AgentSettings } from './agent-settings.ts'
 
-/**
- * One of the harness' agents, seen from the harness: a process that is started, hurt and told to be quiet.
- */
+/** Controls one agent process of the testbed. */
 export class AgentProcess {
   readonly host: string
   readonly root: string
@@ -18,7 +16,7 @@ export class AgentProcess {
 
   /**
    * @param program the bundle of agent-main.ts
-   * @param inside what enters its network namespace and becomes the command behind it
+   * @param inside command prefix that enters the agents' network namespace
    */
   constructor(settings: Omit<AgentSettings, 'life'>, program: string, inside: readonly string[]) {
     this.host = settings.host
@@ -37,7 +35,7 @@ export class AgentProcess {
     return this.child !== undefined && !hasEnded(this.child)
   }
 
-  /** Starts it if it does not run. */
+  /** Does nothing if the agent is running. */
   start(): void {
     if (this.running) return
     this.life += 1
@@ -45,12 +43,11 @@ export class AgentProcess {
     const [command = '', ...argv] = [...this.inside, process.execPath, this.program, JSON.stringify(settings)]
     const log = openSync(`${this.journal}.log`, 'a')
     this.child = spawn(command, argv, { stdio: ['ignore', log, log, 'ipc'] })
-    // A message that it does not take, because it was killed, is of no use to it either.
+    // Sending a message to a killed agent fails, which is harmless.
     this.child.on('error', () => {})
     closeSync(log)
   }
 
-  /** Resolves once it is gone. */
   async kill(): Promise<void> {
     if (this.child) await endChild(this.child)
   }
@@ -59,7 +56,7 @@ export class AgentProcess {
     if (this.running) this.child!.kill(signal)
   }
 
-  /** Ends the changes; it still pushes what it made. */
+  /** Stops generating changes; spooled ones are still pushed. */
   pause(): void {
     if (this.running) this.child!.send('quiet', () => {})
   }

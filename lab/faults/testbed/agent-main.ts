@@ -1,8 +1,7 @@
 /**
- * One agent in a process of its own, which may be killed at any moment and started again: the real agent over
- * a made-up node. What to be is the first argument, a Settings as JSON. A message `quiet` ends the changes
- * and has what the node then holds written to the journal; `resume` goes on with them. The agent ends when
- * whoever started it does.
+ * A synthetic agent in its own process, which may be killed and restarted at any time. The first argument is
+ * its `AgentSettings` as JSON. The message `quiet` pauses the changes and journals the current rows; `resume`
+ * continues. The process exits with its parent.
  */
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs'
 import { RowDiffer } from '../../../src/agent/collect/differ.ts'
@@ -13,7 +12,7 @@ import type { AgentSettings } from './agent-settings.ts'
 import { JournalWriter } from './journal.ts'
 import { NaiveWriter } from './naive-writer.ts'
 
-/** How much of the end of the journal is read for the last MTU: several seconds of changes, in bytes. */
+/** Journal tail that is searched for the last MTU: several seconds of changes. */
 const TAIL_BYTES = 256 * 1024
 
 const settings = JSON.parse(process.argv[2]!) as AgentSettings
@@ -34,7 +33,7 @@ if (kind === 'agent') {
     servers,
     changesPerSecond: settings.changesPerSecond,
     history: { watch: () => watch },
-    // Its interfaces are those of the life before.
+    // Continue with the interfaces of the previous process.
     from: Math.max(0, from - 40),
     flapping: true,
     logLevel: 'info',
@@ -63,7 +62,7 @@ if (kind === 'agent') {
 }
 process.on('disconnect', () => process.exit())
 
-/** The highest MTU that was made up before; -1 for none. */
+/** Returns the highest MTU in the journal, or -1. */
 function readLastMtu(path: string): number {
   if (!existsSync(path)) return -1
   const file = openSync(path, 'r')

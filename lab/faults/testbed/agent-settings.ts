@@ -1,17 +1,16 @@
-/** What an agent of the harness is to be. */
 export interface AgentSettings {
   readonly host: string
-  /** The folder of its files, e.g. its spool. */
+  /** The agent's root directory, which holds its spool. */
   readonly root: string
   readonly servers: readonly string[]
   readonly journal: string
   readonly changesPerSecond: number
-  /** Which process of this agent it is, from 1 on. */
+  /** Counts the agent's process starts, from 1. */
   readonly life: number
-  /** `plain`: a writer without the agents' protection, which is there to be caught. */
+  /** `plain` runs a `NaiveWriter`, whose losses the checker must detect. */
   readonly kind: 'agent' | 'plain'
-  /** How many replicas have to confirm before a plain writer believes. */
+  /** For `plain`: replicas that must confirm a write. */
   readonly replicas?: number
-  /** Whether a plain writer sends what was not answered once more, under a new number. */
+  /** For `plain`: resend an unanswered batch under a new sequence number. */
   readonly resends?: boolean
 }

@@ -1,16 +1,13 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, statfsSync } from 'node:fs'
 
-/** More than any run writes; a memory file system takes only what is in it. */
+/** More than any run writes; tmpfs uses memory only for its contents. */
 const DISK_SIZE = '16g'
 
-/** How many pages more are tried for a disk that is written to while it is made full. */
+/** Retries, one page larger each, for a disk that is written to while it is being shrunk. */
 const MAX_EXTRA_PAGES = 64
 
-/**
- * Folders that are file systems of their own, in memory, so that they can be made full, and have room again,
- * at once.
- */
+/** Directories mounted as tmpfs, so that they can be filled and freed instantly. */
 export class MemoryDisks {
   private readonly folders = new Set<string>()
 
@@ -20,7 +17,7 @@ export class MemoryDisks {
     this.folders.add(folder)
   }
 
-  /** Nothing more can be written there: its size becomes what is used. */
+  /** Shrinks the file system to its used size. */
   fill(folder: string): void {
     for (let tries = 1; ; tries++) {
       const { bsize, blocks, bfree } = statfsSync(folder)
@@ -28,7 +25,7 @@ export class MemoryDisks {
         this.resize(folder, `${(blocks - bfree + tries - 1) * bsize}`)
         return
       } catch (error) {
-        // More was written since the look than the size allows.
+        // Usage has grown beyond the requested size.
         if (tries > MAX_EXTRA_PAGES) throw error
       }
     }
@@ -46,13 +43,13 @@ export class MemoryDisks {
     for (const folder of this.folders) {
       if (saveTo !== undefined && existsSync(folder)) {
         const to = `${saveTo}/${folder.split('/').at(-1)}`
-        // Sockets cannot be copied, and need not be.
+        // Skip /run: sockets cannot be copied.
         cpSync(folder, to, {
           recursive: true,
           filter: (from) => !/\/run(\/|$)/.test(from.slice(folder.length)),
         })
       }
-      // Lazily: a process that has just been killed may still be in it.
+      // Lazy, because a killed process may still use the mount.
       execFileSync('umount', ['--lazy', folder])
     }
     this.folders.clear()

@@ -3,22 +3,19 @@ import type { Batch } from '../../../src/model/protocol/batch.ts'
 import { type JournalEntry, monotonicMs } from '../../verify/agent-journal.ts'
 
 /*
- * A journal: what happened to one agent, a line each, fields separated by tabs. The first field says what,
- * the second when, in milliseconds of the machine's monotonic clock, which no fault touches and which all
- * processes share:
+ * An agent's journal has one tab-separated line per event. Times are milliseconds of the monotonic clock,
+ * which all processes share and no fault changes.
  *
  * | line | meaning |
  * |---|---|
- * | `start time life` | a process of the agent begins, its first or another one |
- * | `made time prev seq payload` | it made this batch, and it is in the spool (payload: as a JSON string) |
- * | `ok time seq ip` | this server acknowledged everything up to this number |
- * | `holds time rows` | what the node has now, while nothing changes: key -> row, as JSON |
+ * | `start time life` | an agent process started |
+ * | `made time prev seq payload` | a batch was spooled; the payload is a JSON string |
+ * | `ok time seq ip` | this server acknowledged all batches up to `seq` |
+ * | `holds time rows` | the node's rows while paused, as a JSON object |
  *
- * Each line is written before the agent goes on. write(2) is enough: the file outlives a kill -9 of who wrote
- * it.
+ * Each line is written before the agent continues. No fsync is needed, because the file survives kill -9.
  */
 
-/** Writes one agent's journal. */
 export class JournalWriter {
   private readonly file: number
   private acknowledged = -1
@@ -37,7 +34,7 @@ export class JournalWriter {
   }
 
   acknowledgedBy(seq: number, ip: string): void {
-    // Every connection begins with the mark, which tells nothing new unless another server says it.
+    // Each connection starts with the last applied sequence number, which is new only from another server.
     if (seq === this.acknowledged && ip === this.from) return
     this.acknowledged = seq
     this.from = ip
@@ -53,7 +50,7 @@ export class JournalWriter {
   }
 }
 
-/** Reads a journal as it grows. */
+/** Tails a journal. */
 export class JournalReader {
   private readonly path: string
   private offset = 0
@@ -63,13 +60,13 @@ export class JournalReader {
     this.path = path
   }
 
-  /** What was written since the last time; a line that is being written is left for the next. */
+  /** Returns the complete lines written since the last call. */
   readNew(): JournalEntry[] {
     let file: number
     try {
       file = openSync(this.path, 'r')
     } catch {
-      // The agent has not begun yet.
+      // The agent has not started yet.
       return []
     }
     try {
@@ -99,6 +96,6 @@ function parseEntry(line: string): JournalEntry {
     case 'holds':
       return { what, time, rows: JSON.parse(first) }
     default:
-      throw new Error(`a journal has a line that is none: ${line.slice(0, 80)}`)
+      throw new Error(`invalid journal line: ${line.slice(0, 80)}`)
   }
 }

@@ -6,17 +6,16 @@ import { REDIS_PORT } from '../../../src/store/client/constants.ts'
 import { MasterFinder } from '../../../src/store/ingest/master-discovery.ts'
 
 export interface NaiveWriterOptions {
-  /** How many replicas have to confirm (WAIT) before it believes; 0: it does not ask. */
+  /** Replicas that must confirm a write (WAIT); 0 skips the WAIT. */
   readonly replicas?: number
-  /** Whether it sends what was not answered once more, under a new number, as if the number meant nothing. */
+  /** Resends an unanswered batch under a new sequence number. */
   readonly resends?: boolean
   readonly watch: { spooled(batch: Batch): void; acknowledged(seq: number, ip: string): void }
 }
 
 /**
- * A writer without the agents' protection, as most programs are: what its connection answered it holds for
- * done. It keeps nothing, sends nothing again (or all of it), and goes on from whatever the store knows of
- * it. It shows what the protection is for, and that the checker finds the loss.
+ * A negative control: a writer without a spool or deduplication, which trusts every reply and resumes from
+ * whatever the store has. It proves that the checker detects lost and duplicated writes.
  */
 export class NaiveWriter {
   private readonly host: string
@@ -39,7 +38,7 @@ export class NaiveWriter {
     this.running = this.run()
   }
 
-  /** Resolves once what is on the way was answered, or will not be. */
+  /** Resolves once the write in flight has succeeded or failed. */
   async stop(): Promise<void> {
     this.stopped = true
     await this.running
@@ -72,7 +71,7 @@ export class NaiveWriter {
     const id = Buffer.from(this.host).toString('hex')
     let [, appliedSeq] = (await redis.call('FCALL', 'netq_hello', 0, this.host, id, session, 1)) as string[]
     if (this.last > Number(appliedSeq)) {
-      // The store takes no number but the next one: it is told so much of what it has forgotten.
+      // The store accepts only the next sequence number, so report the lost range as a gap.
       const gap = batchLines.gap(Number(appliedSeq) + 1, this.last, 'forgotten')
       await redis.call('FCALL', 'netq_apply', 0, this.host, session, appliedSeq!, this.last, Date.now(), gap)
       appliedSeq = String(this.last)
@@ -88,10 +87,10 @@ export class NaiveWriter {
       pipeline.call('FCALL', 'netq_apply', 0, this.host, session, prev, seq, time, payload)
       if (replicas > 0) pipeline.call('WAIT', replicas, 600)
       const [applied, waited] = (await pipeline.exec()) ?? []
-      if (!applied || applied[0]) throw applied?.[0] ?? new Error('it has not answered')
+      if (!applied || applied[0]) throw applied?.[0] ?? new Error('no reply')
       if (waited && Number(waited[1]) < replicas) throw new Error('no replica has confirmed')
       this.unanswered = undefined
-      // Only what was acknowledged counts as made: the rest it has forgotten.
+      // Only acknowledged batches are journaled; this writer does not keep the others.
       watch.spooled({ prev, seq, time, payload })
       watch.acknowledged(seq, ip)
       appliedSeq = String(seq)

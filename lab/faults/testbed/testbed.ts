@@ -22,26 +22,26 @@ import type { AgentSettings } from './agent-settings.ts'
 import { FakeClocks } from './clocks.ts'
 import { MemoryDisks } from './disks.ts'
 
-/** An attack is ended before that, in milliseconds. */
+/** An upper bound; healing stops the attack earlier. */
 const MAX_ATTACK_MS = 60_000
 
 export interface TestbedOptions {
-  /** Everything is below it; it may exist, and is not removed. */
+  /** Root of all files. It may exist already and is not removed. */
   readonly folder: string
-  /** How the names of the network namespaces begin. */
+  /** Prefix of the network namespace names. */
   readonly prefix: string
-  /** Where the bundled programs are. */
+  /** Directory of the bundles. */
   readonly programs: string
   readonly agents: Pick<AgentSettings, 'kind' | 'changesPerSecond' | 'replicas' | 'resends'> & {
     readonly count: number
-    /** Which of the cluster's servers an agent is told; without it all. */
+    /** Chooses the servers that an agent is configured with; default all. */
     readonly servers?: (members: readonly string[], index: number) => readonly string[]
   }
 }
 
 /**
- * What the faults happen to: three servers and a spare one, their network, disks and clocks, and agents that
- * push.
+ * The system under fault injection: three servers and a spare, their network, disks and clocks, and the
+ * agents.
  */
 export class Testbed {
   readonly cluster: LabCluster
@@ -49,7 +49,7 @@ export class Testbed {
   readonly disks = new MemoryDisks()
   readonly clocks: FakeClocks | undefined
   readonly agents: readonly AgentProcess[]
-  /** The addresses of the servers of the cluster, in the operator's order, as they agreed on last. */
+  /** Member addresses in configured order, as of the last convergence. */
   members: readonly string[]
   private readonly options: TestbedOptions
 
@@ -88,7 +88,7 @@ export class Testbed {
     return this.cluster.servers
   }
 
-  /** Everything starts, the cluster is formed by the page's own command, and the agents push. */
+  /** Starts the servers, forms the cluster with `config ts add server`, and starts the agents. */
   async start(): Promise<void> {
     this.network.create()
     for (const { paths } of this.servers) this.disks.mount(paths.root)
@@ -103,17 +103,16 @@ export class Testbed {
     return this.servers.find((server) => server.address === address)!
   }
 
-  /** The servers that are in the cluster. */
   get memberServers(): LabServer[] {
     return this.members.map((ip) => this.getServer(ip))
   }
 
-  /** The server that is not. */
+  /** The server that is not a member. */
   get spare(): LabServer {
     return this.servers.find(({ address }) => !this.members.includes(address))!
   }
 
-  /** The master in one case of two, else one of the others; and what to call it. */
+  /** Picks the master half of the time, otherwise a replica. */
   async pickVictim(random: Random): Promise<{ server: LabServer; label: string }> {
     const ip = (await findMajorityMaster(this.memberServers)) ?? this.members[0]!
     const chosen = random.next() < 0.5 ? ip : random.pick(this.members.filter((one) => one !== ip))
@@ -131,7 +130,7 @@ export class Testbed {
   ): Promise<ConvergedState> {
     let state: ConvergedState | undefined
     await until(
-      'the servers agree',
+      'the servers converge',
       async () => {
         state = await checkConvergence(this.servers).catch((error: unknown) => {
           onPending(errorMessage(error))
@@ -145,12 +144,12 @@ export class Testbed {
     return state!
   }
 
-  /** `netq ...` as typed on a server. Never rejects; what is ended early has the status 1. */
+  /** Runs `netq` on a server in a child process. */
   netq(on: string, ...args: readonly string[]): RunningCommand {
     return this.cluster.spawnNetq(on, ...args)
   }
 
-  /** A program of a server, as its timer or an operator runs it there. */
+  /** Runs one of a server's programs, as its timer or an operator would. */
   program(server: LabServer, name: string, ...args: readonly string[]): RunningCommand {
     const env = { ...process.env, NETQ_ROOT: server.paths.root, NETQ_ADDRESS: server.address }
     const inside = this.network.inside(server.address)
@@ -160,19 +159,19 @@ export class Testbed {
     )
   }
 
-  /** An attack that a stranger begins, on the first of these servers. */
+  /** Starts an attack on the first of these servers. */
   attack(name: AttackName, servers: readonly string[]): Attacker {
     const agents = this.agents.map(({ host }) => host)
     const target = { servers, agents, from: ROGUE_ADDRESS, ms: MAX_ATTACK_MS }
     return startAttack(this.options.programs, name, target, this.network.inside(ROGUE_ADDRESS))
   }
 
-  /** A connection to a server's Redis as its administrator. */
+  /** Connects to a server's Redis as administrator. */
   redis(server: LabServer) {
     return asAdmin(server)
   }
 
-  /** Freezes the processes of a server that run, or lets them go on. */
+  /** Pauses or resumes all running processes of a server. */
   async signal(server: LabServer, signal: 'SIGSTOP' | 'SIGCONT'): Promise<void> {
     for (const name of ['cts-auth', 'netqd', 'netq-history', 'sentinel', 'redis'] as const) {
       const running = await server.services.running(name)
@@ -180,7 +179,7 @@ export class Testbed {
     }
   }
 
-  /** Whatever may have been left of a fault is over: everything runs, and reaches everything. */
+  /** Removes whatever remains of any fault. */
   async healAll(): Promise<void> {
     this.network.heal()
     for (const server of this.servers) {

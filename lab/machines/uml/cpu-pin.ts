@@ -3,11 +3,11 @@ import { readFileSync } from 'node:fs'
 let nextCore = 0
 
 /**
- * The words before a command that keep it on one core, the next of those that this process may use.
+ * Returns a command prefix that pins a process to the next allowed core.
  *
- * User-mode Linux and its programs wake each other at every system call, and never run at once. To wake a
- * core that sleeps is slow where the host is a virtual machine: 100,000 such turns took 4.2-5.7 s on two idle
- * cores, and 0.7-0.8 s on one.
+ * User-mode Linux and its processes wake each other on every system call and never run concurrently. Waking
+ * an idle core is slow in a virtual machine: 100,000 switches take 4.2-5.7 s on two cores and 0.7-0.8 s on
+ * one.
  */
 export function pinToOneCore(): string[] {
   const [, list = '0'] = /^Cpus_allowed_list:\s*(\S+)/m.exec(readFileSync('/proc/self/status', 'utf8')) ?? []

@@ -5,32 +5,31 @@ import { basename, join } from 'node:path'
 import { ensureBaseImage, ensureLabCache, findMachineBlocker, OPERATOR } from '../base-image.ts'
 import { RUNNER, RUNNER_UNIT } from './runner.ts'
 
-/** Where Debian's user-mode-linux keeps the modules of its kernel, a folder a version. */
+/** Kernel modules of Debian's user-mode-linux, one directory per version. */
 const MODULES = '/usr/lib/uml/modules'
-/** What the machine's disk may grow to; the file is sparse. */
+/** Maximum size of the sparse disk file. */
 const SIZE = '3G'
-/** Debian's own services would take netq's ports, its timers time. */
+/** Debian's services would occupy netq's ports, and its timers cost CPU. */
 const DISABLED = [
   ...['redis-server', 'redis-sentinel', 'influxdb', 'frr', 'lldpd', 'cron'],
   ...['apt-daily.timer', 'apt-daily-upgrade.timer', 'dpkg-db-backup.timer', 'e2scrub_all.timer'],
 ]
 
-/** Why no machines with a kernel of their own can be booted here, in a few words; undefined if they can. */
+/** Returns why User-mode Linux cannot run here, or undefined if it can. */
 export function findUmlBlocker(): string | undefined {
   const why = findMachineBlocker()
   if (why !== undefined) return why
   if (!existsSync('/usr/bin/linux.uml') || !existsSync(MODULES))
-    return 'a machine with a kernel of its own needs linux.uml (apt-get install user-mode-linux)'
-  if (!existsSync('/usr/sbin/mke2fs')) return 'its disk needs mke2fs (apt-get install e2fsprogs)'
-  if (!existsSync('/usr/bin/gcc')) return 'it needs gcc (apt-get install gcc libc6-dev)'
+    return 'User-mode Linux needs linux.uml (apt-get install user-mode-linux)'
+  if (!existsSync('/usr/sbin/mke2fs')) return 'the disk image needs mke2fs (apt-get install e2fsprogs)'
+  if (!existsSync('/usr/bin/gcc')) return 'User-mode Linux needs gcc (apt-get install gcc libc6-dev)'
   return undefined
 }
 
 /**
- * Makes the disk $6 of the base $1 with the runner ($2, $3), the kernel's modules and the packages ($7 ...),
- * by way of an overlay ($4 and below) that only this shell sees. No mount of the disk itself and no loop
- * device: mke2fs fills it. apt-get is given no network. What dpkg's scripts would start is not started: this
- * is how images are built.
+ * Builds disk $6 from base $1, the runner ($2, $3), the kernel modules and the packages ($7 ...), in a
+ * private overlay under $4. mke2fs populates the disk, so no loop device is needed. As in any image build,
+ * policy-rc.d keeps the packages from starting services.
  */
 const BUILD_SCRIPT = `
 set -e
@@ -64,9 +63,8 @@ mke2fs -q -F -t ext4 -O ^metadata_csum,^has_journal -d "$work/root" "$disk" "$si
 `
 
 /**
- * The disk of machines with a kernel of their own: a Debian with these packages installed as image builds
- * install them, in a chroot without /proc. Kept in the user's cache, by what is in it; only ever read after
- * that. Throws what could not be done.
+ * Returns a read-only Debian disk image with these packages, installed in a chroot without /proc. Images are
+ * cached by content. Throws if the build fails.
  */
 export function ensureUmlImage(debs: readonly string[]): string {
   const base = ensureBaseImage({ kernel: true })
@@ -84,9 +82,7 @@ export function ensureUmlImage(debs: readonly string[]): string {
     })
     if (run.status !== 0) {
       const output = `${run.stdout}${run.stderr}`.trim().split('\n').slice(-15).join('\n')
-      throw new Error(
-        `the disk of the machine could not be made (${run.error?.message ?? run.status}):\n${output}`,
-      )
+      throw new Error(`cannot build the disk image (${run.error?.message ?? run.status}):\n${output}`)
     }
     removeOldImages()
     renameSync(staging, cached)
@@ -96,7 +92,7 @@ export function ensureUmlImage(debs: readonly string[]): string {
   return cached
 }
 
-/** A disk takes a gigabyte: those of earlier packages go. A machine that still runs on one keeps it open. */
+/** An image takes a gigabyte. A running machine keeps its deleted image open. */
 function removeOldImages(): void {
   for (const name of readdirSync(ensureLabCache()))
     if (/^kernel-[0-9a-f]{12}\.img$/.test(name)) rmSync(join(ensureLabCache(), name), { force: true })

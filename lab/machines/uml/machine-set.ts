@@ -3,26 +3,23 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { UmlMachine } from './machine.ts'
 
-/** The telemetry servers of the page. */
+/** The telemetry servers of the NetQ HA guide. */
 export const SERVERS = [
   { name: 'ts01', address: '10.0.0.5' },
   { name: 'ts02', address: '10.0.0.6' },
   { name: 'ts03', address: '10.0.0.7' },
 ] as const
 
-/**
- * Three machines with kernels of their own on one network, which nobody else is on: a bridge with a tap for
- * each.
- */
+/** Three User-mode Linux guests on an isolated bridge, with one tap each. */
 export class UmlMachineSet {
   readonly machines: readonly UmlMachine[]
   private readonly namespace: string
   private readonly onExit = () => this.remove()
 
   /**
-   * @param namespace the network namespace to make
-   * @param folder where their disks are
-   * @param image see kernelImage
+   * @param namespace the network namespace to create
+   * @param folder directory of their disks
+   * @param image see ensureUmlImage
    */
   constructor(namespace: string, folder: string, image: string) {
     this.namespace = namespace
@@ -37,7 +34,7 @@ export class UmlMachineSet {
     )
   }
 
-  /** Makes the network. Needs root. */
+  /** Creates the network. Needs root. */
   create(): void {
     process.on('exit', this.onExit)
     ip('netns', 'add', this.namespace)
@@ -61,5 +58,5 @@ export class UmlMachineSet {
   }
 }
 
-/** Throws if it fails, or does not end: a device that is still in use holds it up. */
+/** Has a timeout, because a device that is still in use blocks `ip`. */
 const ip = (...words: string[]) => execFileSync('ip', words, { timeout: 60_000 })

@@ -21,38 +21,35 @@ import { ensureXstateLibrary } from './xstate.ts'
 export interface UmlMachineOptions {
   readonly name: string
   readonly address: string
-  /** Its disk; see kernelImage. */
+  /** See ensureUmlImage. */
   readonly image: string
-  /** Where what it changes of that is kept, and its console. */
+  /** Directory of its copy-on-write disk and console log. */
   readonly folder: string
-  /** The network namespace with the tap, and its name. Without it the machine has no network but its own. */
+  /** The tap device and its namespace. Without it the machine has only a loopback interface. */
   readonly tap?: { readonly inside: readonly string[]; readonly name: string }
   readonly hosts: readonly { readonly name: string; readonly address: string }[]
 }
 
-/** How long a machine may take to boot, in milliseconds; 27 s on a quiet machine with 2 cores. */
+/** A boot takes 27 s on two idle cores. */
 const BOOT_TIMEOUT_MS = 240_000
-/** How long a command may take, in seconds. */
 const COMMAND_TIMEOUT_S = 60
-/** How much longer its answer may take, in milliseconds, and how often it is looked for. */
+/** Extra time for the result to appear after the command's timeout. */
 const RESULT_GRACE_MS = 15_000
 const POLL_INTERVAL_MS = 50
-/** Says how the system is once it has booted. */
 const WAIT_FOR_BOOT_SCRIPT = `
 until state=$(systemctl is-system-running); [ "$state" = running ] || [ "$state" = degraded ]; do sleep 2; done
 echo $state`
 
 /**
- * A Debian machine with a kernel of its own: User-mode Linux, which runs programs natively and costs 6-15
- * times as much for each fork, exec and page fault. Sandboxes, bonds, VRFs and netem are real in it. One
- * core, 1 GB.
+ * A Debian machine with its own kernel (User-mode Linux; one core, 1 GB), in which sandboxing, bonds, VRFs
+ * and netem are real. Code runs natively, but fork, exec and page faults cost 6-15 times as much.
  */
 export class UmlMachine implements CommandTarget {
   readonly name: string
   readonly address: string
   private readonly options: UmlMachineOptions
   private readonly onExit = () => this.remove()
-  /** The folder that it shares with this machine, for commands and their answers; see runner.ts. */
+  /** The directory shared with the guest for commands and results; see runner.ts. */
   private readonly mailbox: string
   private uml: ChildProcess | undefined
   private commandCount = 0
@@ -68,7 +65,7 @@ export class UmlMachine implements CommandTarget {
     return this.uml !== undefined && this.uml.exitCode === null && this.uml.signalCode === null
   }
 
-  /** Switches it on, and waits until it has booted. */
+  /** Powers it on and waits until it has booted. */
   async boot(): Promise<void> {
     process.on('exit', this.onExit)
     const { folder, image, name, tap } = this.options
@@ -92,32 +89,29 @@ export class UmlMachine implements CommandTarget {
     this.uml = spawn(command, rest, {
       detached: true,
       stdio: ['ignore', console, console],
-      // It keeps the memory of the machine in an unlinked file there.
+      // UML keeps the guest's memory in an unlinked file in TMPDIR.
       env: { PATH: process.env.PATH, TMPDIR: folder, HOME: folder, LD_PRELOAD: ensureXstateLibrary() },
     })
     closeSync(console)
     const ready = join(this.mailbox, 'ready')
-    await until(`${name} takes commands`, () => existsSync(ready) || !this.on, BOOT_TIMEOUT_MS)
-    if (!this.on) throw new Error(`${name} has ended as it booted:\n${this.console().slice(-2000)}`)
+    await until(`${name} accepts commands`, () => existsSync(ready) || !this.on, BOOT_TIMEOUT_MS)
+    if (!this.on) throw new Error(`${name} exited during boot:\n${this.console().slice(-2000)}`)
     await this.configureNetwork()
-    // Asked there, and seldom: each question costs the machine a second of its boot.
+    // Poll inside the guest, and rarely: each command delays the boot by a second.
     const { out } = await this.script(WAIT_FOR_BOOT_SCRIPT, BOOT_TIMEOUT_MS / 1000)
     if (!/^(running|degraded)/.test(out)) throw new Error(`${name} has not booted: ${out}`)
   }
 
-  /** Runs a program as root. */
   system(...argv: string[]): Promise<CommandOutput> {
     return this.script(argv.map(quote).join(' '))
   }
 
-  /** Types a command as a user in a shell of its own. */
   type(user: string, command: string): Promise<CommandOutput> {
     return this.system('runuser', '--login', user, '--command', command)
   }
 
   /**
-   * Runs a script of bash as root. Resolves with the status 124 if it takes longer than `seconds`, and with
-   * 255 if the machine is off, or does not say what came of it.
+   * Runs a bash script as root. The status is 124 on timeout, and 255 if the machine is off or unresponsive.
    */
   async script(script: string, seconds = COMMAND_TIMEOUT_S): Promise<CommandOutput> {
     const number = ++this.commandCount
@@ -130,7 +124,7 @@ export class UmlMachine implements CommandTarget {
     while (!existsSync(file('status'))) {
       if (!this.on) return { out: '', err: `${this.name} is off`, status: 255 }
       if (performance.now() > end)
-        return { out: '', err: `${this.name} does not answer to: ${script}`, status: 255 }
+        return { out: '', err: `${this.name} did not respond to: ${script}`, status: 255 }
       await sleep(POLL_INTERVAL_MS)
     }
     const [out = '', err = '', status] = ['out', 'err', 'status'].map((name) => {
@@ -141,25 +135,25 @@ export class UmlMachine implements CommandTarget {
     return { out, err, status: Number(status) }
   }
 
-  /** What it said as it booted. */
+  /** Returns the console log. */
   console(): string {
     return readFileSync(join(this.options.folder, 'console'), 'latin1')
   }
 
-  /** Switches it off at once, and removes what it changed. */
+  /** Powers it off and deletes its changes. */
   remove(): void {
     process.off('exit', this.onExit)
     this.kill()
     rmSync(this.options.folder, { recursive: true, force: true })
   }
 
-  /** Pulls its plug, and waits until it is gone. */
+  /** Kills the guest and waits until it has exited. */
   async cutPower(): Promise<void> {
     const { uml } = this
     if (uml && this.on) await endChild(uml, () => this.kill())
   }
 
-  /** Its names and its address, which the disk does not have. */
+  /** Sets the hostname, /etc/hosts and the address, which are not in the shared image. */
   private async configureNetwork(): Promise<void> {
     const { hosts, name, address, tap } = this.options
     const lines = ['127.0.0.1 localhost', ...hosts.map((host) => `${host.address} ${host.name}`)]
@@ -170,24 +164,23 @@ export class UmlMachine implements CommandTarget {
        modprobe ipv6
        ip addr add ${address}/24 dev ${link} && ip link set ${link} up`,
     )
-    if (status !== 0) throw new Error(`${name} could not be given its address: ${err}`)
+    if (status !== 0) throw new Error(`cannot configure the address of ${name}: ${err}`)
   }
 
-  /** Its processes are processes here, all in the group of the first. */
+  /** Guest processes are host processes in one process group. */
   private kill(): void {
     if (!this.on || this.uml?.pid === undefined) return
     try {
       process.kill(-this.uml.pid, 'SIGKILL')
     } catch {
-      // It has ended meanwhile.
+      // The process has already exited.
     }
   }
 }
 
-/** A word for a shell. */
+/** Quotes a word for the shell. */
 const quote = (word: string) => `'${word.replaceAll("'", `'\\''`)}'`
 
-/** A hardware address of its own for each IPv4 address. */
 function deriveMac(address: string): string {
   const bytes = address.split('.').map((byte) => Number(byte).toString(16).padStart(2, '0'))
   return `02:00:${bytes.join(':')}`

@@ -3,9 +3,8 @@ import { OPERATOR } from '../base-image.ts'
 import type { UmlMachineSet } from './machine-set.ts'
 
 /**
- * Takes commands from the terminal, `<machine> <command>` a line, and carries them out as the page's
- * operator. Commands of several machines go on beside each other. Resolves at the end of the input, when all
- * have ended.
+ * Reads `<machine> <command>` lines from the terminal and runs them concurrently as the operator. Resolves
+ * after end of input, once all commands have finished.
  */
 export async function runPrompt(set: UmlMachineSet): Promise<void> {
   const running: Promise<void>[] = []
@@ -16,7 +15,7 @@ export async function runPrompt(set: UmlMachineSet): Promise<void> {
     const machine = set.getMachine(name)
     if (!machine || words.length === 0) {
       process.stdout.write(
-        `${set.machines.map((one) => one.name).join(', ')}: one of them first, then a command.\n`,
+        `${set.machines.map((one) => one.name).join(', ')}: enter one of these names, then a command.\n`,
       )
       continue
     }

@@ -1,16 +1,15 @@
 /**
- * What carries out commands in a machine with a kernel of its own. They come as scripts in a folder of the
- * host, `<number>.<seconds>.sh`, which may take so many seconds; what they printed is there as `<number>.out`
- * and `<number>.err` once `<number>.status` is. A serial line lost the commands after a long one (decision
- * 18).
+ * Runs commands inside a User-mode Linux guest. Scripts arrive in a shared directory as `<number>.<timeout in
+ * seconds>.sh`. `<number>.out` and `<number>.err` are complete once `<number>.status` exists. A serial line
+ * would lose commands that follow a long one (decision 18).
  */
 export const RUNNER = `#!/bin/bash
-# Commands of the lab: scripts that appear in a folder of the host, carried out beside each other.
+# Runs the scripts that appear in a directory of the host, concurrently.
 shopt -s nullglob
 box=/run/lab/box
 mkdir -p $box
 mountpoint -q $box || mount -t hostfs none $box -o "$(sed -n 's/.*lab_box=\\([^ ]*\\).*/\\1/p' /proc/cmdline)"
-# Nothing ever comes from there: a wait that starts no program.
+# Reading this empty FIFO sleeps without forking.
 rm -f /run/lab/never
 mkfifo /run/lab/never
 exec 3<>/run/lab/never
@@ -25,7 +24,7 @@ while :; do
     (
       timeout --kill-after=5 "\${seconds%.sh}" bash $at >$at.out 2>$at.err </dev/null 3>&-
       echo $? >$at.status
-      # The status last: it tells that all is there.
+      # The status file goes last: it marks the result as complete.
       cp $at.out $at.err $box/
       cp $at.status $box/$number.part
       mv $box/$number.part $box/$number.status
@@ -37,7 +36,7 @@ done
 `
 
 export const RUNNER_UNIT = `[Unit]
-Description=Commands of the lab
+Description=netq lab command runner
 DefaultDependencies=no
 After=local-fs.target
 

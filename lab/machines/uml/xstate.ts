@@ -5,11 +5,10 @@ import { join } from 'node:path'
 import { ensureLabCache } from '../base-image.ts'
 
 /**
- * User-mode Linux 6.1 keeps 2,696 bytes of floating-point state of each process, and the kernel below takes
- * back only the whole: 11,008 bytes on a processor with AMX, where it ends at once with "ptrace set fp regs
- * failed, errno = 14" (measured on 6.18; mended in Linux 6.13's user mode). This stands before ptrace and
- * completes what it hands over with what is there. What is beyond 2,696 bytes are AMX tiles, which a program
- * has to ask for and none does.
+ * User-mode Linux 6.1 saves 2,696 bytes of floating-point state per process, but the host kernel accepts only
+ * the full state: 11,008 bytes on a CPU with AMX. UML then exits with "ptrace set fp regs failed, errno = 14"
+ * (fixed in UML 6.13). This shim wraps ptrace and pads the state with the current values. The remainder holds
+ * AMX tiles, which no program here enables.
  */
 const SOURCE = `#define _GNU_SOURCE
 #include <dlfcn.h>
@@ -49,9 +48,7 @@ long ptrace(enum __ptrace_request request, ...)
 }
 `
 
-/**
- * The library that User-mode Linux is started with, compiled once and kept. Throws what the compiler said.
- */
+/** Returns the shim to preload, compiled once and cached. Throws the compiler's output on failure. */
 export function ensureXstateLibrary(): string {
   const cached = join(
     ensureLabCache(),
