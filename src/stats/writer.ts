@@ -79,7 +79,7 @@ export class StatsWriter {
     const masterChanged = previous.replid !== '' && previous.replid !== replid
     if (masterChanged)
       this.log.info('the stream has another source now: its last ten minutes are written once more')
-    const { entries, isAll } = masterChanged ? await this.stream.readAfter(rewind(previous.id)) : page
+    const { entries, isLastPage } = masterChanged ? await this.stream.readAfter(rewind(previous.id)) : page
     const last = entries.at(-1)
     if (last) await this.writeAll(entries.flatMap((entry) => entryToPoints(this.limiter.limit(entry))))
     if (gap !== undefined) this.onGap()
@@ -90,7 +90,7 @@ export class StatsWriter {
       this.log.info(
         `the stream begins at ${formatEntryTime(gap)}; what was before is asked of the other servers`,
       )
-    return isAll ? IDLE_INTERVAL_MS : 0
+    return isLastPage ? IDLE_INTERVAL_MS : 0
   }
 
   private async writeAll(points: readonly string[]): Promise<void> {

@@ -95,7 +95,7 @@ async function isMaster(host: string, judge: RedisConnectOptions['verifyCertific
     const timeouts = {
       connectMs: ROLE_PROBE_TIMEOUT_MS,
       commandMs: ROLE_PROBE_TIMEOUT_MS,
-      ...(judge ? { judge } : {}),
+      ...(judge ? { verifyCertificate: judge } : {}),
     }
     const redis = await connectRedis({ host, port: REDIS_PORT, ...timeouts })
     try {

@@ -9,7 +9,7 @@ import { ADMIN_USER, LEGACY_ADMIN_USER, REDIS_PORT, SENTINEL_PORT } from './cons
 export interface AdminConnectionContext {
   readonly paths: Paths
   readonly address: string | undefined
-  readonly secrets: Pick<ClusterSecrets, 'formerAdmin'> | undefined
+  readonly secrets: Pick<ClusterSecrets, 'legacyAdmin'> | undefined
 }
 
 /**

@@ -57,9 +57,9 @@ export async function connectRedis(target: RedisConnectOptions): Promise<Redis> 
     noDelay: true,
   })
   inWords(redis, {
-    gone: `${place} hung up`,
-    late: `${place} did not answer within ${commandMs / 1000} s`,
-    other: `${place} answers, and not as Redis does: another program is there, or a proxy`,
+    gone: `${place} closed the connection`,
+    late: `${place} did not respond within ${commandMs / 1000} s`,
+    other: `${place} sent a reply that is not in the Redis protocol: another program or a proxy is listening there`,
   })
   let reason: Error | undefined
   redis.on('error', (error: Error) => {
@@ -182,10 +182,11 @@ function isHungUp(error: Error & { code?: string }): boolean {
 /** What went wrong with a connection, in an operator's words. */
 function connectionProblem(error: Error & { code?: string }): string {
   if (isRefused(error)) return 'refused the connection (not running)'
-  if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH') return 'cannot be reached (no route)'
-  if (isHungUp(error)) return 'hung up'
-  if (error.code === 'ETIMEDOUT' || /timeout|timed out/i.test(error.message)) return 'did not answer in time'
+  if (error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH')
+    return 'is unreachable (no route to host)'
+  if (isHungUp(error)) return 'closed the connection'
+  if (error.code === 'ETIMEDOUT' || /timeout|timed out/i.test(error.message)) return 'did not respond in time'
   if (/WRONGPASS|NOAUTH/.test(error.message))
-    return 'refused the log-in (another cluster, or changed secrets)'
+    return 'rejected the credentials (it belongs to another cluster, or the secrets have changed)'
   return error.message
 }

@@ -28,7 +28,7 @@ export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionReply): C
 /** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
 export function parseClusterInfoWithPins(answer: FunctionReply, secure: boolean): ClusterInfo {
   const [, , , , , said, former = ''] = answer
-  const known = { ...parseClusterInfo(answer), former: former.split(' ') }
+  const known = { ...parseClusterInfo(answer), previousClusterIds: former.split(' ') }
   return secure && said ? { ...known, certificates: certificatesIn(said) } : known
 }
 
@@ -39,7 +39,7 @@ export function parseClusterInfoWithPins(answer: FunctionReply, secure: boolean)
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
   const reply = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(
-    validateWithSchema(functionReplySchema, reply, 'it answered what no telemetry server answers'),
+    validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server'),
     secure,
   )
 }

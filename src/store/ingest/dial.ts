@@ -13,7 +13,7 @@ export interface ServerPinStore {
    * Throws one sentence if this is not the certificate by which the server is known. A server seen first is
    * known from now on.
    */
-  verifyOrPin(address: string, fingerprint: string | undefined): void
+  verify(address: string, fingerprint: string | undefined): void
 }
 
 /** A connection to a server, and whether it is over TLS, with the certificate by which it is known. */
@@ -59,7 +59,7 @@ export function createAgentDialer(
   const silentUntil = new Map<string, number>()
   const timesLate = new Map<string, number>()
   const secure = async (host: string, port: number): Promise<DialedConnection> => {
-    const judge = (socket: TLSSocket) => known.verifyOrPin(host, getSignerFingerprint(socket))
+    const judge = (socket: TLSSocket) => known.verify(host, getSignerFingerprint(socket))
     return { redis: await connectRedis({ host, port, verifyCertificate: judge, ...way }), secure: true }
   }
   const clear = async (host: string, port: number): Promise<DialedConnection> => {
@@ -71,7 +71,7 @@ export function createAgentDialer(
       // A refusal is a word, too.
       if ((error as Error).name !== 'ReplyError') {
         redis.disconnect()
-        throw new Error(`${host}:${port} ends connections in clear text (${errorMessage(error)})`)
+        throw new Error(`${host}:${port} closes clear-text connections (${errorMessage(error)})`)
       }
     }
     return { redis, secure: false }
@@ -134,5 +134,5 @@ async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): P
 export function getSignerFingerprint(socket: TLSSocket): string {
   const signer = getPeerIssuerFingerprint(socket, REDIS_CERT_SUBJECT)
   if (signer !== undefined) return signer
-  throw new Error('its certificate is none of a telemetry server')
+  throw new Error('its certificate was not issued by a telemetry server')
 }

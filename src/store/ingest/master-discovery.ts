@@ -147,7 +147,7 @@ export class MasterFinder {
     if (ip === undefined) return {}
     const asked = this.asked.get(ip) ?? this.roleOf(ip)
     this.asked.set(ip, asked)
-    const late = { why: `${ip}:${this.port} has not answered yet` }
+    const late = { why: `${ip}:${this.port} has not responded yet` }
     const answer = await (alone ? asked : Promise.race([asked, delay(PATIENCE_MS, late, { ref: false })]))
     if (answer !== late) this.asked.delete(ip)
     if (answer.why !== undefined) learned.note(ip, answer.why)
@@ -161,7 +161,7 @@ export class MasterFinder {
       const { role, follows, ...found } = validateWithSchema(
         roleReplySchema,
         reply,
-        'answered what is no role',
+        'sent an invalid ROLE reply',
       )
       if (role === 'master' && found.replicas < replicas) return { why: 'has no replica' }
       if (role === 'master') {
@@ -219,15 +219,17 @@ export class MasterFinder {
     const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
       const { reply } = await this.ask(server, SENTINEL_PORT, ...question)
-      if (!reply) throw new Error(`${server}:${SENTINEL_PORT} watches no master`)
+      if (!reply) throw new Error(`${server}:${SENTINEL_PORT} is not monitoring a master`)
       const [ip] = validateWithSchema(
         masterAddressReplySchema,
         reply,
-        `${server}:${SENTINEL_PORT} answered what is no address`,
+        `${server}:${SENTINEL_PORT} returned an invalid master address`,
       )
       learned.note(
         server,
-        ip === server ? 'its Sentinel names it as the master' : `not the master; its Sentinel names ${ip}`,
+        ip === server
+          ? 'its Sentinel reports it as the master'
+          : `not the master; its Sentinel reports ${ip} as the master`,
       )
       return ip
     } catch (error) {

@@ -14,7 +14,7 @@ export class BatchRejectedError extends Error {
   readonly seq: number
   readonly reason: string
   constructor(seq: number, reason: string) {
-    super(`the store refused batch ${seq}: ${reason}`)
+    super(`the store rejected batch ${seq}: ${reason}`)
     this.seq = seq
     this.reason = reason
   }
@@ -124,7 +124,7 @@ export class IngestSession {
       if (answer[0] === 'GAP') {
         const { lastAppliedSeq } = standing
         throw new Error(
-          `batch ${batches.find(({ seq }) => seq > lastAppliedSeq)?.seq} does not follow the store's mark ${lastAppliedSeq}`,
+          `batch ${batches.find(({ seq }) => seq > lastAppliedSeq)?.seq} does not follow the store's last applied batch ${lastAppliedSeq}`,
         )
       }
     }
@@ -190,7 +190,7 @@ export class IngestSession {
 
   private require(replicas: number): void {
     if (this.highAvailability && !(replicas >= 1))
-      throw new Error(`no replica of ${this.ip} confirmed within ${WAIT_MS} ms`)
+      throw new Error(`no replica of ${this.ip} acknowledged the write within ${WAIT_MS} ms`)
   }
 }
 
@@ -200,7 +200,7 @@ export class IngestSession {
  */
 function answerIn(reply: unknown, one?: Batch): FunctionReply {
   if (!(reply instanceof Error))
-    return validateWithSchema(functionReplySchema, reply, 'it answered what no telemetry server answers')
+    return validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
   const { message } = reply
   if (one && /REFUSED/.test(message))
     throw new BatchRejectedError(one.seq, message.replace(/^.*REFUSED /, ''))
@@ -212,7 +212,7 @@ function answerIn(reply: unknown, one?: Batch): FunctionReply {
   if (code !== undefined)
     throw new RetryLaterError(limitedWords(code, Number(limit)), Math.min(Number(wait), AWAY_MS))
   if (message.startsWith('OOM'))
-    throw new RetryLaterError('the master takes no rows now: its memory is full', FULL_MS)
+    throw new RetryLaterError('the master is rejecting updates: its memory is full', FULL_MS)
   throw new Error(refusalWords(message))
 }
 
@@ -221,20 +221,21 @@ function refusalOf([, , , , , number, reason = '']: FunctionReply, batches: read
   const refused = batches.find(({ seq }) => seq === Number(number))
   return refused
     ? new BatchRejectedError(refused.seq, reason)
-    : new Error('it refused a batch that it was not given')
+    : new Error('the store rejected a batch that was not in the request')
 }
 
 function limitedWords(code: string, limit: number): string {
   const limitation = parseQuotaReason(code, limit)
-  const why = limitation ? quotaReasons.format(limitation) : `it has reached its limit (${code}: ${limit})`
-  return `the servers take nothing more of this host now: ${why}`
+  const why = limitation ? quotaReasons.format(limitation) : `a limit was reached (${code}: ${limit})`
+  return `the servers are rejecting updates from this host: ${why}`
 }
 
 /** Redis' own refusals in an operator's words. */
 function refusalWords(message: string): string {
-  if (message.startsWith('READONLY')) return 'that server is a replica now'
+  if (message.startsWith('READONLY')) return 'the server is now a replica'
   const why = explainWriteRejection(message)
-  if (why !== undefined) return `the master takes no writes: ${why}`
-  if (/Function not found/.test(message)) return 'the master is not ready yet (its functions are not loaded)'
+  if (why !== undefined) return `the master is rejecting writes: ${why}`
+  if (/Function not found/.test(message))
+    return 'the master is not ready yet (its Redis functions are not loaded)'
   return message
 }

@@ -57,10 +57,10 @@ export function formatPendingChanges(pending: readonly PendingChange[], now: num
   if (pending.length === 0) return ''
   const lines = pending.map(({ proposal, origin, clock, waitsFor }) => {
     const age = formatAge(Math.max(0, (clock ?? now) - proposal.at))
-    const what = proposal.cancelled === undefined ? 'Asked for' : `Taken back on ${proposal.cancelled}`
+    const what = proposal.cancelled === undefined ? 'Pending change' : `Canceled on ${proposal.cancelled}`
     return `${what}: ${formatProposalCommand(proposal)} (on ${origin}, ${age} ago). ${waitReasons.format(waitsFor)}.\n`
   })
-  return `\n${lines.join('')}To take it back: netq config ts cancel\n`
+  return `\n${lines.join('')}To cancel, run: netq config ts cancel\n`
 }
 
 /**

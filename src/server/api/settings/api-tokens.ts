@@ -135,7 +135,7 @@ export function toTokensJson(tokens: readonly ApiToken[]) {
 
 function tokensText(tokens: readonly ApiToken[], now: number): string {
   if (tokens.length === 0)
-    return 'There is no token for the REST API. To make one: netq config ts add api-token <name>\n'
+    return 'No API tokens exist. To create one, run: netq config ts add api-token <name>\n'
   const rows = tokens.map(({ name, created, by }) => [name, `${formatAge(now - created)} ago`, by])
   return formatTable(['Name', 'Made', 'By'], rows)
 }

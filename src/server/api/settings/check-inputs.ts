@@ -88,7 +88,7 @@ export class CustomCheckPublisher {
     const text = checks.length === 0 ? '' : JSON.stringify(checks)
     if (((await opened.redis.hget(opened.keys.checks, name)) ?? '') === text) return LOOK_MS
     await writeSetting(this.parts, { do: 'set-basis', name, text })
-    this.log.info(`the checks of this server's folder are used by all servers now: ${checks.length}`)
+    this.log.info(`published this server's custom checks to all servers (${checks.length} in total)`)
     return LOOK_MS
   }
 
@@ -120,7 +120,8 @@ async function cablesOf({ file, text }: BlueprintRequest): Promise<ExpectedCable
 const end = (node: string, port: string) => ({ node, interface: port })
 
 function blueprintText(cables: readonly ExpectedCable[]): string {
-  if (cables.length === 0) return 'There is no blueprint. To add one: netq config ts add blueprint <file>\n'
+  if (cables.length === 0)
+    return 'No blueprint is configured. To add one, run: netq config ts add blueprint <file>\n'
   return formatTable(
     ['Hostname', 'Interface', 'Peer Hostname', 'Peer Interface'],
     cables.map((cable) => [...cable]),
@@ -128,7 +129,8 @@ function blueprintText(cables: readonly ExpectedCable[]): string {
 }
 
 function checksText(checks: readonly CustomCheck[]): string {
-  if (checks.length === 0) return 'No operator has written a check: they are files in /etc/netq/checks.d.\n'
+  if (checks.length === 0)
+    return 'No custom checks are defined. To add one, create a file in /etc/netq/checks.d.\n'
   return formatTable(
     ['Name', 'Table', 'Hosts', 'Message'],
     checks.map((one) => [

@@ -152,9 +152,9 @@ function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, 
     const rows = expected.map(({ hostname, digest }) => [hostname, formatAgentFingerprint(digest)])
     said.push(`\n${formatTable(['Accepted, Not Here Yet', 'Fingerprint'], rows)}`)
   }
-  if (pending.length === 0) return `${said.join('')}\nNo agent asks to be let in.\n`
+  if (pending.length === 0) return `${said.join('')}\nNo agents are pending approval.\n`
   const rows = pending.map(({ hostname, known, since, asked, digest, address }) => [
-    ...[hostname, known ? 'the name of another agent' : 'to be let in', formatAge(now - since)],
+    ...[hostname, known ? 'a hostname already in use' : 'enrollment', formatAge(now - since)],
     ...[
       `${formatAge(now - asked)} ago`,
       address ?? '-',
@@ -162,11 +162,11 @@ function enrolmentText({ choice, tokens, pending, expected }: EnrollmentStatus, 
     ],
   ])
   const heads = ['Hostname', 'Asks For', 'Since', 'Last Asked', 'Says It Is At', 'Fingerprint']
-  said.push(`\n${formatTable(heads, rows)}To let one in: netq config ts accept agent <hostname>\n`)
+  said.push(`\n${formatTable(heads, rows)}To approve an agent, run: netq config ts accept agent <hostname>\n`)
   if (pending.length >= MAX_PENDING_AGENTS)
     said.push(
-      `The list is full: who asks besides is not in it. To let one in: netq config ts accept agent <hostname> ` +
-        `fingerprint <its fingerprint>\n`,
+      `The list is full, so further pending agents are not shown. To approve one, run: netq config ts accept agent <hostname> ` +
+        `fingerprint <fingerprint>\n`,
     )
   return said.join('')
 }

@@ -64,7 +64,7 @@ function momentsJson(moments: readonly NamedSnapshot[]) {
 
 function momentsText(moments: readonly NamedSnapshot[], now: number): string {
   if (moments.length === 0)
-    return 'No moment has a name. To name this one: netq config ts add moment <name>\n'
+    return 'No snapshots exist. To save the current time as one, run: netq config ts add snapshot <name>\n'
   const rows = moments.map((one) => [
     one.name,
     formatIsoSeconds(one.time),

@@ -82,7 +82,7 @@ function suppressionIn(body: SuppressionRequest, by: string, created: number): S
 }
 
 const endOf = ({ until }: Suppression) =>
-  until === undefined ? 'what fails has changed' : formatIsoSeconds(until)
+  until === undefined ? 'the failure changes' : formatIsoSeconds(until)
 
 function suppressionsJson(all: readonly Suppression[]) {
   return {
@@ -96,10 +96,10 @@ function suppressionsJson(all: readonly Suppression[]) {
 }
 
 function suppressionsText(all: readonly Suppression[], now: number): string {
-  if (all.length === 0) return 'No failure is suppressed: the checks count all.\n'
+  if (all.length === 0) return 'No suppressions exist: checks report all failures.\n'
   const rows = all.map((one) => [
     ...[one.name, one.check, one.tests ?? '*', one.hostname ?? '*', one.about ?? '*'],
-    one.until !== undefined && one.until <= now ? 'over' : endOf(one),
+    one.until !== undefined && one.until <= now ? 'expired' : endOf(one),
     ...[`${formatAge(now - one.created)} ago`, one.by],
   ])
   return formatTable(['Name', 'Check', 'Tests', 'Hostname', 'About', 'Until', 'Made', 'By'], rows)

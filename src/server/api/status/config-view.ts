@@ -37,7 +37,7 @@ export function buildServerConfigRows(
         ? (redisProblem ?? 'Redis is not running')
         : redis.role === 'master'
           ? 'master'
-          : `replica of ${redis.follows ?? 'nobody'}`,
+          : `replica of ${redis.follows ?? 'an unknown master'}`,
       sentinel: sentinel ? `watches ${sentinel.master}` : (sentinelProblem ?? 'not running'),
       doing: controllerReasons.format(doing),
       reason: doing,

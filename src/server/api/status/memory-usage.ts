@@ -56,9 +56,9 @@ export function formatMemoryUsage(fill: StoreMemoryUsage | undefined): string {
     .join(', ')
   return [
     `\nThe data take ${percent} % of their room on ${server}: the log of changes ${formatBytes(log)}, the ` +
-      `statistics ${formatBytes(statistics)}, the rows of now ${formatBytes(rows)}, of ${formatBytes(room)}.`,
-    'By themselves the oldest statistics go first, then the oldest changes; rows never do.',
-    ...(hosts === '' ? [] : [`Most rows have: ${hosts}.`]),
-    'To make room: netq decommission <hostname>, netq config ts set limit mebibytes <n>, or more memory.\n',
+      `statistics ${formatBytes(statistics)}, current state ${formatBytes(rows)}, capacity ${formatBytes(room)}.`,
+    'The oldest statistics are pruned automatically, then the oldest changes. Current state is never pruned.',
+    ...(hosts === '' ? [] : [`Hosts with the most data: ${hosts}.`]),
+    'To free memory, run netq decommission <hostname> or netq config ts set limit mebibytes <n>, or add RAM.\n',
   ].join('\n')
 }
