@@ -4,11 +4,11 @@ import { limitConnections, SLOW_REQUEST_CHECK_INTERVAL_MS } from '../http/connec
 import { CONSOLE_PLAIN_PORT, CONSOLE_PORT } from '../model/protocol/console.ts'
 
 const CONNECTION_LIMITS = {
-  all: 64,
-  each: 16,
-  eachPerSecond: 20,
-  strangersPerSecond: 100,
-  questionsPerSecond: 50,
+  maxConnections: 64,
+  maxConnectionsPerClient: 16,
+  connectsPerClientPerSecond: 20,
+  anonymousConnectsPerSecond: 100,
+  requestsPerSecond: 50,
 }
 const REQUEST_TIMEOUT_MS = 5000
 /** A name, an IPv4 or an IPv6 address, without its port. */

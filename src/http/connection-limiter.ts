@@ -114,7 +114,7 @@ export function logThrottledClients(
   const seldom = new TokenBucket(1, 1 / 60)
   server.on(CROWDED, (who: string) => {
     if (!seldom.tryTake('', Math.round(performance.now()))) return
-    log.warning(`${who} has more connections or questions than its share of ${where}: some are refused`)
+    log.warning(`${who} exceeded its connection or request limit on ${where}; rejecting the excess`)
     tell?.(who)
   })
 }
@@ -139,7 +139,7 @@ class Strangers {
 }
 
 function tellTooMany(reply: ServerResponse): void {
-  const why = `Too many questions came from there at once: no more are heard for ${SHUT_OUT_S} s.`
+  const why = `Request rate limit exceeded. This client is blocked for ${SHUT_OUT_S} s.`
   const problem = createProblem(503, 'busy', why)
   const headers = {
     'content-type': PROBLEM_CONTENT_TYPE,
@@ -150,21 +150,26 @@ function tellTooMany(reply: ServerResponse): void {
 }
 
 /** What users of this machine have of a unix socket. */
-const OF_USERS = { all: 4096, each: 256, eachPerSecond: 500, strangersPerSecond: 1000 }
-const SERVICE = 'a service: '
+const OF_USERS = {
+  maxConnections: 4096,
+  maxConnectionsPerClient: 256,
+  connectsPerClientPerSecond: 500,
+  anonymousConnectsPerSecond: 1000,
+}
+const SERVICE = 'service pid '
 
 /**
  * The same for a unix socket to which every user of this machine may connect: one of them could take all that
  * its daemon can have open, or answer. The services' processes have a share each, as they ask for many.
  * @param peerOf see peerReader
  * @param services the user that the services run as, by number
- * @param questionsPerSecond of each user
+ * @param requestsPerSecond of each user
  */
 export function limitConnectionsPerUser(
   server: Server,
   peerOf: (socket: Socket) => PeerCredentials | undefined,
   services: number | undefined,
-  questionsPerSecond: number,
+  requestsPerSecond: number,
 ): void {
   const who = (socket: Socket) => {
     const peer = peerOf(socket)
@@ -173,7 +178,7 @@ export function limitConnectionsPerUser(
   const known = (name: string) => name.startsWith(SERVICE)
   limitConnections(server, {
     ...OF_USERS,
-    requestsPerSecond: questionsPerSecond,
+    requestsPerSecond,
     isTrusted: known,
     identifyClient: who,
   })
@@ -182,7 +187,7 @@ export function limitConnectionsPerUser(
 const names = new WeakMap<Socket, string>()
 
 /** Who is at the other end of the connection of a question: whose turn it is, and whose share. */
-export const getClientId = (socket: Socket): string => names.get(socket) ?? socket.remoteAddress ?? 'nobody'
+export const getClientId = (socket: Socket): string => names.get(socket) ?? socket.remoteAddress ?? 'unknown'
 
 /** A connection, and whose it is. */
 interface Place {

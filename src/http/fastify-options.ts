@@ -1,7 +1,7 @@
 import type { FastifyServerOptions } from 'fastify'
 
 const none = () => {
-  throw new Error('routes have no JSON schemas here: what comes in is checked by zod')
+  throw new Error('route JSON schemas are not supported: validate input with zod')
 }
 
 /**

@@ -96,8 +96,8 @@ export class HttpsServer {
 
 /** What each fault of a call that is not even HTTP is answered with; all else is 400. */
 const FAULTS: Readonly<Record<string, [status: number, code: string, detail: string]>> = {
-  HPE_HEADER_OVERFLOW: [431, 'too-large', 'The head of the question has more than 16 KB.'],
-  ERR_HTTP_REQUEST_TIMEOUT: [408, 'too-slow', `The question was not there within ${QUESTION_MS / 1000} s.`],
+  HPE_HEADER_OVERFLOW: [431, 'too-large', 'The request headers exceed 16 KB.'],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, 'too-slow', `The request was not received within ${QUESTION_MS / 1000} s.`],
 }
 
 /** Answers whoever cannot be understood, and hangs up. */
@@ -106,7 +106,7 @@ function refuse({ code = '' }: NodeJS.ErrnoException, socket: Duplex): void {
     socket.destroy()
     return
   }
-  const problem = createProblem(...(FAULTS[code] ?? [400, 'not-http', 'That is no HTTP.']))
+  const problem = createProblem(...(FAULTS[code] ?? [400, 'not-http', 'Malformed HTTP request.']))
   const body = `${JSON.stringify(problem)}\n`
   const head = [
     `HTTP/1.1 ${problem.status} ${problem.title}`,

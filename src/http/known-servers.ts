@@ -29,21 +29,21 @@ export class KnownServers {
    * known from now on.
    * @param own of the certificate that this one has signed: a node of build f0105f5 wrote that down
    */
-  verify(address: string, fingerprint: string | undefined, own = fingerprint): void {
-    if (!fingerprint) throw new Error('it showed no certificate')
+  verifyOrPin(address: string, fingerprint: string | undefined, own = fingerprint): void {
+    if (!fingerprint) throw new Error('the server presented no certificate')
     const pinned = this.pinned(address)
     if (pinned === fingerprint) {
       this.refused.delete(address)
       return
     }
     if (pinned !== undefined && pinned !== own) {
-      const sentence = `its certificate is not the one of the first time, ${pinned}, but ${fingerprint}: if it was reinstalled, remove its line from ${this.file}`
-      if (this.refused.get(address) !== fingerprint) this.log.error(`${address} is refused: ${sentence}`)
+      const sentence = `certificate mismatch: expected the pinned ${pinned} but got ${fingerprint}; if the server was reinstalled, remove its line from ${this.file}`
+      if (this.refused.get(address) !== fingerprint) this.log.error(`rejected server ${address}: ${sentence}`)
       this.refused.set(address, fingerprint)
       throw new Error(sentence)
     }
     this.pin(new Map([[address, fingerprint]]))
-    this.log.info(`${address} is known by its certificate ${fingerprint} from now on`)
+    this.log.info(`pinned certificate ${fingerprint} for ${address}`)
   }
 
   /** What the cluster says of its servers, on a connection to one that is known. */
@@ -54,7 +54,7 @@ export class KnownServers {
     if (news.size === 0) return
     this.pin(news)
     for (const [address, fingerprint] of news)
-      this.log.info(`the cluster vouches for the certificate ${fingerprint} of ${address}`)
+      this.log.info(`pinned certificate ${fingerprint} for ${address}, as published by the cluster`)
   }
 
   /** Whether one of these showed another certificate than the one by which it is known. */
@@ -85,7 +85,9 @@ export class KnownServers {
       this.unwritten.clear()
     } catch (error) {
       for (const [address, fingerprint] of certificates) this.unwritten.set(address, fingerprint)
-      this.log.warning(`that is forgotten when this process ends: ${errorMessage(error)}`)
+      this.log.warning(
+        `cannot save the certificate pins; they will be lost when this process exits: ${errorMessage(error)}`,
+      )
     }
   }
 
@@ -96,7 +98,9 @@ export class KnownServers {
       if (line.trim() === '') continue
       const [, address, fingerprint] = /^(\S+) ([0-9A-F]{2}(?::[0-9A-F]{2}){31})$/.exec(line.trim()) ?? []
       if (!address || !fingerprint)
-        throw new Error(`${this.file}, line ${index + 1}: not a server and its fingerprint; remove that line`)
+        throw new Error(
+          `${this.file}, line ${index + 1}: expected "<address> <fingerprint>"; remove that line`,
+        )
       known.set(address, fingerprint)
     }
     return known

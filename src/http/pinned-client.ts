@@ -100,7 +100,7 @@ export async function readResponseBody(
   who: string,
 ): Promise<string> {
   const text = await readBodyText(response, bytes)
-  if (text === undefined) throw new Error(`${who} more than ${formatSiUnits(bytes, 'B')}`)
+  if (text === undefined) throw new Error(`the response from ${who} exceeds ${formatSiUnits(bytes, 'B')}`)
   return text
 }
 

@@ -27,7 +27,7 @@ export interface HttpReply {
 /** There is no answer, for this reason. */
 export function toProblemReply(
   reason: ProblemDetails,
-  more: Pick<HttpReply, 'note' | 'exit' | 'headers'> = {},
+  more: Pick<HttpReply, 'warningText' | 'exitStatus' | 'headers'> = {},
 ): HttpReply {
   const problem = { ...reason, detail: ensurePeriod(reason.detail) }
   return {
@@ -80,7 +80,7 @@ function headerOf(note: string): string {
   const lines = note.split('\n')
   const all = encodeURIComponent(note)
   if (all.length <= NOTE_BYTES) return all
-  const more = 'There is more to know than fits here: the answer with `json` has it.'
+  const more = 'More warnings were omitted. Add `json` to the command to see them all.'
   while (lines.length > 0 && encodeURIComponent([...lines, more].join('\n')).length > NOTE_BYTES) lines.pop()
   return encodeURIComponent([...lines, more].join('\n'))
 }

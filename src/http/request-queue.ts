@@ -7,7 +7,7 @@ export class OverloadedError extends Error {
   readonly retryAfterSeconds: number
 
   constructor(why: string, seconds: number) {
-    super(`${why} Ask again in ${seconds} s, or another server.`)
+    super(`${why} Retry in ${seconds} s, or use another server.`)
     this.retryAfterSeconds = seconds
   }
 }
@@ -21,7 +21,7 @@ export interface QueueLimits {
 }
 
 /** Questions of the past, and SQL, take longest. */
-const PAST = { waiting: 20, each: 4 }
+const PAST = { maxWaiting: 20, maxPerClient: 4 }
 
 /**
  * A gate for each lane of questions. What may take long is answered by threads, one at a time
@@ -69,10 +69,7 @@ export class RequestQueue {
   async run<T>(who: string, make: () => Promise<T>, use: (made: T) => Promise<void>): Promise<void> {
     const before = this.asked.get(who) ?? 0
     if (before >= this.limits.maxPerClient)
-      throw new OverloadedError(
-        'Too many questions of yours are not answered yet, or their answers not read.',
-        1,
-      )
+      throw new OverloadedError('This client has too many pending queries or unread responses.', 1)
     this.asked.set(who, before + 1)
     try {
       await use(await this.made(who, make))
@@ -131,4 +128,4 @@ export class RequestQueue {
   }
 }
 
-const busy = () => new OverloadedError('This server is busy with the questions of others.', 1)
+const busy = () => new OverloadedError('The query queue on this server is full.', 1)

@@ -82,7 +82,7 @@ function historyOf(
         const change = parseTransition(transition)
         return change && (vlan === undefined || vlanOf(change) === vlan) ? change : undefined
       }
-      const { found, isCut, known, notes } = await scanHistory(
+      const { items, isTruncated, range, warnings } = await scanHistory(
         tables,
         defaultToLastDay(asked),
         from,
@@ -90,21 +90,21 @@ function historyOf(
         take,
       )
       // Whoever asks who had an address means those, too, with whom it has been all the time.
-      const first = await rowsAt(known, tables, createHostFilter(asked.hostname), take)
+      const first = await rowsAt(range, tables, createHostFilter(asked.hostname), take)
       const story = buildAddressTimeline([
-        ...first.map((change) => ({ ...sightingOf(change), time: known.from, already: true as const })),
-        ...found.toReversed().map(sightingOf),
+        ...first.map((change) => ({ ...sightingOf(change), time: range.from, already: true as const })),
+        ...items.toReversed().map(sightingOf),
       ])
       const listing = {
         name: line.name,
         count: story.length,
-        isCut,
-        heads: ['When', 'What'],
+        isTruncated: isTruncated,
+        headers: ['When', 'What'],
         cells: () => story.map((one) => [formatAge(now - one.time), formatTimelineEntry(one)]),
         records: () =>
           story.map((one) => ({ ...one, time: one.time / 1000, sentence: formatTimelineEntry(one) })),
       }
-      return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+      return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
     },
   }
 }

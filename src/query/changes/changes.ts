@@ -18,15 +18,20 @@ export const changesHandler: QueryHandler = {
     records: { name: 'changes', fields: { ...changeSummaryFields, lastChanged: timestampSchema } },
   },
   async execute(asked, from, now) {
-    const { found, count, isCut, notes } = await readChanges(selectTables(asked.args), asked, from, now)
+    const { items, count, isTruncated, warnings } = await readChanges(
+      selectTables(asked.args),
+      asked,
+      from,
+      now,
+    )
     const listing = {
       name: 'changes',
       count,
-      isCut,
-      heads: CHANGE_SUMMARY_HEADERS,
-      cells: () => formatChangeRows(found, now),
-      records: () => found.map(toChangeSummaryJson),
+      isTruncated: isTruncated,
+      headers: CHANGE_SUMMARY_HEADERS,
+      cells: () => formatChangeRows(items, now),
+      records: () => items.map(toChangeSummaryJson),
     }
-    return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
   },
 }

@@ -61,7 +61,10 @@ export const diffHandler: QueryHandler = {
       fields: { ...changeSummaryFields, lastChanged: nullableTimestampSchema },
       extraFields: {
         ...{ from: timestampSchema, to: timestampSchema },
-        complete: { ...booleanSchema, description: 'false: not all could be compared; the notes say what' },
+        complete: {
+          ...booleanSchema,
+          description: 'false if some data could not be compared; see `notes` for details',
+        },
         tables: {
           type: 'array',
           items: {
@@ -107,7 +110,7 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
   const place = (table: string) => visibleTableTitles.indexOf(table)
   found.sort((a, b) => place(getTableTitle(a.table.name)) - place(getTableTitle(b.table.name)))
   const tally = [...counts.values()].sort((a, b) => place(a.table) - place(b.table))
-  const isCut = found.length < shelf.count
+  const isTruncated = found.length < shelf.count
   const gaps = await Promise.all(
     [before, known.store].map(async (store) =>
       buildReplicaWarnings({ ...(await store.health()), markerTime: now }, now),
@@ -138,19 +141,19 @@ async function differences(asked: QueryParams, { history }: QuerySources, now: n
     complete: isCertain,
     tables: tally,
     differences: found.map(changeRecord),
-    truncatedResult: isCut,
+    truncatedResult: isTruncated,
   }
   const equal =
     hosts.length === 0
       ? 'Nothing was compared.'
-      : `Nothing is different${isCertain ? '' : ', as far as is known'}.`
+      : `No differences${isCertain ? '' : ' in the available data'}.`
   return {
     ...(asked.args.json === true
       ? { json }
       : {
-          text: tally.length > 0 ? screenOf(tally, found, isCut) : `${equal}\n`,
+          text: tally.length > 0 ? screenOf(tally, found, isTruncated) : `${equal}\n`,
         }),
-    notes: about,
+    warnings: about,
     exit: !isKnown
       ? EXIT.failed
       : tally.length > 0
@@ -177,7 +180,7 @@ function changeRecord(change: ParsedChange): Record<string, unknown> {
   return change.after ? record : { ...record, lastChanged: null }
 }
 
-function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isCut: boolean): string {
+function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isTruncated: boolean): string {
   const numbers = counts.map(({ table, added, removed, changed }) => [
     table,
     ...[added, removed, changed].map(String),
@@ -190,6 +193,6 @@ function screenOf(counts: readonly Counts[], found: readonly ParsedChange[], isC
   ])
   return [
     formatTable(['Table', 'Added', 'Removed', 'Changed'], numbers),
-    `${isCut ? `The first ${found.length} of them:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
+    `${isTruncated ? `First ${found.length} differences:\n` : ''}${formatTable(['Table', 'Hostname', 'What', 'Change'], rows)}`,
   ].join('\n')
 }

@@ -33,7 +33,7 @@ export const eventsHandler: QueryHandler = {
   },
   async execute(asked, from, now) {
     const take = asksOf(asked)
-    const { found, count, isCut, notes } = await scanHistory(
+    const { items, count, isTruncated, warnings } = await scanHistory(
       telling,
       asked,
       from,
@@ -44,13 +44,13 @@ export const eventsHandler: QueryHandler = {
     const listing = {
       name: 'events',
       count,
-      isCut,
-      heads: ['When', 'Severity', 'Type', 'Message'],
+      isTruncated: isTruncated,
+      headers: ['When', 'Severity', 'Type', 'Message'],
       cells: () =>
-        found.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
-      records: () => found.map((event) => ({ ...event, time: event.time / 1000 })),
+        items.map(({ time, severity, type, message }) => [formatAge(now - time), severity, type, message]),
+      records: () => items.map((event) => ({ ...event, time: event.time / 1000 })),
     }
-    return renderResultTable(listing, asked, notes, { markerTime: now, writableSince: 0 }, now)
+    return renderResultTable(listing, asked, warnings, { markerTime: now, writableSince: 0 }, now)
   },
 }
 

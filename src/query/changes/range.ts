@@ -44,12 +44,12 @@ export interface ParsedChange {
 
 /** Of some of the past, the newest first. */
 export interface HistoryScan<T> {
-  readonly found: readonly T[]
+  readonly items: readonly T[]
   readonly count: number
-  readonly isCut: boolean
+  readonly isTruncated: boolean
   /** The past of which they are, as far as it is known. */
-  readonly known: AvailableRange
-  readonly notes: readonly Warning[]
+  readonly range: AvailableRange
+  readonly warnings: readonly Warning[]
 }
 
 /**
@@ -70,7 +70,7 @@ export async function readChanges(
     if (!change) missing.record(transition.hostname, 'no-row')
     return change && asks(change)
   })
-  return { ...all, notes: [...all.notes, ...missing.warnings] }
+  return { ...all, warnings: [...all.warnings, ...missing.warnings] }
 }
 
 /**
@@ -86,27 +86,27 @@ export async function scanHistory<T>(
   take: (transition: Transition) => T | undefined,
   observed: readonly string[] = [],
 ): Promise<HistoryScan<T>> {
-  const { known, notes: ofWhile } = resolveChangeRange(asked, tables, history, now)
+  const { range, warnings: ofWhile } = resolveChangeRange(asked, tables, history, now)
   const fits = createHostFilter(asked.hostname)
-  const servers = observed.length > 0 ? known.file.listServerNames() : []
+  const servers = observed.length > 0 ? range.file.listServerNames() : []
   // Anybody can call a host like a server.
-  const hosts = [...new Set([...known.hosts, ...servers])].filter(fits).sort(naturalCompare)
+  const hosts = [...new Set([...range.hosts, ...servers])].filter(fits).sort(naturalCompare)
   const names = [...tables.map(({ name }) => name), ...observed]
   const { found, count, since } = await findNewestChanges(
-    known.file,
-    { hosts, tables: names, from: known.from, to: known.to },
+    range.file,
+    { hosts, tables: names, from: range.from, to: range.to },
     { limit: MAX_CHANGES_PER_RESULT, timeoutMs: CHANGE_SCAN_TIMEOUT_MS, countAll: asked.args.count === true },
     take,
   )
-  if (since === known.to && known.from < known.to) throw new ApiError(apiErrors.create('many-changes'))
-  const isCut = since > known.from
+  if (since === range.to && range.from < range.to) throw new ApiError(apiErrors.create('many-changes'))
+  const isTruncated = since > range.from
   const about = [
     ...ofWhile,
-    ...(isCut ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
-    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await known.store.health())),
-    ...(await readAgentWarnings(known, tables, fits)),
+    ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
+    ...(hosts.length > 0 ? [] : buildHostWarnings([], asked.hostname, await range.store.health())),
+    ...(await readAgentWarnings(range, tables, fits)),
   ]
-  return { found, count, isCut, known, notes: about }
+  return { items: found, count, isTruncated: isTruncated, range, warnings: about }
 }
 
 /** The last day, where no while is given: of what changes rarely, or by the hour. */
@@ -121,7 +121,7 @@ export function resolveChangeRange(
   tables: readonly Table[],
   past: HistoryAccess,
   now: number,
-): { readonly known: AvailableRange; readonly notes: readonly Warning[] } {
+): { readonly range: AvailableRange; readonly warnings: readonly Warning[] } {
   const range = parseTimeRange(asked, now)
   const { from, to } = range ?? { from: now - LATELY_MS, to: now }
   const known = past.openRange({ from, to: Math.min(to, now) }, now)
@@ -131,8 +131,8 @@ export function resolveChangeRange(
     ? queryWarnings.create('changes-lately', { server: known.server })
     : queryWarnings.create('changes', toRangeDetails(known))
   return {
-    known,
-    notes: [
+    range: known,
+    warnings: [
       about,
       ...known.warnings,
       ...buildRetentionWarnings(known, tables, createHostFilter(asked.hostname)),
@@ -187,7 +187,7 @@ export async function readAgentWarnings(
   const [agents, health] = await Promise.all([store.agents(fits), store.health()])
   const names = new Set(tables.map(({ name }) => getTableTitle(name)))
   const unreadable = listUnreadableTables(agents).filter(
-    ({ table, forgotten }) => names.has(table) && !forgotten,
+    ({ table, isPruned }) => names.has(table) && !isPruned,
   )
   return [
     ...buildStalenessWarnings(health, to),

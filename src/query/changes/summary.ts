@@ -10,7 +10,7 @@ import { changeJsonFields, toChangeJson, toDbState } from './table-changes.ts'
 
 /** Of a row that is new or gone, so much of what it says. */
 const SHORT = 50
-const [NEW, GONE] = ['new', 'gone']
+const [NEW, GONE] = ['added', 'removed']
 
 /** A change in a line that is understood by itself, whichever table it is of. */
 function summary({ table, before, after }: Pick<ParsedChange, 'table' | 'before' | 'after'>): string {

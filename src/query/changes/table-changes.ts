@@ -30,17 +30,17 @@ export async function queryTableChanges(
   from: QuerySources,
   now: number,
 ): Promise<QueryResult> {
-  const { found, count, isCut, known, notes } = await readChanges([table], asked, from, now, asks)
-  const rowsOf = async (one: Table) => (await known.store.rows([one.name], known.hosts)).flat()
+  const { items, count, isTruncated, range, warnings } = await readChanges([table], asked, from, now, asks)
+  const rowsOf = async (one: Table) => (await range.store.rows([one.name], range.hosts)).flat()
   const unknown =
-    count > 0 || known.hosts.length === 0
+    count > 0 || range.hosts.length === 0
       ? []
       : await buildNotFoundWarnings({ table, show }, asked.args, await rowsOf(table), () => rowsOf(linkTable))
   const health = { markerTime: now, writableSince: 0 }
   return renderResultTable(
-    listingOf(table, show, { found, count, isCut }, now),
+    listingOf(table, show, { items, count, isTruncated }, now),
     asked,
-    [...notes, ...unknown],
+    [...warnings, ...unknown],
     health,
     now,
   )
@@ -49,32 +49,36 @@ export async function queryTableChanges(
 function listingOf(
   table: Table,
   show: TableQuerySpec,
-  { found, count, isCut }: Pick<Awaited<ReturnType<typeof readChanges>>, 'found' | 'count' | 'isCut'>,
+  {
+    items,
+    count,
+    isTruncated,
+  }: Pick<Awaited<ReturnType<typeof readChanges>>, 'items' | 'count' | 'isTruncated'>,
   now: number,
 ): ResultTable {
   const columns = (show.changeColumns ?? show.columns).filter(
     ({ header }) => header !== lastChangedColumn.header,
   )
-  const others = found.map((change) => unseen(table, columns, change, now))
+  const others = items.map((change) => unseen(table, columns, change, now))
   const more = others.some((text) => text !== '')
   return {
     name: table.title ?? table.name,
     count,
-    isCut,
-    heads: [
+    isTruncated,
+    headers: [
       ...columns.map(({ header }) => header),
       ...(more ? ['Other'] : []),
       'DB State',
       lastChangedColumn.header,
     ],
     cells: () =>
-      found.map((change, i) => [
+      items.map((change, i) => [
         ...columns.map((column) => cellBetween(column, change, now)),
         ...(more ? [others[i]!] : []),
         toDbState(change),
         lastChangedColumn.cell((change.after ?? change.before)!, now),
       ]),
-    records: () => found.map((change) => toChangeJson(change)),
+    records: () => items.map((change) => toChangeJson(change)),
   }
 }
 
@@ -115,7 +119,7 @@ export function toChangeJson(change: ParsedChange): Record<string, unknown> {
   }
 }
 
-const row = { type: ['object', 'null'], description: 'the whole row; null: there was none' }
+const row = { type: ['object', 'null'], description: 'the complete row; null if it did not exist' }
 
 /** What a change has besides what identifies its row. */
 export const changeJsonFields: ResultSchema['fields'] = {

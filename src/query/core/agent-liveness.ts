@@ -26,11 +26,10 @@ export function evaluateLiveness(agent: AgentRecord, health: StoreHealth, now: n
   if (!isReplicaStale(health, now)) return statusAt(agent, health, now)
   const then = statusAt(agent, health, health.markerTime)
   if (then.status === 'Rotten')
-    return { status: 'Rotten', reason: `${then.reason}, as of this server's copy` }
+    return { status: 'Rotten', reason: `${then.reason}, as of the last update of this server's replica` }
   return {
     status: 'Waiting',
-    reason:
-      "this server's copy is behind or the servers cannot take data, so nothing is known of the agent since then",
+    reason: "current state unknown: this server's replica is stale, or the cluster is not accepting writes",
   }
 }
 
@@ -38,16 +37,17 @@ function statusAt(agent: AgentRecord, health: StoreHealth, at: number): AgentLiv
   const { seen, info } = agent
   const { writableSince } = health
   const rottenAfter = computeHeartbeatTimeoutMs(info.heartbeatMs)
-  if (at - seen < rottenAfter) return { status: 'Fresh', reason: `heard ${formatAge(at - seen)} ago` }
+  if (at - seen < rottenAfter)
+    return { status: 'Fresh', reason: `last heartbeat ${formatAge(at - seen)} ago` }
   // Whatever the clocks say: when that of the master was set back by two minutes, the other servers called
   // every agent rotten until its next mark.
-  if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heard just now' }
-  const silent = seen > 0 ? `not heard for ${formatAge(at - seen)}` : 'never heard'
+  if (isHeard(agent, health)) return { status: 'Fresh', reason: 'heartbeat received just now' }
+  const silent = seen > 0 ? `no heartbeat for ${formatAge(at - seen)}` : 'no heartbeat ever received'
   const couldHear = at - Math.max(seen, writableSince)
   if (couldHear >= rottenAfter) return { status: 'Rotten', reason: silent }
   return {
     status: 'Waiting',
-    reason: `${silent}, but the servers could take data only for ${formatAge(couldHear)}`,
+    reason: `${silent}, but the cluster has only been accepting writes for ${formatAge(couldHear)}`,
   }
 }
 

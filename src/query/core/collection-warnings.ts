@@ -18,10 +18,10 @@ export interface UnreadableTable {
   /** Since when; of a table that was never read, when the agent was started. */
   readonly since: number
   /** When it was last read; undefined: not since the agent was started. */
-  readonly read?: number
-  readonly why: string
+  readonly lastRead?: number
+  readonly reason: string
   /** Its past is not kept that far back: there are no rows. */
-  readonly forgotten: boolean
+  readonly isPruned: boolean
 }
 
 /** What these agents cannot read, the longest first; of this table, or of all. */
@@ -32,9 +32,9 @@ export function listUnreadableTables(agents: readonly AgentRecord[], table?: str
         hostname: agent.hostname,
         table: name,
         since: correctClockSkew(since, agent),
-        ...(read === undefined ? {} : { read: correctClockSkew(read, agent) }),
-        why: forgotten ? why : truncatePrintable(why),
-        forgotten,
+        ...(read === undefined ? {} : { lastRead: correctClockSkew(read, agent) }),
+        reason: forgotten ? why : truncatePrintable(why),
+        isPruned: forgotten,
       })),
     )
     .filter((one) => table === undefined || one.table === table)
@@ -50,19 +50,19 @@ export function isTableCurrent(agent: AgentRecord, table: string, health: StoreH
 
 /** What cannot be read, where, for how long and why: a note for each table and reason. */
 export function buildUnreadableWarnings(all: readonly UnreadableTable[], now: number): Warning[] {
-  const unreadable = all.filter(({ forgotten }) => !forgotten)
-  const groups = [...Map.groupBy(unreadable, ({ table, why }) => `${table}\t${why}`).values()]
+  const unreadable = all.filter(({ isPruned }) => !isPruned)
+  const groups = [...Map.groupBy(unreadable, ({ table, reason }) => `${table}\t${reason}`).values()]
   const named = groups.slice(0, NAMED).map((group) => {
-    const { table, why } = group[0]!
-    const facts = ({ hostname, since, read }: UnreadableTable) => ({
-      ...{ hostname, seconds: (now - since) / 1000, read: read !== undefined },
+    const { table, reason } = group[0]!
+    const facts = ({ hostname, since, lastRead }: UnreadableTable) => ({
+      ...{ hostname, seconds: (now - since) / 1000, read: lastRead !== undefined },
     })
-    return queryWarnings.create('unreadable', { table, why, ...summarizeHosts(group, facts) })
+    return queryWarnings.create('unreadable', { table, why: reason, ...summarizeHosts(group, facts) })
   })
   const left = groups.slice(NAMED).flat().length
   const more = left > 0 ? [queryWarnings.create('more-unreadable', { tables: left })] : []
   return [
-    ...buildPrunedWarnings(all.flatMap(({ forgotten, why }) => (forgotten ? why : []))),
+    ...buildPrunedWarnings(all.flatMap(({ isPruned, reason }) => (isPruned ? reason : []))),
     ...named,
     ...more,
   ]
@@ -121,8 +121,18 @@ export class MissingRowTracker {
 }
 
 /** As JSON has them: times in seconds since the epoch. */
-export function toUnreadableJson({ table, since, read, why }: UnreadableTable): Record<string, unknown> {
-  return { table, since: since / 1000, lastRead: read === undefined ? null : read / 1000, reason: why }
+export function toUnreadableJson({
+  table,
+  since,
+  lastRead,
+  reason,
+}: UnreadableTable): Record<string, unknown> {
+  return {
+    table,
+    since: since / 1000,
+    lastRead: lastRead === undefined ? null : lastRead / 1000,
+    reason: reason,
+  }
 }
 
 export const unreadableTableSchema: JsonSchema = {

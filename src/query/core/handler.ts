@@ -90,7 +90,7 @@ export type QueryContent = { readonly text: string } | { readonly json: object }
 
 interface ResultMetadata {
   /** What the operator has to know before believing the answer. A value for programs carries it too. */
-  readonly notes: readonly Warning[]
+  readonly warnings: readonly Warning[]
   /** The exit status of the command (exit.ts), if it is not that of an answer. */
   readonly exit?: number
 }
@@ -139,14 +139,14 @@ export function renderResultTable(
   unreadable: readonly UnreadableTable[] = [],
 ): QueryResult {
   return args.json === true
-    ? { json: listingJson(listing, args, known, health, at, unreadable), notes: known }
-    : { text: listingText(listing, args), notes: known }
+    ? { json: listingJson(listing, args, known, health, at, unreadable), warnings: known }
+    : { text: listingText(listing, args), warnings: known }
 }
 
 function listingText(listing: ResultTable, args: QueryParams['args']): string {
   if (args.count === true) return `Count of matching ${listing.name} records: ${listing.count}\n`
   if (listing.count === 0) return `No matching ${listing.name} records found\n`
-  return `Matching ${listing.name} records:\n${formatTable(listing.heads, listing.cells())}`
+  return `Matching ${listing.name} records:\n${formatTable(listing.headers, listing.cells())}`
 }
 
 /**
@@ -164,7 +164,7 @@ function listingJson(
   return {
     ...warningsToJson(known),
     ...(args.count === true ? { count: listing.count } : { [listing.name]: listing.records() }),
-    truncatedResult: listing.isCut === true,
+    truncatedResult: listing.isTruncated === true,
     ...(isReplicaStale(health, at)
       ? { staleSeconds: health.markerTime > 0 ? (at - health.markerTime) / 1000 : null }
       : {}),

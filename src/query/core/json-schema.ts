@@ -21,7 +21,7 @@ export const nullableNumberSchema: JsonSchema = { type: ['number', 'null'] }
 export const timestampSchema: JsonSchema = { type: 'number', description: EPOCH_SECONDS_DESCRIPTION }
 export const nullableTimestampSchema: JsonSchema = {
   type: ['number', 'null'],
-  description: `${EPOCH_SECONDS_DESCRIPTION}; null: not known`,
+  description: `${EPOCH_SECONDS_DESCRIPTION}; null if unknown`,
 }
 export const createEnumSchema = (...values: readonly string[]): JsonSchema => ({
   type: 'string',

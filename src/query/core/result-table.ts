@@ -24,8 +24,8 @@ export interface ResultTable {
   readonly name: string
   readonly count: number
   /** Whether there are more than are in it. */
-  readonly isCut?: boolean
-  readonly heads: readonly string[]
+  readonly isTruncated?: boolean
+  readonly headers: readonly string[]
   cells(): string[][]
   records(): Record<string, unknown>[]
 }
@@ -55,7 +55,7 @@ export function buildResultTable(
   return {
     name: table.title ?? table.name,
     count: rows.length,
-    heads: show.columns.map(({ header }) => header),
+    headers: show.columns.map(({ header }) => header),
     cells: () =>
       ordered().map((stored) => {
         const cells = show.columns.map((column) => renderCell(column, stored, now))
@@ -87,7 +87,7 @@ function recordOf(
 }
 
 /** The columns of a show, or of one of its views. */
-type View = Pick<TableQuerySpec, 'columns' | 'completedBy' | 'relates'>
+type View = Pick<TableQuerySpec, 'columns' | 'joins' | 'derived'>
 
 const completingFields = (show: View) => [
   ...(show.joins ?? []).flatMap(({ fields }) => fields),
@@ -100,7 +100,10 @@ export function buildResultSchema(table: Table, show: TableQuerySpec): ResultSch
   const extra = extraColumns(table, show).map(([name]) => [name, stringSchema])
   const inViews = Object.entries(show.views ?? {}).flatMap(([word, view]) => {
     const names = [...completingFields(view), ...extraColumns(table, view).map(([name]) => name)]
-    return names.map((name) => [name, { ...fieldValueSchema, description: `only with ${word}` }])
+    return names.map((name) => [
+      name,
+      { ...fieldValueSchema, description: `present only with the ${word} option` },
+    ])
   })
   return {
     name: table.title ?? table.name,
@@ -110,7 +113,7 @@ export function buildResultSchema(table: Table, show: TableQuerySpec): ResultSch
       ...Object.fromEntries(stored),
       ...Object.fromEntries(extra),
       lastChanged: timestampSchema,
-      current: { ...booleanSchema, description: 'false: not known to be so now; else left out' },
+      current: { ...booleanSchema, description: 'false if the row may be stale; omitted otherwise' },
     },
   }
 }

@@ -70,15 +70,17 @@ export class QueryRelay {
         const said = reply.warningText === undefined ? [] : [reply.warningText]
         return {
           ...reply,
-          warningText: [...failures, `This is the answer of ${server}.`, ...said].join('\n'),
+          warningText: [...failures, `Showing the result from ${server}.`, ...said].join('\n'),
         }
       } catch (error) {
         const why = errorMessage(error)
-        this.log.warning(`${server} does not answer: ${why}`)
-        failures.push(`${server} does not answer: ${why}.`)
+        this.log.warning(`query to ${server} failed: ${why}`)
+        failures.push(`Query to ${server} failed: ${why}.`)
       }
     }
-    const why = ['No telemetry server answers:', ...failures.map((line) => `  ${line}`)].join('\n')
+    const why = ['No telemetry server could run the query:', ...failures.map((line) => `  ${line}`)].join(
+      '\n',
+    )
     return toProblemReply(createProblem(503, 'unanswered', why))
   }
 
@@ -87,8 +89,8 @@ export class QueryRelay {
     const { statusCode: status = 500, headers } = response
     const [note, exit] = [headers[WARNING_HEADER], headers[EXIT_HEADER]]
     const more = {
-      ...(typeof note === 'string' ? { note: decodeURIComponent(note) } : {}),
-      ...(typeof exit === 'string' && /^[0-3]$/.test(exit) ? { exit: Number(exit) } : {}),
+      ...(typeof note === 'string' ? { warningText: decodeURIComponent(note) } : {}),
+      ...(typeof exit === 'string' && /^[0-3]$/.test(exit) ? { exitStatus: Number(exit) } : {}),
     }
     if (status < 400)
       return { ...more, status, type: headers['content-type'] ?? 'text/plain', body: response }
@@ -110,17 +112,17 @@ export class QueryRelay {
       path: '/v1/show',
       body,
       verifyCertificate: (own, socket) =>
-        this.known.verify(server, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? own, own),
-      onConnected: () => within(Math.max(0, until - performance.now()), 'it did not begin to answer in time'),
-      onProcessing: () => within(AT_WORK_MS, 'it did not answer in time'),
+        this.known.verifyOrPin(server, getPeerIssuerFingerprint(socket, HTTPS_CERT_SUBJECT) ?? own, own),
+      onConnected: () => within(Math.max(0, until - performance.now()), 'timed out waiting for a response'),
+      onProcessing: () => within(AT_WORK_MS, 'timed out waiting for the query to finish'),
     })
     try {
       const head = await response
-      head.setTimeout(STALL_MS, () => abort(new Error('the answer stopped coming')))
+      head.setTimeout(STALL_MS, () => abort(new Error('the response stalled')))
       return head
     } catch (error) {
       const refused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
-      throw refused ? new Error('netqd is not running there') : error
+      throw refused ? new Error('netqd is not running on that server') : error
     } finally {
       clearTimeout(timer)
     }

@@ -22,7 +22,7 @@ const PER_SECOND = 20
 /**
  * Answers made at a time, questions that wait for that, and questions of one token until they are answered.
  */
-const QUESTIONS = { atWork: 4, waiting: 60, each: 32 }
+const QUESTIONS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 32 }
 /** How often it is logged that somebody has no token that is known, in milliseconds. */
 const REFUSED_EVERY_MS = 60_000
 
@@ -93,11 +93,11 @@ class Door {
 
   private async answer(call: IncomingMessage, response: ServerResponse): Promise<void> {
     if (call.method !== 'GET')
-      throw new Refused(405, 'only-get', 'The REST API only shows: it takes nothing but GET.', {
+      throw new Refused(405, 'only-get', 'The REST API is read-only and accepts only GET.', {
         allow: 'GET',
       })
     if (call.headers['transfer-encoding'] !== undefined || Number(call.headers['content-length'] ?? 0) > 0)
-      throw new Refused(413, 'no-body', 'A question of the REST API has no body.', { connection: 'close' })
+      throw new Refused(413, 'no-body', 'REST API requests must not have a body.', { connection: 'close' })
     const url = URL.canParse(call.url ?? '', HERE) ? new URL(call.url ?? '', HERE) : undefined
     if (url?.pathname === `${REST_PATH_PREFIX}openapi.json`) {
       this.document ??= json(buildOpenApiDocument())
@@ -108,7 +108,7 @@ class Door {
       throw new Refused(
         429,
         'too-many',
-        `More than ${PER_SECOND} questions a second were asked with this token.`,
+        `Rate limit exceeded: at most ${PER_SECOND} requests per second per token.`,
         { 'retry-after': '1' },
       )
     const followed = url?.pathname === `${REST_PATH_PREFIX}${STREAM_ROUTE}` ? this.parts.watches : undefined
@@ -129,7 +129,7 @@ class Door {
   private async allowed(call: IncomingMessage): Promise<{ name: string; token: string }> {
     const [, text] = /^Bearer +(\S+) *$/i.exec(call.headers.authorization ?? '') ?? []
     if (text === undefined) {
-      const how = 'A token is missing. To make one: netq config ts add api-token <name>'
+      const how = 'An API token is required. To create one, run: netq config ts add api-token <name>'
       throw new Refused(401, 'no-token', how, { 'www-authenticate': 'Bearer realm="netq"' })
     }
     const known = await this.parts.token(text, call.socket)
@@ -138,17 +138,10 @@ class Door {
     if (now - this.refused > REFUSED_EVERY_MS) {
       this.refused = now
       const address = call.socket.remoteAddress
-      this.parts.log.warning(
-        `refused a question of the REST API from ${address}: its token is not known here`,
-      )
+      this.parts.log.warning(`rejected a REST API request from ${address}: unknown API token`)
     }
     const headers = { 'www-authenticate': 'Bearer realm="netq", error="invalid_token"' }
-    throw new Refused(
-      401,
-      'unknown-token',
-      'This token is not known here: it may have been deleted.',
-      headers,
-    )
+    throw new Refused(401, 'unknown-token', 'Unknown API token. It may have been deleted.', headers)
   }
 }
 
@@ -163,7 +156,7 @@ function requestOf(url: URL | undefined, isFollowed: boolean): ShowRequest {
     throw new Refused(
       404,
       'unknown-question',
-      `There is no such question; ${REST_PATH_PREFIX}openapi.json has all there are.`,
+      `Unknown query. See ${REST_PATH_PREFIX}openapi.json for the available queries.`,
     )
   if (isFollowed) query.delete('question')
   const request = { question: command.line.name, ...parseRestParams(command, query) }

@@ -16,12 +16,12 @@ import { getRestRoutes, REST_PATH_PREFIX, type RestRoute } from './routes.ts'
 
 /** What is the same of every question, by its status. */
 const PROBLEMS = {
-  400: 'What was asked makes no sense; the detail says why.',
-  401: 'The token is missing, or is not known: it may have been deleted.',
-  404: 'There is no such question.',
-  413: 'The question has a body.',
-  429: 'Too much was asked.',
-  503: 'The server cannot answer now; the detail says what is missing.',
+  400: 'The request is invalid. See `detail` for the reason.',
+  401: 'The API token is missing or unknown. It may have been deleted.',
+  404: 'Unknown query.',
+  413: 'The request has a body, which is not allowed.',
+  429: 'Rate limit exceeded.',
+  503: 'The server is overloaded or a dependency is unavailable. See `detail` for the reason.',
 } as const
 
 const problems = Object.fromEntries(
@@ -37,8 +37,8 @@ export function buildOpenApiDocument(): object {
       title: 'netq',
       version: VERSION,
       description:
-        'What the network is, as its agents report it to the telemetry servers. Read-only. Each question is a command ' +
-        'such as `netq [<hostname>] show bgp` or `netq check bgp`, and its answer is that of the command with `json`.',
+        'Read-only access to the network state that agents report to the telemetry servers. Each endpoint matches a command ' +
+        'such as `netq [<hostname>] show bgp` or `netq check bgp`, and returns the `json` output of that command.',
     },
     servers: [{ url: '/' }],
     security: [{ token: [] }],
@@ -53,7 +53,7 @@ export function buildOpenApiDocument(): object {
         token: {
           type: 'http',
           scheme: 'bearer',
-          description: 'Made on a telemetry server: netq config ts add api-token <name>',
+          description: 'To create a token, run on a telemetry server: netq config ts add api-token <name>',
         },
       },
       schemas: { Note: messageJsonSchema, Problem: problem, Unreadable: unreadable },
@@ -73,12 +73,12 @@ export const STREAM_ROUTE = 'stream'
 function stream(names: readonly string[]): object {
   return {
     operationId: STREAM_ROUTE,
-    summary: 'An answer, and then what changes in it',
+    summary: 'Watch a query: the initial result, then each change',
     description:
-      'Server-sent events: `answer`, `change` and `problem`. It takes the parameters of the question, too.',
+      'Streams the server-sent events `answer`, `change` and `problem`. Also accepts the parameters of the watched query.',
     parameters: [{ name: 'question', in: 'query', required: true, schema: { ...stringSchema, enum: names } }],
     responses: {
-      200: { description: 'The events.', content: { 'text/event-stream': { schema: stringSchema } } },
+      200: { description: 'The event stream.', content: { 'text/event-stream': { schema: stringSchema } } },
       ...problems,
     },
   }
@@ -91,7 +91,10 @@ function operation({ line, records, parameters }: RestRoute): object {
     description: `\`netq [<hostname>] ${line.usage}\``,
     parameters: parameters.all.map(parameterOf),
     responses: {
-      200: { description: 'The answer.', content: { 'application/json': { schema: answerSchema(records) } } },
+      200: {
+        description: 'The query result.',
+        content: { 'application/json': { schema: answerSchema(records) } },
+      },
       ...problems,
     },
   }
@@ -118,15 +121,16 @@ function answerSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSch
       notes: {
         type: 'array',
         items: { $ref: '#/components/schemas/Note' },
-        description: 'what to know before believing the answer; left out where there is nothing',
+        description: 'warnings about the freshness or completeness of the result; omitted if there are none',
       },
       [name]: { type: 'array', items: { type: 'object', properties: fields } },
-      count: { ...numberSchema, description: `in the place of ${name} with count=true` },
+      count: { ...numberSchema, description: `number of matching records; replaces ${name} when count=true` },
       ...extraFields,
       truncatedResult: booleanSchema,
       staleSeconds: {
         ...nullableNumberSchema,
-        description: "the age of this server's copy, where it is old; null: it has none yet",
+        description:
+          "age of this server's replica, present only when it is stale; null before the first sync",
       },
       unreadable: { type: 'array', items: { $ref: '#/components/schemas/Unreadable' } },
     },
@@ -135,13 +139,13 @@ function answerSchema({ name, fields, extraFields = {} }: ResultSchema): JsonSch
 }
 
 const unreadable: JsonSchema = {
-  description: 'A table that the agent of a host cannot read: its rows are from before.',
+  description: 'A table that the agent on a host cannot collect. Its rows are stale.',
   ...unreadableTableSchema,
   properties: { hostname: stringSchema, ...(unreadableTableSchema.properties as object) },
 }
 
 const problem: JsonSchema = {
-  description: 'RFC 9457',
+  description: 'Problem details (RFC 9457)',
   type: 'object',
   properties: {
     type: stringSchema,

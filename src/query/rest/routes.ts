@@ -37,7 +37,7 @@ export function parseRestParams({ parameters }: RestRoute, query: URLSearchParam
   const given = new Map<string, string>()
   for (const [name, text] of query) {
     if (given.has(name))
-      throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} is given twice.`)
+      throw new InvalidParametersError(`The parameter ${JSON.stringify(name)} was given more than once.`)
     given.set(name, text)
   }
   const { hostname, ...args } = parameters.toArguments(given)

@@ -55,9 +55,10 @@ export class WatchManager {
     if (typeof body !== 'string' || body.length > LONGEST)
       throw new ApiError(apiErrors.create('long-to-follow'))
     const its = [...this.all].filter((one) => one.clientId === clientId).length
-    if (its >= MOST.each) throw new OverloadedError(`You follow ${its} answers already.`, AGAIN_S)
+    if (its >= MOST.each)
+      throw new OverloadedError(`This token already has the maximum of ${its} open streams.`, AGAIN_S)
     if (this.all.size >= MOST.all)
-      throw new OverloadedError(`${MOST.all} answers are followed already.`, AGAIN_S)
+      throw new OverloadedError(`This server already has the maximum of ${MOST.all} open streams.`, AGAIN_S)
     const one: Following = { ...follower, body, told: 0 }
     this.all.add(one)
     response.on('close', () => this.all.delete(one))

@@ -15,7 +15,7 @@ import { queryHandlers } from './registry.ts'
 import { QueryWorker } from './worker-client.ts'
 
 interface Answers {
-  answer(question: TimedQuery): Promise<QueryResponse>
+  execute(question: TimedQuery): Promise<QueryResponse>
   close(): void
 }
 
@@ -44,17 +44,17 @@ export class QueryDispatcher {
       const {
         type,
         body,
-        notes,
+        warnings,
         exit = 0,
-      } = await this.lanes[classifyQuery(request)].answer({ request, at, now })
+      } = await this.lanes[classifyQuery(request)].execute({ request, at, now })
       return {
         status: 200,
         type: type === 'json' ? 'application/json' : 'text/plain',
         body,
-        ...(type === 'text' && notes.length > 0 ? { warningText: formatWarnings(notes) } : {}),
+        ...(type === 'text' && warnings.length > 0 ? { warningText: formatWarnings(warnings) } : {}),
         ...(exit !== 0
           ? { exitStatus: exit }
-          : notes.some(isNotFoundWarning)
+          : warnings.some(isNotFoundWarning)
             ? { exitStatus: EXIT.negative }
             : {}),
       }

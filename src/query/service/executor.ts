@@ -130,7 +130,7 @@ async function readable<T>(reading: Promise<T>): Promise<T> {
   } catch (error) {
     if (!(error instanceof RedisConnectError)) throw error
     throw new Error(
-      `the Redis of this server cannot be asked: ${ensurePeriod(error.message)} What is done about it: netq config ts show server config`,
+      `cannot query the local Redis: ${ensurePeriod(error.message)} To see the recovery status, run: netq config ts show server config`,
     )
   }
 }

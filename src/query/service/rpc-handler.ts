@@ -13,7 +13,7 @@ import { readBodyText } from '../../platform/net/body.ts'
  * A large answer has 30 MB, and what is asked of Redis at a time is what its next answer to a Sentinel waits
  * for. On the socket of this machine each user has turns like an address.
  */
-const QUESTIONS = { atWork: 4, waiting: 60, each: 8 }
+const QUESTIONS = { maxRunning: 4, maxWaiting: 60, maxPerClient: 8 }
 
 /** The most that a question may have, in bytes. */
 const QUESTION_BYTES = 64 * 1024
@@ -66,15 +66,14 @@ async function respond(
 
 /** What is asked, or the answer to what is no question. */
 async function questionIn(call: IncomingMessage): Promise<ShowRequest | HttpReply> {
-  if (call.method !== 'POST') return toProblemReply(createProblem(405, 'only-post', 'netqd takes only POST.'))
+  if (call.method !== 'POST')
+    return toProblemReply(createProblem(405, 'only-post', 'This endpoint accepts only POST.'))
   if (call.url === '/v1/alive') return { status: 200, type: 'application/json', body: '{}' }
   if (call.url !== '/v1/show')
-    return toProblemReply(createProblem(404, 'no-question', 'There is nothing here but /v1/show.'))
+    return toProblemReply(createProblem(404, 'no-question', 'Unknown path. Send queries to /v1/show.'))
   const text = await readBodyText(call, QUESTION_BYTES)
-  if (text === undefined) return toProblemReply(createProblem(413, 'too-large', 'The question is too long.'))
-  return (
-    requestIn(text) ?? toProblemReply(createProblem(400, 'malformed', 'The question is not well formed.'))
-  )
+  if (text === undefined) return toProblemReply(createProblem(413, 'too-large', 'The query is too large.'))
+  return requestIn(text) ?? toProblemReply(createProblem(400, 'malformed', 'The query is malformed.'))
 }
 
 /** The question in a text; undefined if it is none: everybody on the network may ask anything. */

@@ -58,7 +58,7 @@ export const agentsHandler: QueryHandler = {
         agentUptime: nullableTimestampSchema,
         reinitializeTime: nullableTimestampSchema,
         skewSeconds: numberSchema,
-        skew: { ...numberSchema, description: 'the same as skewSeconds' },
+        skew: { ...numberSchema, description: 'alias of skewSeconds' },
         spooledBatches: numberSchema,
         spooledBytes: numberSchema,
         unreadable: { type: ['array', 'null'], items: unreadableTableSchema },
@@ -102,7 +102,7 @@ function agentsListing(
   return {
     name: 'agents',
     count: agents.length,
-    heads,
+    headers: heads,
     cells: () => agents.map((agent) => cellsOf(agent, health, now)),
     records: () => agents.map((agent) => agentRecord(agent, askers.get(agent.hostname), health, now)),
   }

@@ -20,7 +20,7 @@ const HOSTS = 20
 export const completionHandler: QueryHandler = {
   name: COMPLETION_QUERY,
   async execute(asked, from) {
-    return { json: await names(asked, from), notes: [] }
+    return { json: await names(asked, from), warnings: [] }
   },
 }
 

@@ -124,12 +124,12 @@ async function showInterfaceStats(
     ...unknown,
     ...aboutAgents(agents, hostname),
   ]
-  if (args.json === true) return { json: statisticsJson(usages, range, known), notes: known }
-  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', notes: known }
+  if (args.json === true) return { json: statisticsJson(usages, range, known), warnings: known }
+  if (usages.length === 0) return { text: 'No matching interface-stats records found\n', warnings: known }
   const columns = args.errors === true ? troubles : traffic
   const heads = columns.map(([head]) => head)
   const cells = usages.map((usage) => columns.map(([, cell]) => cell(usage)))
-  return { text: `Matching interface-stats records:\n${formatTable(heads, cells)}`, notes: known }
+  return { text: `Matching interface-stats records:\n${formatTable(heads, cells)}`, warnings: known }
 }
 
 function rangeOf(args: QueryParams['args'], now: number): { from: number; to: number } {
@@ -156,7 +156,7 @@ async function read(database: InfluxStore, range: { from: number; to: number }, 
   } catch (error) {
     if (error instanceof ApiError) throw error
     throw new Error(
-      `this server has no interface statistics to show: ${errorMessage(error)} (services netq-influxdb, netq-stats-pushd)`,
+      `cannot read interface statistics on this server: ${errorMessage(error)} (check the netq-influxdb and netq-stats-pushd services)`,
     )
   }
 }

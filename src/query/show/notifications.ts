@@ -26,7 +26,10 @@ export const notificationsHandler: QueryHandler = {
         filter: stringSchema,
         outcome: createEnumSchema('sent', 'refused', 'silenced'),
         tries: numberSchema,
-        problem: { ...stringSchema, description: 'why it was not sent; else left out' },
+        problem: {
+          ...stringSchema,
+          description: 'reason the notification was not sent; omitted if it was sent',
+        },
         id: stringSchema,
         hostname: stringSchema,
         type: stringSchema,
@@ -55,7 +58,7 @@ function notificationsListing(
   return {
     name: 'notifications',
     count: wanted.length,
-    heads,
+    headers: heads,
     cells: () =>
       wanted.map(({ time, integration, filter, outcome, tries, problem, event }) => [
         formatAge(now - time),

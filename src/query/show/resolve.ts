@@ -49,8 +49,8 @@ export const resolveHandler: QueryHandler = {
     const listing = {
       name: 'owners',
       count: found.length,
-      isCut: missing.isTruncated,
-      heads: ['Address', 'Hostname', 'Interface', 'VRF'],
+      isTruncated: missing.isTruncated,
+      headers: ['Address', 'Hostname', 'Interface', 'VRF'],
       cells: () => found.map((owner) => FIELDS.map((field) => owner[field])),
       records: () => found,
     }

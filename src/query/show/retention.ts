@@ -57,7 +57,7 @@ export const retentionHandler: QueryHandler = {
     const listing = {
       name: 'retention',
       count: tables.length,
-      heads: ['Table', 'Kept For', 'Kept Since', 'Size', 'More A Day'],
+      headers: ['Table', 'Kept For', 'Kept Since', 'Size', 'More A Day'],
       cells: () =>
         tables.map(({ table, days, gigabytes, since, bytes, bytesPerDay }) => [
           table,
@@ -120,7 +120,7 @@ export const storageHandler: QueryHandler = {
     const listing = {
       name: 'past',
       count: hosts.length,
-      heads: ['Hostname', 'Kept Since', 'Size'],
+      headers: ['Hostname', 'Kept Since', 'Size'],
       cells: () => hosts.map((one) => [one.hostname, formatIsoSeconds(one.since), formatBytes(one.bytes)]),
       records: () => hosts.map((one) => ({ ...one, since: one.since / 1000 })),
     }

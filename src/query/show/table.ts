@@ -37,7 +37,10 @@ export function createTableHandler(table: Table, show: TableQuerySpec): QueryHan
   const { name, fields } = buildResultSchema(table, show)
   const ofChanges = Object.entries(changeJsonFields).map(([field, schema]) => [
     field,
-    { ...schema, description: `only with changes${schema.description ? `: ${schema.description}` : ''}` },
+    {
+      ...schema,
+      description: `present only with the changes option${schema.description ? `: ${schema.description}` : ''}`,
+    },
   ])
   return {
     name: show.name,
@@ -69,7 +72,7 @@ export function createTableHandler(table: Table, show: TableQuerySpec): QueryHan
       ]
       const listing = {
         ...buildResultTable(table, view, agents, rows, health, at),
-        isCut: missing.isTruncated,
+        isTruncated: missing.isTruncated,
       }
       return renderResultTable(listing, asked, notes, health, at, unreadable)
     },

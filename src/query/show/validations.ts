@@ -30,10 +30,14 @@ import { parseTimeRange } from '../core/time-range.ts'
 /** What the servers write of themselves: the table, and as whose it is kept. */
 const OF_SERVERS = 'cluster'
 
-const heads = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
+const headers = ['Name', 'Type', 'Verdict', 'When', 'Judged', 'Failed', 'Unknown', 'Failing For', 'First']
 
 const fields = {
-  ...{ name: stringSchema, check: stringSchema, every: { ...numberSchema, description: 'seconds' } },
+  ...{
+    name: stringSchema,
+    check: stringSchema,
+    every: { ...numberSchema, description: 'interval between runs, in seconds' },
+  },
   verdict: createEnumSchema(...CHECK_VERDICTS),
   time: nullableTimestampSchema,
   ...{
@@ -80,21 +84,21 @@ export const validationHistoryHandler: QueryHandler = {
     }
     const asking = { hosts: [OF_SERVERS], tables: [OF_SERVERS], from: known.from, to: known.to }
     const limits = {
-      most: MAX_CHANGES_PER_RESULT,
-      withinMs: CHANGE_SCAN_TIMEOUT_MS,
-      counts: asked.args.count === true,
+      limit: MAX_CHANGES_PER_RESULT,
+      timeoutMs: CHANGE_SCAN_TIMEOUT_MS,
+      countAll: asked.args.count === true,
     }
     const { found, count, since } = await findNewestChanges(known.file, asking, limits, take)
-    const isCut = since > known.from
+    const isTruncated = since > known.from
     const told = [
       queryWarnings.create('changes', toRangeDetails(known)),
       ...known.warnings,
       ...buildRetentionWarnings(known, [], (host) => host === OF_SERVERS),
       ...buildStalenessWarnings(await known.store.health(), known.to),
-      ...(isCut ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
+      ...(isTruncated ? [queryWarnings.create('changes-cut', { time: new Date(since).toISOString() })] : []),
       ...(found.length > 0 ? [] : unknownName(name, await store.validations())),
     ]
-    const listing = { name: 'validation-history', count, isCut, ...rowsOf(found, now) }
+    const listing = { name: 'validation-history', count, isTruncated, ...rowsOf(found, now) }
     return renderResultTable(listing, asked, told, { markerTime: now, writableSince: 0 }, now)
   },
 }
@@ -110,12 +114,12 @@ function unknownName(name: string | undefined, all: readonly ValidationStatus[])
 function rowsOf(
   all: readonly ValidationStatus[],
   at: number,
-): Pick<ResultTable, 'heads' | 'cells' | 'records'> {
+): Pick<ResultTable, 'headers' | 'cells' | 'records'> {
   return {
-    heads,
+    headers: headers,
     cells: () =>
       all.map(({ name, check, result }) => {
-        if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'it was not made yet']
+        if (!result) return [name, check, 'unknown', '-', '0', '0', '0', '-', 'not run yet']
         const { verdict, judged, failed, unknown, since, what = '-' } = result
         return [
           ...[name, check, verdict, `${formatAge(at - result.at)} ago`],

@@ -18,7 +18,7 @@ function listingOf(
   return {
     name: 'query',
     count: all.length,
-    heads: Object.values(heads),
+    headers: Object.values(heads),
     cells: () => all.map((one) => Object.keys(heads).map((field) => formatCell(one[field] as FieldValue))),
     records: () => [...all],
   }

@@ -15,12 +15,12 @@ const TOGETHER = 500
 export interface SqlResult {
   readonly columns: readonly string[]
   /** The type of each as SQLite has it; null of one that is computed. */
-  readonly declared: readonly (string | null)[]
+  readonly declaredTypes: readonly (string | null)[]
   readonly rows: readonly (readonly SqlValue[])[]
   /** Whether there are more. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
   /** Whether one row may follow from those of several hosts. */
-  readonly compares: boolean
+  readonly comparesRows: boolean
 }
 
 /** Sends rows of a view. Rejects if nobody takes them any more. */
@@ -59,7 +59,9 @@ export async function runSqlInSandbox(
   /** The kernel ends it where it takes too much; by itself it ends only by a fault. */
   const whyEnded = async () => {
     await closed
-    return child.signalCode ? tooMuch() : new Error(`netq-query ended by itself, with ${child.exitCode}`)
+    return child.signalCode
+      ? tooMuch()
+      : new Error(`netq-query exited unexpectedly with status ${child.exitCode}`)
   }
   const heard = async (): Promise<SqlEngineMessage> => {
     const { value, done } = await lines.next()
@@ -88,7 +90,8 @@ export async function runSqlInSandbox(
     const rows: (readonly SqlValue[])[] = []
     for (;;) {
       const { rows: more = [], isCut } = await heard()
-      if (isCut !== undefined) return { columns, declared, rows, isCut, compares }
+      if (isCut !== undefined)
+        return { columns, declaredTypes: declared, rows, isTruncated: isCut, comparesRows: compares }
       for (const row of more) rows.push(row)
     }
   } finally {

@@ -74,7 +74,7 @@ export function serveSqlRequest(next: () => string | undefined, tell: (line: str
 }
 
 /** The columns that a query would answer with. Throws what is wrong with it. */
-export function columnsSelected({ sql, views }: SqlRequest): string[] {
+export function listSelectedColumns({ sql, views }: SqlRequest): string[] {
   const columns = new Engine(views).prepared(sql).columns()
   return columns.map(({ name }) => name)
 }
@@ -113,7 +113,7 @@ class Engine {
     this.isOwn = false
     const statement = this.database.prepare(sql)
     if (sql.slice(statement.sourceSQL.length).trim() !== '')
-      throw new Error('there is more than one statement, or a text after the first')
+      throw new Error('only one statement is allowed, with no trailing text')
     if (!/^\s*explain\b/i.test(sql)) this.findReads(sql)
     statement.setReturnArrays(true)
     statement.setReadBigInts(true)

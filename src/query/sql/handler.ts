@@ -52,12 +52,19 @@ export const sqlHandler: QueryHandler = {
       )
       return answered(sql)
     })
-    const { health, unreadable, isCut } = about!
-    const cut = found.isCut ? [allNotes.create('query-cut', { rows: found.rows.length })] : []
-    const notes = [...readAs, ...about!.notes, ...cut]
-    if (asked.args.csv === true) return { text: csvOf(found), notes }
+    const { health, unreadable, isTruncated } = about!
+    const cut = found.isTruncated ? [allNotes.create('query-cut', { rows: found.rows.length })] : []
+    const notes = [...readAs, ...about!.warnings, ...cut]
+    if (asked.args.csv === true) return { text: csvOf(found), warnings: notes }
     const columns = columnsOf(found)
-    const answer = renderResultTable(listingOf(found, columns, isCut), asked, notes, health, at, unreadable)
+    const answer = renderResultTable(
+      listingOf(found, columns, isTruncated),
+      asked,
+      notes,
+      health,
+      at,
+      unreadable,
+    )
     return 'json' in answer ? { ...answer, json: { columns, ...answer.json } } : answer
   },
 }
@@ -68,26 +75,26 @@ const namesUnknown = (error: unknown) =>
   error.reason.code === 'bad-query' &&
   /^no such /.test(error.reason.facts.problem)
 
-function columnsOf({ columns, declared, rows }: SqlResult): SqlColumn[] {
+function columnsOf({ columns, declaredTypes, rows }: SqlResult): SqlColumn[] {
   return distinctNames(columns).map((name, i) => ({
     name,
     type: inferColumnType(
-      declared[i] ?? null,
+      declaredTypes[i] ?? null,
       rows.map((row) => row[i] ?? null),
     ),
   }))
 }
 
 function listingOf(
-  { columns: heads, rows, isCut }: SqlResult,
+  { columns: headers, rows, isTruncated }: SqlResult,
   columns: readonly SqlColumn[],
   isMissing: boolean,
 ): ResultTable {
   return {
     name: 'query',
     count: rows.length,
-    isCut: isCut || isMissing,
-    heads,
+    isTruncated: isTruncated || isMissing,
+    headers: headers,
     cells: () => rows.map((row) => row.map(formatCell)),
     records: () =>
       rows.map((row) =>

@@ -31,11 +31,11 @@ import {
 
 /** What is to be known of the rows that a query was answered from. */
 export interface SqlLoadSummary {
-  readonly notes: readonly Warning[]
+  readonly warnings: readonly Warning[]
   readonly health: StoreHealth
   readonly unreadable: readonly UnreadableTable[]
   /** Whether rows are missing for which there was no room. */
-  readonly isCut: boolean
+  readonly isTruncated: boolean
   /** Whose rows or changes were read. */
   readonly hosts: readonly string[]
 }
@@ -104,7 +104,7 @@ export class SqlLoader {
       ...this.missing.warnings,
     ]
     const hosts = [...agents.map(({ hostname }) => hostname), ...this.changed]
-    return { notes, health, unreadable, isCut: this.missing.isTruncated, hosts }
+    return { warnings: notes, health, unreadable, isTruncated: this.missing.isTruncated, hosts }
   }
 
   /** They may be many: those of one host and table are in memory at a time. */
@@ -114,20 +114,20 @@ export class SqlLoader {
     put: SendRows,
   ): Promise<void> {
     const tables = all.map(({ table }) => table!)
-    const { known, notes } = resolveChangeRange(this.asked, tables, this.from.history, this.at)
+    const { range, warnings } = resolveChangeRange(this.asked, tables, this.from.history, this.at)
     // Where netq-history is behind, the rows of now may be fresh all the same.
-    const health = await known.store.health()
+    const health = await range.store.health()
     this.notes.push(
-      ...notes,
-      ...(this.asked.args.around === true ? [] : buildStalenessWarnings(health, known.to)),
+      ...warnings,
+      ...(this.asked.args.around === true ? [] : buildStalenessWarnings(health, range.to)),
     )
-    this.changed = known.hosts.filter(createHostFilter(this.asked.hostname))
+    this.changed = range.hosts.filter(createHostFilter(this.asked.hostname))
     for (const { name, table } of all) {
       const values = changeWith(reads[name]!)
       for (const host of this.changed) {
         const rows: unknown[][] = []
         const read = readOnce()
-        forEachTransition(known.file, host, [table!.name], known, (transition) => {
+        forEachTransition(range.file, host, [table!.name], range, (transition) => {
           const change = parseTransition(transition, read)
           if (change) rows.push(values(change))
           else this.missing.record(host, 'no-row')

@@ -35,7 +35,7 @@ function rowsOf(table: Table): SqlView {
     name: table.name.replaceAll('-', '_'),
     fields: { hostname: 'text', ...typed(table, table.fields), lastChanged: 'time' },
     keys: keysOf(table),
-    description: table.shows[0]?.summary ?? `what completes ${getTableTitle(table.name)}`,
+    description: table.shows[0]?.summary ?? `Details for ${getTableTitle(table.name)}`,
     table,
   }
 }
@@ -53,7 +53,7 @@ function changesOf(table: Table): SqlView {
       lastChanged: 'time',
     },
     keys: [...keysOf(table), 'lastChanged'],
-    description: `what became of the rows of ${name}`,
+    description: `Change history of ${name}`,
     table,
     isChangeLog: true,
   }
@@ -63,7 +63,7 @@ export const AGENTS_VIEW: SqlView = {
   name: 'agents',
   fields: { hostname: 'text', status: 'text', version: 'text', lastHeard: 'time' },
   keys: ['hostname'],
-  description: 'The agents, and whether each is heard of',
+  description: 'Agents and their heartbeat status',
 }
 
 export const INTERFACE_STATS_VIEW: SqlView = {
@@ -76,7 +76,7 @@ export const INTERFACE_STATS_VIEW: SqlView = {
     lastSample: 'time',
   },
   keys: ['hostname', 'interface'],
-  description: 'What the interfaces counted; of the last 5 minutes',
+  description: 'Interface counters over the last 5 minutes',
 }
 
 /** In the order of `netq query show tables`. */

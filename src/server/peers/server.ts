@@ -38,11 +38,11 @@ const REQUEST_TIMEOUT_MS = 10_000
 const IDLE_TIMEOUT_MS = 60_000
 /** The others have 4 connections each; strangers are servers that an operator asks of in a dry run. */
 const CONNECTION_LIMITS = {
-  all: 200,
-  each: 16,
-  eachPerSecond: 30,
-  strangersPerSecond: 20,
-  questionsPerSecond: 1000,
+  maxConnections: 200,
+  maxConnectionsPerClient: 16,
+  connectsPerClientPerSecond: 30,
+  anonymousConnectsPerSecond: 20,
+  requestsPerSecond: 1000,
 }
 const INVALID_REQUEST = 'that is no question for this server'
 

@@ -109,7 +109,7 @@ export class PeerTransport {
       const incoming = await response
       // At the end of the answer it is gone from it: it is kept for the next question.
       const { socket, headers } = incoming
-      const text = await readResponseBody(incoming, maxBytes, `${ip} answered`)
+      const text = await readResponseBody(incoming, maxBytes, ip)
       const listsHeader = headers[MEMBERSHIPS_HEADER]
       if (typeof listsHeader === 'string')
         onLists?.(parseJsonWithSchema(membershipListSchema, listsHeader, `${ip} told lists that are none`))

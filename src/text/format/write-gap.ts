@@ -18,5 +18,5 @@ export interface WriteGap {
  */
 export function formatWriteGap({ gap, exact, stopped }: WriteGap): string {
   const length = gap < 60_000 ? `${Math.round(gap)} ms` : formatAge(gap)
-  return `${stopped ? 'stop of ' : ''}${exact ? '' : 'at most '}${length}`
+  return `${stopped ? 'outage of ' : ''}${exact ? '' : 'at most '}${length}`
 }

@@ -5,7 +5,9 @@ const COMPARED = /^(<=|>=|<|>)\s*(-?\d+(?:\.\d+)?)$/
 /** What is wrong with a condition, in a few words; undefined: nothing is. */
 export function validateCondition(condition: string): string | undefined {
   if (condition === '' || condition === 'not') return 'is empty'
-  return /^[<>]/.test(condition) && !COMPARED.test(condition) ? 'compares with no number' : undefined
+  return /^[<>]/.test(condition) && !COMPARED.test(condition)
+    ? 'needs a number after the comparison operator'
+    : undefined
 }
 
 /**

@@ -13,10 +13,10 @@ const patterns = new Map<string, RE2JS>()
 export function validateRegex(source: string): string | undefined {
   try {
     if (compile(source).programSize() <= mostInstructions) return undefined
-    return 'is too large a regular expression: repeat less'
+    return 'is too large a regular expression; use smaller repetition counts'
   } catch (error) {
     const reason = (error as Error).message.replace(/^error parsing regexp: /, '').replace('(?s)', '')
-    return `is not a regular expression (${reason}; look-around and back-references are not supported)`
+    return `is not a valid regular expression (${reason}; look-around and back-references are not supported)`
   }
 }
 

@@ -13,9 +13,9 @@ export const formatIsoSeconds = (ms: number) => `${new Date(ms).toISOString().sl
 
 /** What a length of time and a time may be, for a sentence. */
 export const DURATION_EXAMPLES = '90s, 30m, 2h, 1d12h or 1w'
-export const TIME_EXAMPLES = `now, how long ago (${DURATION_EXAMPLES}), or 2026-11-23T15:00:00Z`
+export const TIME_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), or a timestamp such as 2026-11-23T15:00:00Z`
 /** The same where it may be said by the name that an operator gave it. */
-export const TIME_OR_SNAPSHOT_EXAMPLES = `now, how long ago (${DURATION_EXAMPLES}), 2026-11-23T15:00:00Z, or the name of a moment`
+export const TIME_OR_SNAPSHOT_EXAMPLES = `now, a relative time (${DURATION_EXAMPLES}), a timestamp such as 2026-11-23T15:00:00Z, or a snapshot name`
 
 /** Whether a word can be such a name: none of them says a time by itself. */
 export const isSnapshotName = (word: string) => /^[A-Za-z][\w.-]{0,63}$/.test(word) && word !== 'now'

@@ -141,7 +141,7 @@ export function show(
   past = new LocalHistory('/nowhere', 'ts01'),
   suppressions: readonly Suppression[] = [],
   servers: QuerySources['servers'] = async () => wellServers,
-  said: Partial<Pick<QuerySources, 'blueprint' | 'ownChecks' | 'statistics'>> = {},
+  said: Partial<Pick<QuerySources, 'blueprint' | 'customChecks' | 'statistics'>> = {},
 ): Promise<QueryResponse> {
   return executeQuery(
     request,

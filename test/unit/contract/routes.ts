@@ -43,7 +43,7 @@ export async function listRouteFacts(): Promise<string[]> {
   const deps = {
     paths,
     log: { ...createLog('contract', 'error'), error: () => {} },
-    unread: new ResponseBudget(),
+    responseBudget: new ResponseBudget(),
     pages: { of: () => undefined },
     accounts: { personOf: async () => ({ user: 'alice' }) },
   } as never

@@ -22,7 +22,7 @@ import { until } from '../../support/until.ts'
 
 const PORT = 9003
 const [here, one, two] = freshAddresses()
-const plenty = { eachPerSecond: 1000, strangersPerSecond: 1000, questionsPerSecond: 1000 }
+const plenty = { connectsPerClientPerSecond: 1000, anonymousConnectsPerSecond: 1000, requestsPerSecond: 1000 }
 let server: Server
 let open: Socket[]
 let answer: RequestListener
@@ -117,7 +117,7 @@ test('where all wait for answers that they may never read, who has most places g
 })
 
 test('new connections of an address, and of all strangers, are so many a second; who is known is no stranger', async () => {
-  const limits = { ...plenty, eachPerSecond: 4, strangersPerSecond: 2 }
+  const limits = { ...plenty, connectsPerClientPerSecond: 4, anonymousConnectsPerSecond: 2 }
   await start({
     maxConnections: 100,
     maxConnectionsPerClient: 100,
@@ -131,8 +131,8 @@ test('new connections of an address, and of all strangers, are so many a second;
     const taken = answers.filter((said) => said === 'yes').length
     return { taken, most: perSecond * (2 + (performance.now() - begun) / 1000) + 1 }
   }
-  const member = await tries(two, limits.eachPerSecond)
-  const stranger = await tries(one, limits.strangersPerSecond)
+  const member = await tries(two, limits.connectsPerClientPerSecond)
+  const stranger = await tries(one, limits.anonymousConnectsPerSecond)
   expect(member.taken).toBeGreaterThanOrEqual(8)
   expect(member.taken).toBeLessThanOrEqual(member.most)
   expect(stranger.taken).toBeGreaterThanOrEqual(4)
@@ -155,12 +155,12 @@ test('a host that has many addresses does not use up what all strangers may open
 test.each(['', 'expect: a wonder\r\n'])(
   'who asks more than its share, on however few connections, loses them and gets no other; the rest are heard (%j)',
   async (header) => {
-    const questionsPerSecond = 20
+    const requestsPerSecond = 20
     await start({
       maxConnections: 100,
       maxConnectionsPerClient: 100,
       ...plenty,
-      requestsPerSecond: questionsPerSecond,
+      requestsPerSecond: requestsPerSecond,
     })
     let answered = 0
     answer = (_, reply) => {
@@ -178,7 +178,7 @@ test.each(['', 'expect: a wonder\r\n'])(
     await until('both have ended', () => ended(flood) === 2)
     // All 5,000 were answered, and who else asked waited for that: 1.7 s on 9003.
     answered += said.split(' 417 ').length - 1
-    expect(answered).toBeLessThanOrEqual(questionsPerSecond * (2 + (performance.now() - begun) / 1000) + 1)
+    expect(answered).toBeLessThanOrEqual(requestsPerSecond * (2 + (performance.now() - begun) / 1000) + 1)
     expect(said.split('HTTP/1.1 ').at(-1)).toMatch(
       /^503 .*retry-after: 10\r\n.*no more are heard for 10 s\./is,
     )

@@ -21,8 +21,11 @@ test('what cannot be answered is told from a no, and a Redis that is not running
     ensureSecrets(resolvePaths(root))
     // Of what judges, 1 would say that something is wrong with the network.
     const then = { around: true, 'text-time': '2x' } as const
-    expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({ status: 400, exit: 3 })
-    expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exit')
+    expect(await copy.show({ question: 'check-bgp', args: then })).toMatchObject({
+      status: 400,
+      exitStatus: 3,
+    })
+    expect(await copy.show({ question: 'bgp', args: then })).not.toHaveProperty('exitStatus')
     await expect(copy.show({ question: 'agents', args: {} })).rejects.toThrow(
       `the Redis of this server cannot be asked: ${resolvePaths(root).redisSocket} refused the connection (not running). ` +
         'What is done about it: netq config ts show server config',

@@ -42,9 +42,9 @@ test('a question that had to wait is answered as of when it is read', async () =
   await store.admin.hset(cluster, 'marker-time', Date.now())
   onTestFinished(async () => void (await store.admin.hdel(cluster, 'marker-time')))
   const came = Date.now() - 60_000
-  const { notes } = await apart.execute({ ...asked('check-bgp'), at: came, now: came })
+  const { warnings } = await apart.execute({ ...asked('check-bgp'), at: came, now: came })
   // As of when it came, the clock here would be a minute behind that of who wrote the mark.
-  expect(notes.map(({ code }) => code)).not.toContain('clock-behind')
+  expect(warnings.map(({ code }) => code)).not.toContain('clock-behind')
 })
 
 test.each([

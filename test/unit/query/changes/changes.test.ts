@@ -44,8 +44,8 @@ const between = (one: string, other: string) => ({ ...changes, 'text-time': one,
 describe('a show with changes', () => {
   it('has the newest first, and of each only what differs', async () => {
     const past = made()
-    const { body, notes } = await past.ask({ question: 'bgp', args: changes })
-    expect(formatWarnings(notes)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
+    const { body, warnings } = await past.ask({ question: 'bgp', args: changes })
+    expect(formatWarnings(warnings)).toMatch(/^PAST: this is what changed in the last hour, as ts01 has it\./)
     expect(body).toBe(`Matching bgp records:
 Hostname    Neighbor        VRF      ASN    Peer ASN    State                                   DB State    Last Changed
 ----------  --------------  -------  -----  ----------  --------------------------------------  ----------  --------------
@@ -110,7 +110,7 @@ leaf01      swp51(spine01)  default  65011  65020       established -> failed (I
 
 describe('what is not known of a while', () => {
   const told = async (past: PastMade, args: ReturnType<typeof between>, hostname = 'leaf*') =>
-    formatWarnings((await past.ask({ question: 'bgp', hostname, args })).notes)
+    formatWarnings((await past.ask({ question: 'bgp', hostname, args })).warnings)
 
   it('is said: what was before the past, and in a gap of it', async () => {
     const past = made()
@@ -139,8 +139,8 @@ describe('what is not known of a while', () => {
     const ofHost =
       'FORGOTTEN: nothing from before 2026-11-23T14:45:00Z is kept of leaf02, as it took most of the room.'
     const told = async (question: string, args: Readonly<Record<string, string | true>>, hostname = '*') => {
-      const { body, notes } = await past.ask({ question, hostname, args })
-      const said = formatWarnings(notes).split('\n')
+      const { body, warnings } = await past.ask({ question, hostname, args })
+      const said = formatWarnings(warnings).split('\n')
       return { body, said: said.filter((note) => note.startsWith('FORGOTTEN')) }
     }
     expect(await told('bgp', { ...between('5h', 'now'), count: true })).toEqual({
@@ -154,8 +154,8 @@ describe('what is not known of a while', () => {
     expect(difference.body).toMatch(/^link +0 +0 +1$/m)
     expect(difference.body).not.toContain('bgp')
     const then = new SnapshotReader(past.file, NOW - HOUR)
-    const { notes } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, then, NOW - HOUR)
-    expect(formatWarnings(notes)).toContain(ofTable)
+    const { warnings } = await show({ question: 'bgp', hostname: 'leaf01', args: {} }, then, NOW - HOUR)
+    expect(formatWarnings(warnings)).toContain(ofTable)
   })
 
   it('is said: the newest, while netq-history is behind, and of a host that nobody knows', async () => {
@@ -175,11 +175,11 @@ describe('what is not known of a while', () => {
     past.add(older, 'leaf01', { link: ports })
     past.add(older + SECOND, 'leaf01', { link: port('up') })
     past.add(older + SECOND, 'leaf01', { link: port('down') })
-    const { body, notes } = await past.ask({ question: 'interfaces', args: { ...changes, json: true } })
+    const { body, warnings } = await past.ask({ question: 'interfaces', args: { ...changes, json: true } })
     const { link, truncatedResult } = JSON.parse(body)
     expect([link.length, truncatedResult]).toEqual([MAX_CHANGES_PER_RESULT, true])
     expect(link[0].after.state).toBe('down')
-    expect(formatWarnings(notes)).toContain(
+    expect(formatWarnings(warnings)).toContain(
       `only what changed since ${new Date(older).toISOString()} is here`,
     )
     const { body: counted } = await past.ask({ question: 'interfaces', args: { ...changes, count: true } })
@@ -221,8 +221,8 @@ describe('diff', () => {
     const past = made()
     past.add(NOW - 2 * MINUTE, 'leaf01', { link: port('up') })
     past.add(NOW - MINUTE, 'leaf01', { neighbor: [] })
-    const { body, notes, exit } = await past.ask(diff('1h', 'now'))
-    expect(formatWarnings(notes)).toContain(
+    const { body, warnings, exit } = await past.ask(diff('1h', 'now'))
+    expect(formatWarnings(warnings)).toContain(
       'PAST: this is what was different on 2026-11-23T15:00:00Z from how it was on 2026-11-23T14:00:00Z, as ts01 has it.',
     )
     expect(body).toBe(`Table    Added    Removed    Changed
@@ -302,8 +302,8 @@ describe('show events', () => {
     for (const isPacked of [false, true]) {
       if (isPacked)
         for (const host of ['leaf01', 'leaf02', 'leaf03', '10.0.0.6']) compactHost(past.file, host, NOW)
-      const { body, notes } = await past.ask(events())
-      expect(formatWarnings(notes)).toBe(
+      const { body, warnings } = await past.ask(events())
+      expect(formatWarnings(warnings)).toBe(
         'PAST: this is what changed in the last hour, as ts01 has it. Another while: between 3h and 2h',
       )
       expect(body).toBe(`Matching events records:
@@ -363,16 +363,16 @@ it.each(['past', 'retention', 'validation-history', 'changes'])(
   async (question) => {
     const past = made()
     past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR })
-    const { notes } = await past.ask({ question, args: {} })
-    expect(formatWarnings(notes)).toMatch(
+    const { warnings } = await past.ask({ question, args: {} })
+    expect(formatWarnings(warnings)).toMatch(
       /^STALE: this is as of 1h:0m:0s earlier, .* netq-history does not run/m,
     )
   },
 )
 
 it('show past says since when it is kept, and which hosts take the room', async () => {
-  const { body, notes } = await made().ask({ question: 'past', args: {} })
-  expect(formatWarnings(notes)).toMatch(
+  const { body, warnings } = await made().ask({ question: 'past', args: {} })
+  expect(formatWarnings(warnings)).toMatch(
     /^PAST: it is kept on this server since 2026-11-23T10:00:00Z, for 30 days\. It takes 0\.\d MiB, .* more a day, and may take [\d.]+ [GT]iB\.$/m,
   )
   expect(body).toMatch(/^leaf01 +2026-11-23T10:00:00Z +0\.0 MiB\nleaf02 /m)

@@ -8,10 +8,10 @@ const silent = { seen: NOW - 10 * MINUTE }
 
 async function check(reader: FakeReader, name: string, args = {}, hostname?: string) {
   const asked = { question: `check-${name}`, args, ...(hostname === undefined ? {} : { hostname }) }
-  const { body, exit = 0, notes } = await show(asked, reader, NOW)
+  const { body, exit = 0, warnings } = await show(asked, reader, NOW)
   // The tests by their numbers are at the end of each screen (scope.test.ts).
   const [found = ''] = body.split('\nTest  ')
-  return { lines: found.split('\n'), exit, notes }
+  return { lines: found.split('\n'), exit, notes: warnings }
 }
 const json = async (reader: FakeReader, name: string) =>
   JSON.parse((await check(reader, name, { json: true })).lines.join('\n'))
@@ -439,7 +439,7 @@ it('a VRF that is nowhere is named, and which there are', async () => {
   // It has no session there, and that is no slip.
   expect((await check(reader, 'bgp', { vrf: 'red' })).notes).toEqual([])
   const asked = { question: 'resolve', args: { addresses: '10.0.0.11', vrf: 'rde' } }
-  expect((await show(asked, reader, NOW)).notes).toMatchObject([{ code: 'unknown-value' }])
+  expect((await show(asked, reader, NOW)).warnings).toMatchObject([{ code: 'unknown-value' }])
 })
 
 it('netq check all has a line for each, and the worst verdict', async () => {

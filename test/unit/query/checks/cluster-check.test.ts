@@ -19,8 +19,8 @@ async function check(changed: Partial<Server>, name = 'cluster', args = {}, mast
 }
 
 it('three servers that are in order have passed', async () => {
-  const { body, exit, notes } = await check({})
-  expect({ exit, notes }).toEqual({ exit: 0, notes: [] })
+  const { body, exit, warnings } = await check({})
+  expect({ exit, notes: warnings }).toEqual({ exit: 0, notes: [] })
   expect(body.split('\n').slice(0, 1)).toEqual(['Total Servers: 3, Failed Servers: 0, Unknown Servers: 0'])
   expect(body).toContain('0       Writes, Copy, Quorum  passed     3         0         0\n')
 })
@@ -92,7 +92,7 @@ it('the notifier of the master is the one that tells: where it is silent the mas
 it('where the servers cannot be asked, nothing of them has passed', async () => {
   const silent = () => Promise.reject(new Error('cts-auth did not answer within 5 s'))
   const reader = new FakeReader([agent('leaf01')])
-  const { body, exit, notes } = await show(
+  const { body, exit, warnings } = await show(
     { question: 'check-cluster', args: {} },
     reader,
     NOW,
@@ -100,7 +100,7 @@ it('where the servers cannot be asked, nothing of them has passed', async () => 
     [],
     silent,
   )
-  expect({ exit, codes: notes.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
+  expect({ exit, codes: warnings.map(({ code }) => code) }).toEqual({ exit: 2, codes: ['servers-unknown'] })
   expect(body).toContain('There was nothing to judge.')
 })
 

@@ -26,10 +26,10 @@ async function check(rows: ReturnType<typeof link>[], silent: readonly string[] 
   const ownChecks = () => new CustomCheckLoader(folder).checks()
   const asked = { question: 'check-own', args: { json: true } } as const
   const reader = new FakeReader(hosts, { link: rows })
-  const { body, exit, notes } = await show(asked, reader, NOW, undefined, [], undefined, {
+  const { body, exit, warnings } = await show(asked, reader, NOW, undefined, [], undefined, {
     customChecks: ownChecks,
   })
-  return { ...JSON.parse(body), exit, codes: notes.map(({ code }) => code) }
+  return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
 }
 
 const uplinks = `table: link
@@ -151,7 +151,7 @@ it('a query judges the changes of the last hour, and passes only where all of it
 
   past.file.setCheckpoint({ ...past.file.readCheckpoint()!, until: NOW - HOUR / 4 })
   const query = { question: 'query', args: { sql: 'select count(*) from link_changes' } }
-  expect((await past.ask(query)).notes.map(({ code }) => code)).toContain('stale')
+  expect((await past.ask(query)).warnings.map(({ code }) => code)).toContain('stale')
 })
 
 it.each([

@@ -81,16 +81,16 @@ When    Hostname    Table    What            Change
   ])('says what it knows of the minute before: %s', async (_, begin, lose, codes) => {
     const past = broken(begin)
     lose(past)
-    const { notes } = await check(past, 'bgp', { explain: true })
-    expect(notes.map(({ code }) => code)).toEqual(['as-of', ...codes])
+    const { warnings } = await check(past, 'bgp', { explain: true })
+    expect(warnings.map(({ code }) => code)).toEqual(['as-of', ...codes])
   })
 
   it('says that it failed before the past was kept', async () => {
     const past = made(NOW - 60 * MINUTE)
     past.add(NOW - 60 * MINUTE, 'leaf01', { bgp: session('failed') })
-    const { body, notes } = await check(past, 'bgp', { explain: true })
+    const { body, warnings } = await check(past, 'bgp', { explain: true })
     expect(body).toMatch(/ not established +over 1h:0m:0s\n/)
-    expect(notes.map(({ code }) => code)).toContain('failed-before')
+    expect(warnings.map(({ code }) => code)).toContain('failed-before')
     const json = JSON.parse((await check(past, 'bgp', { explain: true, json: true })).body)
     expect(json).toMatchObject({ failedNodes: [{ hostname: 'leaf01', failingSince: null }], changes: [] })
   })

@@ -49,8 +49,8 @@ it.each([
 })
 
 it('of hosts that were not asked about it says how many they are', async () => {
-  const { exit, notes } = await check({ hostnames: 'leaf01,spine*' })
-  expect({ exit, notes }).toEqual({
+  const { exit, warnings } = await check({ hostnames: 'leaf01,spine*' })
+  expect({ exit, notes: warnings }).toEqual({
     exit: 1,
     notes: [{ code: 'not-asked', facts: { hosts: 1, of: 3 } }],
   })

@@ -30,8 +30,8 @@ const rule = (changed: Partial<Suppression> = {}): Suppression => ({
 })
 async function check(rules: readonly Suppression[], name = 'bgp', args = {}) {
   const request = { question: `check-${name}`, args: { json: true, ...args } } as const
-  const { body, exit, notes } = await show(request, reader, NOW, undefined, rules)
-  return { ...JSON.parse(body), exit, codes: notes.map(({ code }) => code) }
+  const { body, exit, warnings } = await show(request, reader, NOW, undefined, rules)
+  return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
 }
 const onlySessions = { include: true, tests: '0' }
 

@@ -22,7 +22,7 @@ async function check(
   )
   const link = [port('spine01', 'swp2', '44:38:39:00:00:22'), port('leaf01', 'swp1', '44:38:39:00:00:01')]
   const request = { question: 'check-topology', args: { json: true } } as const
-  const { body, exit, notes } = await show(
+  const { body, exit, warnings } = await show(
     request,
     new FakeReader(hosts, { lldp, link }),
     NOW,
@@ -33,7 +33,7 @@ async function check(
       blueprint: async () => blueprint ?? undefined,
     },
   )
-  return { ...JSON.parse(body), exit, codes: notes.map(({ code }) => code) }
+  return { ...JSON.parse(body), exit, codes: warnings.map(({ code }) => code) }
 }
 
 const right = [

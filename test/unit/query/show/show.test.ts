@@ -31,14 +31,14 @@ async function text(reader: FakeReader, changed: Partial<ShowRequest> = {}, now 
   const answer = await show(request(changed), reader, now)
   expect(answer.type).toBe('text')
   // As on a terminal, where the notes come first, on the standard error.
-  return [...answer.notes.map((note) => `${queryWarnings.format(note)}\n`), answer.body].join('')
+  return [...answer.warnings.map((note) => `${queryWarnings.format(note)}\n`), answer.body].join('')
 }
 
 async function json(reader: FakeReader, changed: Partial<ShowRequest> = {}, now = NOW) {
   const answer = await show(request({ ...changed, args: { ...changed.args, json: true } }), reader, now)
   expect(answer.type).toBe('json')
   const value = JSON.parse(answer.body)
-  expect(value.notes ?? []).toEqual(answer.notes.map(queryWarnings.toMessage))
+  expect(value.notes ?? []).toEqual(answer.warnings.map(queryWarnings.toMessage))
   return value
 }
 

@@ -44,7 +44,7 @@ it('one is shown by its name, and a name that there is not is said', async () =>
   expect(JSON.parse((await asked('mtu')).body).validation).toMatchObject([
     { name: 'mtu', verdict: 'unknown', time: null, judged: 0 },
   ])
-  expect((await asked('nothing')).notes).toEqual([
+  expect((await asked('nothing')).warnings).toEqual([
     { code: 'no-validation', facts: { name: 'nothing', instead: ['mtu', 'peering'] } },
   ])
 })
@@ -137,5 +137,5 @@ it('what came of a check each time is told, the newest first', async () => {
     expect.stringMatching(/^mtu .* 1h:0m:0s ago /),
     expect.stringMatching(/^bgp .* 1h:0m:0s ago /),
   ])
-  expect((await asked({ name: 'nothing' })).notes.map(({ code }) => code)).toContain('no-validation')
+  expect((await asked({ name: 'nothing' })).warnings.map(({ code }) => code)).toContain('no-validation')
 })

@@ -145,9 +145,9 @@ it('answers from what changed, and says of which time', async () => {
   expect(await rows(flaps)).toEqual([
     { hostname: 'leaf01', interface: 'swp51', hour: '2026-11-23T14', flaps: 10 },
   ])
-  expect((await ask(flaps)).notes.map(({ code }) => code)).toContain('changes-lately')
+  expect((await ask(flaps)).warnings.map(({ code }) => code)).toContain('changes-lately')
   const earlier = { around: true, 'text-time': '1h' } as const
-  expect((await ask(flaps, earlier)).notes.map(({ code }) => code)).not.toContain('changes-lately')
+  expect((await ask(flaps, earlier)).warnings.map(({ code }) => code)).not.toContain('changes-lately')
   const all = { between: true, 'text-time': '5h', 'text-endtime': 'now' } as const
   expect(await rows('select dbState, reasonAfter from bgp_changes order by lastChanged', all)).toEqual([
     { dbState: 'Add', reasonAfter: null },
@@ -159,17 +159,17 @@ it('reads what is no SQL as NetQL, and says how', async () => {
   const netql =
     'SELECT hostname, peer_name FROM BgpSession WHERE peer_name="swp5[12]" AND state!="Established"'
   expect(await rows(netql)).toEqual([{ hostname: 'leaf02', peerName: 'swp52' }])
-  const { notes } = await ask(`select ifname, 'ifname' from Link where oper_state="it's"`)
+  const { warnings } = await ask(`select ifname, 'ifname' from Link where oper_state="it's"`)
   const sql = "select interface, 'ifname' from link where lower(ifnull(state, '')) glob 'it''s'"
-  expect(notes).toEqual([{ code: 'read-as-netql', facts: { sql } }])
+  expect(warnings).toEqual([{ code: 'read-as-netql', facts: { sql } }])
   // In SQL that is a field.
   expect(await rows('select count(*) as n from link where state="state"')).toEqual([{ n: 2 }])
   await expect(ask('SELECT upd8_rx FROM BgpSession')).rejects.toThrow('no such column: upd8_rx')
 })
 
 it('says in a text and beside CSV, too, that an answer is cut', async () => {
-  const { notes } = await ask("select 1 union all select printf('%.*c', 34000000, 'x')", { csv: true })
-  expect(notes).toEqual([{ code: 'query-cut', facts: { rows: 1 } }])
+  const { warnings } = await ask("select 1 union all select printf('%.*c', 34000000, 'x')", { csv: true })
+  expect(warnings).toEqual([{ code: 'query-cut', facts: { rows: 1 } }])
 })
 
 it('names what there is to ask of', async () => {
@@ -277,7 +277,7 @@ it.each([
 
 it('cuts an answer that is too long, and says so', async () => {
   const sql = `${endless} select printf('%100000d', i) as text from n`
-  const { rows, isCut } = await runSqlInSandbox({ sql, views: {} }, async () => {})
-  expect(isCut).toBe(true)
+  const { rows, isTruncated } = await runSqlInSandbox({ sql, views: {} }, async () => {})
+  expect(isTruncated).toBe(true)
   expect(rows.length).toBeGreaterThan(300)
 })
