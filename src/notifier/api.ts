@@ -98,7 +98,7 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
     const { records } = validateRequest(
       peerRequestSchemas.notifier.options[2],
       call.body,
-      'these are no records',
+      'invalid notification records',
     )
     await (await parts.master(await parts.view())).record(records)
     return {}
@@ -118,7 +118,7 @@ export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierA
       return say(commandResults.create('notifier-ran-already', { pid: running.pid }))
     if (what === 'status' || (what === 'stop' && !running))
       return say(commandResults.create('notifier-stopped'))
-    log.info(`${what} of netq-notifier, as asked for`)
+    log.info(`received a request to ${what} netq-notifier`)
     await services[what](name)
     return say(commandResults.create('notifier-told', { do: what }))
   })
@@ -184,7 +184,7 @@ async function test({ paths, local, log }: NotifierApiDeps, name: string): Promi
   })
   try {
     const event = exampleEvent({
-      message: `TEST: this is a test of ${name}, sent by an operator`,
+      message: `TEST: test notification for ${name}, sent by an operator`,
       severity: 'INFO',
     })
     const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_MS))
@@ -198,7 +198,7 @@ async function test({ paths, local, log }: NotifierApiDeps, name: string): Promi
 function exampleEvent(given: NotifierExplainRequest['event']): Event {
   const { hostname: host = 'leaf01', severity = 'ERROR', message } = given
   const type = typeOf(given.type ?? 'Link')
-  const change = type === 'Link' ? 'swp1: state changed from up to down' : 'an example'
+  const change = type === 'Link' ? 'swp1: state changed from up to down' : 'example event'
   return {
     id: `test-${Date.now()}`,
     time: Date.now(),

@@ -28,7 +28,7 @@ export interface NotifierDeps {
   readonly getAgentStatus: AgentStatusResolver
   readonly listUnreadableTables: UnreadableTableLister
   /** Told how much is to be logged. */
-  setLogLevel(level: LogLevel): void
+  logLevel(level: LogLevel): void
   /** Told when a look at the servers has ended, well or not. */
   onPollEnd(): void
 }
@@ -75,10 +75,8 @@ export class Notifier {
       await this.look()
       return LOOK_MS
     }
-    this.loop = new BackgroundLoop('the look at the servers', this.log, look, () => this.parts.onPollEnd())
-    this.validating = new BackgroundLoop('the scheduled checks', this.log, () =>
-      this.validations.runDueChecks(),
-    )
+    this.loop = new BackgroundLoop('cluster poll', this.log, look, () => this.parts.onPollEnd())
+    this.validating = new BackgroundLoop('scheduled checks', this.log, () => this.validations.runDueChecks())
   }
 
   async stop(): Promise<void> {
@@ -101,7 +99,7 @@ export class Notifier {
     this.lastMark = health.markerTime
     this.say(master)
     const settings = await readNotifierSettings(store)
-    this.parts.setLogLevel(settings.logLevel)
+    this.parts.logLevel(settings.logLevel)
     await this.lanes.applySettings(settings)
     this.judge(view, master)
     if (getWriteOutageReason(view) !== undefined) return
@@ -158,6 +156,6 @@ export class Notifier {
 export function requireMasterAddress({ servers, formed, self }: ClusterView): string {
   const master = formed ? servers.find(({ role }) => role === 'master')?.server : self
   if (master === undefined)
-    throw new Error('no server is the master, so the settings of the notifier cannot be shared now')
+    throw new Error('cannot replicate the notifier settings: the cluster has no master')
   return master
 }

@@ -60,7 +60,7 @@ export function formatNotifierOverview(shown: NotifierOverview, logFile: string,
   const parts = [
     `${doing(shown)}\nLog level: ${logLevel}\n`,
     ...(running && status && now - status.updated > BELIEVED_MS
-      ? [`It said this ${formatAge(now - status.updated)} ago, and nothing since: it may hang.\n`]
+      ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
       : []),
     ...mistakes.map((mistake) => `${mistake}\n`),
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
@@ -69,7 +69,7 @@ export function formatNotifierOverview(shown: NotifierOverview, logFile: string,
       filters.map(({ name, rule, output, terminateOnMatch }) => [
         name,
         ruleText(rule),
-        `${typeof output === 'string' ? output : output.join(', ') || 'syslog only'}${terminateOnMatch ? '' : ', and on'}`,
+        `${typeof output === 'string' ? output : output.join(', ') || 'syslog only'}${terminateOnMatch ? '' : ' (continue)'}`,
       ]),
     )}`,
   ]
@@ -83,23 +83,24 @@ export function formatNotifierOverview(shown: NotifierOverview, logFile: string,
 
 function doing({ running, master, masterSilentSeconds: silent, status }: NotifierOverview): string {
   if (!running) {
-    const matters = master ? ', which is the master: nobody is told of anything' : ''
+    const matters = master ? ', which is the master: no notifications are being sent' : ''
     return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
   }
   if (silent !== undefined)
-    return `netq-notifier is running; that of the master has been silent for ${formatAge(silent * 1000)}: nobody is told of anything.`
-  if (status?.sends) return 'netq-notifier is running; this server is the master and sends.'
+    return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silent * 1000)}: no notifications are being sent.`
+  if (status?.sends)
+    return 'netq-notifier is running; this server is the master and is sending notifications.'
   return master
-    ? 'netq-notifier is running; this server is the master, and does not send yet.'
-    : 'netq-notifier is running; the master sends, this server would if it became the master.'
+    ? 'netq-notifier is running; this server is the master but is not sending notifications yet.'
+    : 'netq-notifier is running on standby; the master sends the notifications.'
 }
 
 function laneText(lane: ReceiverStatus | undefined, now: number): string {
   if (!lane) return '-'
-  if (lane.trouble) return `not taken for ${formatAge(now - lane.trouble.since)}: ${lane.trouble.problem}`
+  if (lane.trouble) return `failing for ${formatAge(now - lane.trouble.since)}: ${lane.trouble.problem}`
   const { refused } = lane
   if (refused && (lane.lastSent ?? 0) <= refused.time)
-    return `the last one refused ${formatAge(now - refused.time)} ago: ${refused.problem}`
+    return `last notification rejected ${formatAge(now - refused.time)} ago: ${refused.problem}`
   return lane.lastSent === undefined
     ? 'nothing sent yet'
     : `ok, last sent ${formatAge(now - lane.lastSent)} ago`
@@ -108,8 +109,8 @@ function laneText(lane: ReceiverStatus | undefined, now: number): string {
 /** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
 function toldText(behindMs: number | undefined, sends: boolean): string {
   if (behindMs === undefined) return '-'
-  if (behindMs < BEHIND_MS) return sends ? 'told by the master' : 'not told now'
-  return `not told of the last ${formatAge(behindMs)}${sends ? ": see the master's" : ''}`
+  if (behindMs < BEHIND_MS) return sends ? 'sent by the master' : 'not sending'
+  return `${formatAge(behindMs)} behind${sends ? '; check the notifier on the master' : ''}`
 }
 
 function ruleText(rule: FilterRule): string {

@@ -77,7 +77,7 @@ export function findResponsiveMaster({
 /** Why no write is possible as this view has it; undefined if some server is a master that takes them. */
 export function getWriteOutageReason(view: ClusterView): string | undefined {
   const master = findResponsiveMaster(view)
-  if (!master) return 'no server is the master, or it does not answer'
+  if (!master) return 'the cluster has no master, or the master is not responding'
   return isWriteOutage(master.status)
     ? `${master.server}: ${serverStatuses.format(master.status)}`
     : undefined

@@ -3,8 +3,8 @@ import type { Notification, SendResult } from './types.ts'
 /** What became of one message to a receiver. Problems are sentences without secrets. */
 export type DeliveryResult =
   /** `count`: how many of the notifications were in it, from the first; absent: all. */
-  | { readonly outcome: 'taken'; readonly count?: number }
-  | { readonly outcome: 'later'; readonly problem: string; readonly retryAfterMs?: number }
+  | { readonly outcome: 'accepted'; readonly count?: number }
+  | { readonly outcome: 'retry'; readonly problem: string; readonly retryAfterMs?: number }
   | { readonly outcome: 'refused'; readonly problem: string }
 
 /**
@@ -31,10 +31,10 @@ export class AdaptiveBatcher {
     while (taken < notifications.length) {
       const some = notifications.slice(taken, taken + this.most)
       const delivery = await deliver(some)
-      if (delivery.outcome === 'taken') {
+      if (delivery.outcome === 'accepted') {
         taken += delivery.count ?? some.length
         this.most = Math.min(this.limit, this.most * 2)
-      } else if (delivery.outcome === 'later') {
+      } else if (delivery.outcome === 'retry') {
         const { problem, retryAfterMs } = delivery
         return { accepted: taken, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
       } else if (some.length === 1) {

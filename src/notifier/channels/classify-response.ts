@@ -2,7 +2,7 @@
  * What a receiver means by its answer. `later`: not now. `address`: it does not take the key or the address,
  * which an operator puts right. `message`: it will never take this very message.
  */
-export type ReceiverResponseClass = 'yes' | 'later' | 'address' | 'message'
+export type ReceiverResponseClass = 'accepted' | 'retry' | 'bad-credentials' | 'bad-message'
 
 /** The other statuses of 4xx are about the address or the key: a revoked webhook, a proxy's 404 overnight. */
 const OF_THE_MESSAGE = [400, 413, 415, 422]
@@ -34,15 +34,17 @@ const MESSAGE = /invalid_(payload|blocks|arguments)|no_text|msg_too_long|too_man
 export function classifyResponse(status: number, body: string): ReceiverResponseClass {
   const parsed = objectIn(body)
   if (status >= 200 && status < 300) {
-    if (!isNo(body, parsed)) return 'yes'
+    if (!isNo(body, parsed)) return 'accepted'
     // Teams passes the status of what is behind it on in its text.
     const behind = /\breturned HTTP error (\d{3})/i.exec(body)?.[1]
     if (behind !== undefined) return classifyResponse(Number(behind), '')
     const reason = reasonIn(body, parsed)
-    return MESSAGE.test(reason) ? 'message' : ADDRESS.test(reason) ? 'address' : 'later'
+    return MESSAGE.test(reason) ? 'bad-message' : ADDRESS.test(reason) ? 'bad-credentials' : 'retry'
   }
-  if (!OF_THE_MESSAGE.includes(status)) return 'later'
-  return OF_EITHER.includes(status) && ADDRESS.test(reasonIn(body, parsed)) ? 'address' : 'message'
+  if (!OF_THE_MESSAGE.includes(status)) return 'retry'
+  return OF_EITHER.includes(status) && ADDRESS.test(reasonIn(body, parsed))
+    ? 'bad-credentials'
+    : 'bad-message'
 }
 
 type Answer = Readonly<Record<string, unknown>>

@@ -42,12 +42,12 @@ export async function postToReceiver(given: ReceiverRequest): Promise<DeliveryRe
   try {
     return judge(host, await answerTo(given, AbortSignal.any([signal, late])))
   } catch (error) {
-    if (signal.aborted) return { outcome: 'later', problem: `stopped before ${host} answered` }
+    if (signal.aborted) return { outcome: 'retry', problem: `the request to ${host} was canceled` }
     if (late.aborted) {
-      return { outcome: 'later', problem: `${host} did not answer within ${timeoutMs / 1000} s` }
+      return { outcome: 'retry', problem: `${host} did not respond within ${timeoutMs / 1000} s` }
     }
-    if (error instanceof ProxyError) return { outcome: 'later', problem: `${host}: ${error.message}` }
-    return { outcome: 'later', problem: `${host} could not be reached (${codeOf(error)})` }
+    if (error instanceof ProxyError) return { outcome: 'retry', problem: `${host}: ${error.message}` }
+    return { outcome: 'retry', problem: `cannot connect to ${host} (${codeOf(error)})` }
   }
 }
 
@@ -73,31 +73,31 @@ async function answerTo(
 
 function judge(host: string, { status, retryAfter, text }: Answer): DeliveryResult {
   const words = STATUS_CODES[status]
-  const answered = `${host} answered ${status}${words === undefined ? '' : ` (${words})`}`
+  const answered = `${host} returned HTTP ${status}${words === undefined ? '' : ` (${words})`}`
   const meaning = classifyResponse(status, text)
-  if (meaning === 'yes') return { outcome: 'taken' }
+  if (meaning === 'accepted') return { outcome: 'accepted' }
   if (status >= 300 && status < 400) {
     return {
-      outcome: 'later',
-      problem: `${answered}: redirects are not followed, as they would take the message elsewhere; write the final address into netq.yml`,
+      outcome: 'retry',
+      problem: `${answered}: redirects are not followed; set the final URL in netq.yml`,
     }
   }
   const isOk = status < 300
-  if (meaning === 'message') {
+  if (meaning === 'bad-message') {
     return {
       outcome: 'refused',
-      problem: isOk ? `${answered}, and in its text that the message is none` : answered,
+      problem: isOk ? `${answered}, but the response body says that the message is invalid` : answered,
     }
   }
   const retryAfterMs = waitAskedFor(retryAfter)
   const why =
-    meaning === 'address'
-      ? ': it does not take the key or the address that is in netq.yml'
+    meaning === 'bad-credentials'
+      ? ': the key or URL in netq.yml was rejected'
       : isOk
-        ? ', and in its text that it did not take the message'
+        ? ', but the response body reports an error'
         : ''
   return {
-    outcome: 'later',
+    outcome: 'retry',
     problem: `${answered}${why}`,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   }

@@ -43,7 +43,7 @@ export function integrationSchema(zod: typeof z) {
     ReturnType<(typeof kinds)[number]['schema']>,
   ]
   return zod.discriminatedUnion('type', schemas, {
-    error: `an integration needs a \`type\`: one of ${kinds.map(({ type }) => type).join(', ')}`,
+    error: `an integration requires a \`type\`, one of ${kinds.map(({ type }) => type).join(', ')}`,
   })
 }
 

@@ -8,7 +8,7 @@ import { requiredStringSchema } from './schema-fields.ts'
 /** `proxy` of an integration: the address of an HTTP proxy, or `none` for straight to the receiver. */
 export function proxySchema(zod: typeof z) {
   return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxy(value), {
-    error: '`proxy` must be the address of an HTTP proxy such as http://10.0.0.1:3128, or none',
+    error: '`proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
   })
 }
 
@@ -142,12 +142,12 @@ function tunnel({ url, proxy, signal }: ProxiedRequest): Promise<Socket> {
 }
 
 function refusal(proxy: URL, status: number | undefined): ProxyError {
-  const why = status === 407 ? ': it wants a user and a password, http://USER:PASSWORD@HOST:PORT' : ''
-  return new ProxyError(`the proxy ${proxy.host} answered ${status} to CONNECT${why}`)
+  const why = status === 407 ? ': authentication is required; use http://USER:PASSWORD@HOST:PORT' : ''
+  return new ProxyError(`proxy ${proxy.host} returned HTTP ${status} to CONNECT${why}`)
 }
 
 function unreachable(proxy: URL, { code }: NodeJS.ErrnoException): ProxyError {
-  return new ProxyError(`the proxy ${proxy.host} could not be reached (${code ?? 'network error'})`)
+  return new ProxyError(`cannot connect to proxy ${proxy.host} (${code ?? 'network error'})`)
 }
 
 function answerTo(asking: ClientRequest, body: string): Promise<IncomingMessage> {

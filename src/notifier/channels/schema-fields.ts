@@ -17,16 +17,16 @@ export function integrationEntrySchema<Type extends string, Shape extends z.core
     severity: severityOf(zod),
     ...own,
   }
-  return sectionSchema(zod, shape, 'an integration is a map of keys such as `name` and `type`')
+  return sectionSchema(zod, shape, 'an integration must be a mapping with keys such as `name` and `type`')
 }
 
 function nameField({ string }: typeof z) {
   const sentence =
-    'an integration needs a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces'
+    'an integration requires a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces'
   return string(sentence)
     .regex(/^[a-z\d][\w.-]{0,63}$/i, sentence)
     .refine((name) => !RESERVED.some((other) => other.toLowerCase() === name.toLowerCase()), {
-      error: `an integration cannot be called ${RESERVED.join(', ')}`,
+      error: `these integration names are reserved: ${RESERVED.join(', ')}`,
     })
 }
 
@@ -46,17 +46,17 @@ function severityOf({ string }: typeof z) {
 /** A text that must be there, of up to 1,000 printable characters; digits alone need quotes in YAML. */
 export function requiredStringSchema({ string }: typeof z, key: string, least = 1) {
   const long = least > 1 ? ` of at least ${least} characters` : ''
-  const sentence = `\`${key}\` is needed, a text${long} (in quotes if it has only digits)`
+  const sentence = `\`${key}\` is required and must be a string${long} (quote it if it is all digits)`
   return string(sentence)
     .min(least, sentence)
-    .max(1000, `\`${key}\` has more than 1000 characters`)
-    .regex(/^[^\0-\x1f\x7f]*$/, `\`${key}\` must be on one line`)
+    .max(1000, `\`${key}\` must be at most 1000 characters`)
+    .regex(/^[^\0-\x1f\x7f]*$/, `\`${key}\` must be a single line`)
 }
 
 /** An address of a receiver. Node's fetch refuses one with a password in it, so that is told here. */
 export function httpUrlSchema(zod: typeof z, key: string) {
   return requiredStringSchema(zod, key).refine(isHttpUrl, {
-    error: `\`${key}\` must be an address that begins with https:// or http://, without a user and a password`,
+    error: `\`${key}\` must be an https:// or http:// URL without a username or password`,
   })
 }
 

@@ -1,8 +1,9 @@
-import { isNotifierSection, type NotifierSection } from '../../config/sections.ts'
 import {
   ConfigError,
   type ConfigIssue,
   createConfigIssue,
+  isNotifierSection,
+  type NotifierSection,
   type ParsedYamlFile,
   parseYamlFile,
   toConfigIssues,
@@ -60,9 +61,9 @@ export async function parseNotifierSections(
   text: string,
   path: string,
 ): Promise<{ sections: NotifierSections; settings: NotifierSettings }> {
-  const [{ z }, { fileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
+  const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
   const file = await parseYamlFile(path, text)
-  const result = fileSchema(z).safeParse(file.value)
+  const result = notifierFileSchema(z).safeParse(file.value)
   const mistakes = [
     ...(result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file)),
     ...wrongNames(file),
@@ -147,9 +148,7 @@ function wrongNames(file: ParsedYamlFile): ConfigIssue[] {
     for (const [index, { name }] of entriesOf(file, section)) {
       if (typeof name !== 'string') continue
       if (seen.has(name)) {
-        mistakes.push(
-          createConfigIssue(file, [section, index, 'name'], `there are two ${kind}s with the name ${name}`),
-        )
+        mistakes.push(createConfigIssue(file, [section, index, 'name'], `duplicate ${kind} name ${name}`))
       }
       seen.add(name)
     }
@@ -168,10 +167,10 @@ function wrongNames(file: ParsedYamlFile): ConfigIssue[] {
 function outputProblem(name: unknown, output: unknown[], integrations: Set<unknown>): string | undefined {
   if (typeof name !== 'string') return undefined
   if (wordOf(name))
-    return output.length === 1 ? undefined : `\`output\` has ${name} and others: it stands alone`
+    return output.length === 1 ? undefined : `\`output\` cannot combine ${name} with other outputs`
   if (integrations.has(name) || name === 'syslog') return undefined
-  const known = integrations.size === 0 ? 'there is none' : `there are ${[...integrations].join(', ')}`
-  return `\`output\` names the integration ${name}, which is not there (${known})`
+  const known = integrations.size === 0 ? 'none is configured' : `configured: ${[...integrations].join(', ')}`
+  return `\`output\` refers to unknown integration ${name} (${known})`
 }
 
 function entriesOf({ value }: ParsedYamlFile, section: string): [number, Record<string, unknown>][] {

@@ -1,6 +1,5 @@
 import type { z } from 'zod'
-import { configFileSchema } from '../../config/sections.ts'
-import { sectionSchema } from '../../config/yml-file.ts'
+import { configFileSchema, sectionSchema } from '../../config/yml-file.ts'
 import { RULE_KEYS, type RuleKey } from '../../model/events/notifications.ts'
 import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
@@ -15,7 +14,7 @@ import { SEVERITIES } from '../channels/types.ts'
 export type FilterRule = { readonly [Key in RuleKey]?: string }
 
 /** netq.yml, as far as the notifier reads it. What concerns several entries is in notifier/config/parse.ts. */
-export function fileSchema(zod: typeof z) {
+export function notifierFileSchema(zod: typeof z) {
   const { array, boolean, string, literal } = zod
   const levels = ['debug', 'info', 'warning', 'error'] as const
   const notifier = sectionSchema(
@@ -26,9 +25,9 @@ export function fileSchema(zod: typeof z) {
       /** Of the integrations that have no `proxy` of their own. */
       proxy: proxySchema(zod),
     },
-    '`netq-notifier` must be a section of keys',
+    '`netq-notifier` must be a mapping',
   ).partial()
-  const outputs = '`output` must be a list: of integrations, or [ALL], or [None]'
+  const outputs = '`output` must be a list of integrations, [ALL] or [None]'
   const filter = sectionSchema(
     zod,
     {
@@ -37,12 +36,12 @@ export function fileSchema(zod: typeof z) {
       output: array(string(outputs), outputs).nullish(),
       terminate_on_match: boolean('`terminate_on_match` must be True or False').nullish(),
     },
-    'a filter is a map of keys such as `name`, `rule` and `output`',
+    'a filter must be a mapping with keys such as `name`, `rule` and `output`',
   )
   const silence = sectionSchema(
     zod,
     { name: label(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
-    'a silence is a map of the keys `name`, `rule` and `until`',
+    'a silence must be a mapping with the keys `name`, `rule` and `until`',
   )
   const list = <Entry extends z.ZodType>(name: string, entry: Entry) =>
     array(entry, `\`${name}\` must be a list`).nullish()
@@ -54,19 +53,19 @@ export function fileSchema(zod: typeof z) {
   })
 }
 
-export type NotifierFile = z.infer<ReturnType<typeof fileSchema>>
+export type NotifierFile = z.infer<ReturnType<typeof notifierFileSchema>>
 
 function ruleSchema(zod: typeof z) {
   const value = (key: keyof FilterRule) => {
-    const sentence = `\`${key}\` must be a regular expression, in quotes if it has only digits`
+    const sentence = `\`${key}\` must be a regular expression (quote it if it is all digits)`
     return zod
       .string(sentence)
-      .max(1000, `\`${key}\` has more than 1000 characters`)
+      .max(1000, `\`${key}\` must be at most 1000 characters`)
       .superRefine((pattern, context) => {
         const problem = validateRegex(pattern)
         if (problem) context.addIssue({ code: 'custom', message: `\`${key}\` ${problem}` })
         else if (key === 'severity' && /^[a-z]+$/i.test(pattern) && !isSeverity(pattern)) {
-          const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}, or a regular expression for several`
+          const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}, or a regular expression`
           context.addIssue({ code: 'custom', message })
         }
       })
@@ -78,14 +77,14 @@ function ruleSchema(zod: typeof z) {
   return sectionSchema(
     zod,
     shape,
-    '`rule` must be keys with regular expressions, such as hostname: leaf.*',
+    '`rule` must map keys to regular expressions, such as hostname: leaf.*',
   ).partial()
 }
 
 const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.toUpperCase())
 
 function label({ string }: typeof z, what: string) {
-  const sentence = `${what} needs a \`name\` of up to 64 printable characters`
+  const sentence = `${what} requires a \`name\` of up to 64 printable characters`
   return string(sentence).regex(/^[^\0-\x1f\x7f]{1,64}$/, sentence)
 }
 

@@ -54,7 +54,7 @@ function flood({ id, time, hostname }: Event): Event {
     hostname,
     type: 'Agent',
     severity: 'ERROR',
-    message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: those that follow in it are not told; see: ${see}`,
+    message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: further notifications are dropped until the minute ends; run: ${see}`,
     subject: `Agent ${hostname} flood`,
     recovers: false,
   }

@@ -44,7 +44,7 @@ export class PendingRecords {
       }
     } catch (error) {
       this.log.info(
-        `what was sent while nothing could be written is not recorded yet: ${errorMessage(error)}`,
+        `cannot record the notifications sent during the write outage yet: ${errorMessage(error)}`,
       )
     }
   }
@@ -55,7 +55,9 @@ export class PendingRecords {
     try {
       replaceFile(this.path, JSON.stringify(records))
     } catch (error) {
-      this.log.warning(`what was sent and is not recorded yet is kept in memory only: ${errorMessage(error)}`)
+      this.log.warning(
+        `cannot save pending notification records to disk; keeping them in memory: ${errorMessage(error)}`,
+      )
     }
   }
 }

@@ -66,7 +66,7 @@ export function explainRouting(event: Event, settings: NotifierSettings): Routin
     ...explainFilters(event, settings),
     silence === null
       ? `Sent to: ${where}`
-      : `Sent to: nowhere, because of the silence ${silence} (without it: ${where})`,
+      : `Sent to: nowhere, silenced by ${silence} (would be sent to: ${where})`,
   ]
   return { sentTo: silence === null ? names : [], silence, lines }
 }
@@ -77,12 +77,12 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
   let matched = false
   for (const filter of settings.filters) {
     if (ended !== undefined) {
-      lines.push(`Filter ${filter.name}: not asked, as ${ended} ended it`)
+      lines.push(`Filter ${filter.name}: skipped (matching stopped at ${ended})`)
       continue
     }
     const [miss] = misses(filter.rule, event)
     if (miss !== undefined) {
-      lines.push(`Filter ${filter.name}: does not match, as ${miss}`)
+      lines.push(`Filter ${filter.name}: no match (${miss})`)
       continue
     }
     matched = true
@@ -90,7 +90,7 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
     lines.push(`Filter ${filter.name}: matches ${reason(filter.rule)}, ${outputText(filter)}`)
     for (const name of namesOf(filter, settings)) {
       const least = missedSeverity(event, name, settings)
-      if (least) lines.push(`  not to ${name}: ${event.severity} is below its severity ${least}`)
+      if (least) lines.push(`  not sent to ${name}: ${event.severity} is below its minimum severity ${least}`)
     }
   }
   if (!matched) lines.push('No filter matches')
@@ -99,11 +99,11 @@ function explainFilters(event: Event, settings: NotifierSettings): string[] {
 
 const reason = (rule: FilterRule) => {
   const keys = Object.keys(rule)
-  return keys.length === 0 ? '(its rule is empty)' : `(${keys.join(', ')})`
+  return keys.length === 0 ? '(empty rule)' : `(${keys.join(', ')})`
 }
 
 function outputText({ output, terminateOnMatch }: NotifierFilter): string {
-  const on = terminateOnMatch ? '' : '; the next filter is asked too'
+  const on = terminateOnMatch ? '' : '; matching continues'
   if (typeof output === 'string') return `output ${output}${on}`
   return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${on}`
 }
@@ -138,7 +138,7 @@ function misses(rule: FilterRule, event: Event): string[] {
     }
     // Host names are kept in lower case; build f0105f5 told of them as they were, and filters may be of then.
     const pattern = key === 'hostname' ? `(?i)${wanted}` : wanted
-    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} is not ${wanted}`]
+    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} does not match ${wanted}`]
   })
 }
 

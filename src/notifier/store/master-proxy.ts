@@ -23,7 +23,8 @@ export function createRemoteMasterStore(
   const settingsBy = async (question: NotifierPeerRequest): Promise<VersionedSettings> => {
     const answer = await ask(question)
     if ('stale' in answer) throw new VersionConflictError(answer.stale)
-    if (!('version' in answer)) throw new Error('the master has answered without the settings')
+    if (!('version' in answer))
+      throw new Error('the response from the master does not contain the notifier settings')
     return answer
   }
   return {

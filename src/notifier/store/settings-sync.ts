@@ -122,13 +122,13 @@ export class NotifierSettingsSync {
 
   private wordsFor(error: unknown): [mistakes: readonly string[], so: string] {
     const { netqConfig } = this.paths
-    const asBefore = 'The settings of the notifier stay as they were until this is corrected.'
+    const asBefore = 'The previous notifier settings remain in effect until this is fixed.'
     if (error instanceof ConfigError) return [error.lines, asBefore]
     if (!(error instanceof NotWritten)) {
-      const why = `could not be compared with the settings of all servers: ${errorMessage(error)}`
+      const why = `could not be synchronized with the cluster settings: ${errorMessage(error)}`
       return [[`${netqConfig} ${why}`], asBefore]
     }
-    const so = 'The settings of all servers are in force; the file is written when that is possible.'
+    const so = 'The cluster settings are in effect; writing the file will be retried.'
     return [[`${netqConfig} could not be written: ${error.message}`], so]
   }
 
@@ -142,7 +142,9 @@ export class NotifierSettingsSync {
     try {
       const made = await (await master()).publish(version, text)
       this.agree(text)
-      this.log.info(`${this.paths.netqConfig} was changed: all servers use it from now on (version ${made})`)
+      this.log.info(
+        `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${made})`,
+      )
     } catch (error) {
       // The next look finds what the others published, and decides again.
       if (!(error instanceof VersionConflictError)) throw error
@@ -157,7 +159,7 @@ export class NotifierSettingsSync {
     const target = text === undefined ? path : realpathSync(path)
     replaceFile(target, fresh, text === undefined ? MODE : modeFor(statSync(target).mode))
     this.agree(shared)
-    this.log.info(`${path}: the notifier's sections are now those of all servers`)
+    this.log.info(`${path}: updated the notifier sections from the cluster settings`)
     this.guard()
   }
 
@@ -178,7 +180,7 @@ export class NotifierSettingsSync {
     const kept = `${netqConfig}.${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
     replaceFile(kept, readFileIfExists(netqConfig) ?? '', 0o600)
     this.log.warning(
-      `${netqConfig} was changed here while another server changed the notifier too: theirs is in force, and this file is kept as ${kept}`,
+      `${netqConfig} conflicts with a notifier change made on another server; using that change and saving this file as ${kept}`,
     )
   }
 
@@ -214,7 +216,7 @@ const rank = (key: string) => ['name', 'type'].indexOf(key) >>> 0
 
 /** Of a text of the store, which was valid when it was published (JSON is YAML). */
 export async function parseStoredSettings(text: string): Promise<NotifierSettings> {
-  return (await parseNotifierSections(text, 'the settings of all servers')).settings
+  return (await parseNotifierSections(text, 'the cluster settings')).settings
 }
 
 /** Of such a text: the names of all receivers. */

@@ -178,6 +178,6 @@ export class NotifierStore {
     const servers = (await this.redis.hget(this.keys.cluster, 'servers')) ?? ''
     if (servers.split(' ').length < 2) return
     if (Number(await this.redis.call('WAIT', 1, WAIT_MS)) < 1)
-      throw new Error('no replica has confirmed a write of the notifier within a second')
+      throw new Error('no replica acknowledged a notifier write within 1 s')
   }
 }

@@ -39,7 +39,7 @@ const NAMED: Readonly<Record<string, Named>> = {
   state: { what: 'state', fields: ['state'] },
   'text-vni': { what: 'VNI', fields: ['vni'] },
   'egress-port': { what: 'egress port', fields: ['egressPort'] },
-  kind: { what: 'kind of interfaces', fields: ['kind'] },
+  kind: { what: 'interface kind', fields: ['kind'] },
   vrf: { what: 'VRF', fields: ['vrf'] },
   name: { what: 'name', fields: ['service', 'name'] },
   mac: { what: 'MAC address', fields: ['macAddress'] },
@@ -80,13 +80,10 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
   const text = stringArgument(args, 'ip') ?? stringArgument(args, 'ip/prefixlen')
   if (text === undefined) return undefined
   const prefix = parsePrefix(normalizeIp(text))
-  if (!prefix)
-    throw new Error(`"${text}" is not an IPv${version} address or prefix, so nothing was looked up`)
+  if (!prefix) throw new Error(`invalid IPv${version} address or prefix "${text}"`)
   if (prefix.version !== version) {
     const other = prefix.version === 4 ? 'ip' : 'ipv6'
-    throw new Error(
-      `${text} is an IPv${prefix.version} address, so nothing was looked up: use "show ${other} ..."`,
-    )
+    throw new Error(`${text} is an IPv${prefix.version} address; use "show ${other} ..."`)
   }
   return prefix
 }
@@ -107,7 +104,7 @@ export function matchesAddressFilter(asked: IpPrefix | undefined, address: IpPre
 export function parseMacArgument(args: QueryArguments): string | undefined {
   const text = stringArgument(args, 'mac')?.toLowerCase()
   if (text !== undefined && !/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(text))
-    throw new Error(`"${text}" is not a MAC address such as 44:38:39:00:00:5d, so nothing was looked up`)
+    throw new Error(`invalid MAC address "${text}": expected a value such as 44:38:39:00:00:5d`)
   return text
 }
 
@@ -116,7 +113,6 @@ export function parseVlanArgument(args: QueryArguments): number | undefined {
   const text = stringArgument(args, '1-4096')
   if (text === undefined) return undefined
   const vlan = /^\d{1,4}$/.test(text) ? Number(text) : 0
-  if (vlan < 1 || vlan > 4096)
-    throw new Error(`"${text}" is not a VLAN number from 1 to 4096, so nothing was looked up`)
+  if (vlan < 1 || vlan > 4096) throw new Error(`invalid VLAN ID "${text}": expected a number from 1 to 4096`)
   return vlan
 }

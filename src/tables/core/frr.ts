@@ -13,7 +13,7 @@ export function vtySource(daemon: string, command: string, more: Partial<TableSo
 /**
  * Of what daemons know of neighbours: it took them up to 70 ms to give up those behind a link that was cut.
  */
-export const AFTER_LINK_CHANGE = { hangsOn: { table: 'link', ms: 100 } }
+export const AFTER_LINK_CHANGE = { dependsOn: { table: 'link', ms: 100 } }
 
 /** The source's daemon and command, if it is one of `daemonSource`. */
 export function daemonOf(argv: readonly string[]): { daemon: string; command: string } | undefined {

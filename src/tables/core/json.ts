@@ -16,14 +16,14 @@ export function parseJsonObjects(
   needed: readonly string[],
 ): JsonObject[] {
   const list = parseJsonOutput(output, argv)
-  if (!Array.isArray(list)) throw unexpectedOutputError(argv, 'something that is not a list of objects')
+  if (!Array.isArray(list)) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
   const given = list.filter((one) => !isJsonObject(one) || Object.keys(one).length > 0)
   const items = given.filter((one) => isJsonObject(one) && needed.every((field) => getString(one, field)))
   if (items.length > 0 || given.length === 0) return items as JsonObject[]
-  if (!isJsonObject(given[0])) throw unexpectedOutputError(argv, 'something that is not a list of objects')
+  if (!isJsonObject(given[0])) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
   throw unexpectedOutputError(
     argv,
-    `an object without "${needed.join('" or "')}" (${JSON.stringify(given[0]).slice(0, 60)})`,
+    `missing "${needed.join('" or "')}" in ${JSON.stringify(given[0]).slice(0, 60)}`,
   )
 }
 
@@ -42,7 +42,7 @@ export function parseJsonOutput(output: string, argv: readonly string[]): unknow
   } catch {
     throw unexpectedOutputError(
       argv,
-      output.trim() === '' ? 'nothing' : `no JSON but "${output.trim().slice(0, 60)}"`,
+      output.trim() === '' ? 'empty output' : `expected JSON, got "${output.trim().slice(0, 60)}"`,
     )
   }
 }
@@ -50,7 +50,7 @@ export function parseJsonOutput(output: string, argv: readonly string[]): unknow
 /** The error of an output that is not what the program is known to print. */
 export function unexpectedOutputError(argv: readonly string[], what: string): Error {
   const who = isScript(argv) ? commandLine(argv) : `"${commandLine(argv)}"`
-  return new Error(`${who} printed ${what.replace(/[\x00-\x1f]+/g, ' ')}, so what it reports was not read`)
+  return new Error(`cannot parse the output of ${who}: ${what.replace(/[\x00-\x1f]+/g, ' ')}`)
 }
 
 /** A field as text, number, object or list; what a list holds besides objects (or texts) is left out. */

@@ -31,11 +31,11 @@ class Reader {
   }
 
   end(): void {
-    if (this.peek() !== undefined) throw new Error('there is more after the end')
+    if (this.peek() !== undefined) throw new Error('unexpected data after the JSON value')
   }
 
   value(depth: number): unknown {
-    if (depth > DEEPEST) throw new Error('it is too deep')
+    if (depth > DEEPEST) throw new Error('JSON nesting is too deep')
     const token = this.take()
     if (token === '{') return this.object(depth)
     if (token === '[') return this.list(depth)
@@ -47,7 +47,7 @@ class Reader {
     const object: Record<string, unknown> = Object.create(null) as Record<string, unknown>
     for (let token = this.take(); token !== '}'; token = this.take()) {
       if (token === ',') continue
-      if (!token.startsWith('"')) throw new Error('a key was expected')
+      if (!token.startsWith('"')) throw new Error('expected an object key')
       const [key, value] = this.peek() === ':' ? [stringIn(token), this.member(depth)] : ['', stringIn(token)]
       const own = key in object ? `${key}#2` : key
       if (!(own in object)) object[own] = value
@@ -80,7 +80,7 @@ class Reader {
 
   private take(): string {
     const token = this.next()
-    if (token === undefined) throw new Error('it ends too early')
+    if (token === undefined) throw new Error('unexpected end of JSON input')
     return token
   }
 
@@ -90,19 +90,19 @@ class Reader {
     TOKEN.lastIndex = GAP.lastIndex
     const token = TOKEN.exec(this.text)?.[0]
     if (token !== undefined) this.at = TOKEN.lastIndex
-    else if (GAP.lastIndex < this.text.length) throw new Error('it ends too early')
+    else if (GAP.lastIndex < this.text.length) throw new Error('unexpected end of JSON input')
     return token
   }
 }
 
 function scalarOf(token: string): unknown {
   if (token.startsWith('"')) return stringIn(token)
-  if (/^[:,\]}]$/.test(token)) throw new Error(`"${token}" was not expected`)
+  if (/^[:,\]}]$/.test(token)) throw new Error(`unexpected token "${token}"`)
   try {
     return JSON.parse(token)
   } catch {
     if (/^-?(nan|inf(inity)?)$/i.test(token)) return null
-    throw new Error(`"${token.slice(0, 20)}" is no value`)
+    throw new Error(`invalid JSON value "${token.slice(0, 20)}"`)
   }
 }
 

@@ -1,7 +1,7 @@
 import type { TableSource } from './table.ts'
 
 /** For what may be known half a minute late, so that the agent at rest stays below 1 % of a processor. */
-export const EVERY_SECOND_POLL = { oneIn: 2 }
+export const EVERY_SECOND_POLL = { pollEvery: 2 }
 
 /**
  * A source that is a few lines for `sh`, with programs that every Debian has: for what no single program

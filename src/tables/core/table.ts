@@ -188,7 +188,7 @@ export interface TableQuerySpec extends QuerySpec {
     compute(everyone: readonly StoredRow[]): (stored: StoredRow) => Row
   }
   /** Other columns of the same rows, by the word of the usage line that asks for them. */
-  readonly views?: Readonly<Record<string, Pick<TableQuerySpec, 'columns' | 'completedBy'>>>
+  readonly views?: Readonly<Record<string, Pick<TableQuerySpec, 'columns' | 'joins'>>>
 }
 
 /** A show with the columns that were asked for. */

@@ -14,7 +14,7 @@ const source = scriptSource(
   `command -v ctr >/dev/null || exit 127
 if [ ! -S /run/containerd/containerd.sock ]; then
   for task in /run/containerd/io.containerd.runtime.v2.task/*/*; do
-    [ -e "$task" ] && echo 'containerd is stopped, and its containers may run on' >&2 && exit 1
+    [ -e "$task" ] && echo 'containerd is stopped, but its containers may still be running' >&2 && exit 1
   done
   exit 0
 fi
@@ -49,7 +49,7 @@ export const containerdTable: Table = {
     {
       name: 'containerd',
       usage: `show containerd [name <name>|image <image>|namespace <namespace>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: "containerd's containers, such as those of Kubernetes",
+      summary: 'containerd containers, including Kubernetes containers',
       columns: [
         hostnameColumn,
         fieldColumn('Namespace', 'namespace'),
@@ -73,7 +73,7 @@ function rowsIn(text: string): Row[] {
   const [, namespace, containers = '', tasks = ''] =
     /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
   if (namespace === undefined)
-    throw unexpectedOutputError(source.argv, `no containers but "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(source.argv, `expected a container list, got "${text.slice(0, 60)}"`)
   const states = new Map(listed(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
   return listed(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
     namespace,

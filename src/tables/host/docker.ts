@@ -93,7 +93,7 @@ const container: Table = {
     {
       name: 'docker-container',
       usage: `show docker container [name <name>|image <image>|network <network>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: "Docker's containers: their addresses, networks and services",
+      summary: 'Docker containers with their addresses, networks and services',
       columns: [
         hostnameColumn,
         fieldColumn('Name', 'name'),
@@ -163,7 +163,7 @@ const network: Table = {
     {
       name: 'docker-network',
       usage: `show docker network [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: "Docker's networks, and how many containers run in each",
+      summary: 'Docker networks and the number of running containers in each',
       columns: [
         hostnameColumn,
         fieldColumn('Name', 'name'),
@@ -221,7 +221,7 @@ const service: Table = {
     {
       name: 'docker-service',
       usage: `show docker service [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'services of Docker swarms, and how much of each runs',
+      summary: 'Docker Swarm services with their running and desired replicas',
       columns: [
         hostnameColumn,
         fieldColumn('Name', 'name'),
@@ -254,7 +254,7 @@ const summary: Table = {
     const item = getObject({ info: parseJsonOutput(info, infoSource.argv) }, 'info')
     const version = getString(item, 'ServerVersion')
     if (version === undefined)
-      throw unexpectedOutputError(infoSource.argv, `no version but "${info.slice(0, 60)}"`)
+      throw unexpectedOutputError(infoSource.argv, `expected a server version, got "${info.slice(0, 60)}"`)
     const swarm = getObject(item, 'Swarm')
     const role = swarm.ControlAvailable === true ? 'manager' : 'worker'
     return [
@@ -271,7 +271,7 @@ const summary: Table = {
     {
       name: 'docker-summary',
       usage: `show docker summary ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'hosts with Docker: its version, and how many containers they have',
+      summary: 'Docker version and container counts per host',
       columns: [
         hostnameColumn,
         fieldColumn('Version', 'version'),

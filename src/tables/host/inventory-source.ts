@@ -53,7 +53,7 @@ export function parseSections(output: string, known: readonly string[]): (name: 
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
     const lines = byName.get(name)
-    if (!lines) throw unexpectedOutputError(['the inventory'], `nothing known but "${line.slice(0, 60)}"`)
+    if (!lines) throw unexpectedOutputError(['the inventory'], `unknown line "${line.slice(0, 60)}"`)
     lines.push(rest)
   }
   return (name) => byName.get(name)!

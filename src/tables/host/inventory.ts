@@ -119,7 +119,7 @@ export const osTable = tableOf({
   fields: ['name', 'version'],
   rows: (lines) => [systemOf(lines)].filter(({ name }) => name !== undefined),
   narrowed: 'version <version>|name <name>',
-  summary: 'operating systems, and their versions',
+  summary: 'operating system name and version',
   columns: [orDash('Name', 'name'), orDash('Version', 'version'), lastChangedColumn],
 })
 
@@ -140,7 +140,7 @@ const cpu = tableOf({
   fields: ['arch', 'model', 'freq', 'cores'],
   rows: (lines) => lines('arch').map((arch) => ({ arch, ...processorOf(lines('cpu')) })),
   narrowed: 'arch <arch>',
-  summary: 'processors',
+  summary: 'CPU architecture, model, frequency and core count',
   columns: [
     orDash('Arch', 'arch'),
     orDash('Model', 'model'),
@@ -171,7 +171,7 @@ const disk = tableOf({
       .map(diskIn)
       .filter(({ name, type, size }) => isDisk(name, type, size)),
   narrowed: 'name <name>|transport <transport>|vendor <vendor>',
-  summary: 'disks',
+  summary: 'disks with their size, transport and vendor',
   columns: [
     orDash('Name', 'name'),
     orDash('Type', 'type'),
@@ -219,7 +219,7 @@ const memory = tableOf({
       : lines('total').map((line) => ({ name: 'all', size: inMegabytes(line) }))
   },
   narrowed: 'type <memory-type>|vendor <vendor>',
-  summary: 'memory modules; where a machine does not tell them, all memory that the kernel has',
+  summary: 'memory modules, or total memory if the host does not report modules',
   columns: [
     orDash('Name', 'name'),
     orDash('Type', 'type'),
@@ -270,7 +270,7 @@ const board = tableOf({
   rows: (lines) =>
     [boardOf(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
   narrowed: 'vendor <vendor>|model <model>',
-  summary: 'boards: vendor, model and serial number',
+  summary: 'board vendor, model and serial number',
   columns: [
     orDash('Vendor', 'vendor'),
     orDash('Model', 'model'),
@@ -311,7 +311,7 @@ const asic = tableOf({
     return found ? [{ ...found, ports: summarizePorts(lines('port')) }] : []
   },
   narrowed: 'vendor <vendor>|model <model>|model-id <model-id>',
-  summary: "the chips that switch packets, of Broadcom's and Mellanox's families",
+  summary: 'switch ASICs (Broadcom and Mellanox)',
   columns: [
     orDash('Vendor', 'vendor'),
     orDash('Model', 'model'),
@@ -334,7 +334,7 @@ export const licenseTable = tableOf({
       return { name: 'Cumulus Linux', state }
     }),
   narrowed: `status (${LICENSE_STATES.join('|')})`,
-  summary: 'licenses of switches that need one',
+  summary: 'license status of switches that require a license',
   columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChangedColumn],
 })
 
@@ -354,7 +354,7 @@ export const inventoryBriefTable = tableOf({
       ports: summarizePorts(lines('port')),
     }))
   },
-  summary: 'what each host is: its switch model, system, processor and ASIC',
+  summary: 'switch model, OS, CPU and ASIC of each host',
   columns: [
     orDash('Switch', 'switch'),
     orDash('OS', 'os'),

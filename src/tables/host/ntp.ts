@@ -48,7 +48,7 @@ export const ntpTable: Table = {
     {
       name: 'ntp',
       usage: `show ntp [out-of-sync|in-sync] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'whether the clocks are in sync, and with what',
+      summary: 'NTP sync state and current time server',
       columns: [
         hostnameColumn,
         fieldColumn('NTP Sync', 'ntpSync'),
@@ -72,7 +72,7 @@ function ntpRows(output: string): Row[] {
   if (app === 'chrony') return [rowOf(app, chrony(text))]
   if (app === 'ntp') return [rowOf(app, ntpq(text))]
   if (app === 'timesyncd') return [rowOf(app, timesyncd(text))]
-  throw unexpectedOutputError(named, `no known time daemon but "${app.slice(0, 40)}"`)
+  throw unexpectedOutputError(named, `unknown time daemon "${app.slice(0, 40)}"`)
 }
 
 /** What the clock follows; undefined: nothing. */
@@ -117,7 +117,7 @@ function chrony(text: string): Followed | undefined {
   const fields = tracking.split(',')
   const [, server = '', stratum, setAt] = fields
   if (fields.length < 14 || !Number.isInteger(Number(stratum)))
-    throw unexpectedOutputError(named, `no tracking of chrony but "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(named, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
   // A clock that follows itself (`local`, 127.127.1.1) is synchronised with nothing.
   const itself = server === '' || server.startsWith('127.127.')
   const age = Number(now?.replace('now ', '')) - Number(setAt)
@@ -132,7 +132,7 @@ function chrony(text: string): Followed | undefined {
  */
 function ntpq(text: string): Followed | undefined {
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
-    throw unexpectedOutputError(named, `no peers of ntpd but "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(named, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
   if (!peer) return undefined
   const [, server = '', refid = '', stratum, reach] = peer
@@ -172,7 +172,7 @@ function secondsOf(span: string): number {
 function happening(change: TableChange): EventDraft | undefined {
   const sync = fieldChange(change, 'ntpSync')
   if (!sync) return undefined
-  const app = fieldText(change.after, 'ntpApp') ?? 'its time daemon'
+  const app = fieldText(change.after, 'ntpApp') ?? 'unknown time daemon'
   const lost = fieldText(change.before, 'currentServer')
   const server = fieldText(change.after, 'currentServer')
   const tell = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
@@ -182,7 +182,7 @@ function happening(change: TableChange): EventDraft | undefined {
   }
   return tell(
     'ERROR',
-    `sync state changed from in sync${lost ? ` with ${lost}` : ''} to out of sync (${app}): its clock will drift, ` +
-      'and the times of what it reports with it',
+    `sync state changed from in sync${lost ? ` with ${lost}` : ''} to out of sync (${app}): the clock will drift, ` +
+      'which skews the timestamps this host reports',
   )
 }

@@ -35,7 +35,7 @@ export const sensorsTable: Table = {
     {
       name: 'sensors',
       usage: `show sensors all|psu|temp|fan [<name>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'temperatures, fans and power supplies: whether they are as they should be',
+      summary: 'state of temperature sensors, fans and power supplies',
       columns: [
         hostnameColumn,
         fieldColumn('Name', 'name'),
@@ -64,7 +64,7 @@ function sensorRows(output: string): Row[] {
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const parts = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
     if (!parts)
-      throw unexpectedOutputError(['the sensors'], `no value of a sensor but "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError(['the sensors'], `expected a sensor value, got "${line.slice(0, 60)}"`)
     const values = devices.get(parts[1]!) ?? new Map<string, string>()
     devices.set(parts[1]!, values.set(parts[2]!, parts[3]!.trim()))
   }

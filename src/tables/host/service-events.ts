@@ -9,9 +9,9 @@ import type { EventDraft, TableChange } from '../core/table.ts'
 
 /** What a status means to whoever is woken by it. */
 const meanings: Readonly<Record<string, string>> = {
-  warning: 'it is on its way up or down',
-  error: 'it should run and does not',
-  fail: 'it died, and nothing has started it again',
+  warning: 'the service is starting or stopping',
+  error: 'the service should be running but is not',
+  fail: 'the service crashed and was not restarted',
 }
 
 /** Services that stop or begin to be as they were configured, and those that were restarted. */

@@ -129,7 +129,7 @@ export const servicesTable: Table = {
     {
       name: 'services',
       usage: `show services [<name>] [vrf <vrf>] [active|monitored|status (ok|warning|error|fail)] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'services: whether they run, since when, and whether they should',
+      summary: 'services with their status and uptime',
       columns: [
         hostnameColumn,
         fieldColumn('Service', 'service'),
@@ -199,7 +199,7 @@ function unitRows(output: string): Row[] {
     if (!id || value('ActiveState') === '')
       throw unexpectedOutputError(
         ['systemctl', 'show'],
-        `no unit of systemd but "${block.trim().slice(0, 60)}"`,
+        `expected a systemd unit, got "${block.trim().slice(0, 60)}"`,
       )
     if (value('LoadState') !== 'loaded') return []
     const active = value('ActiveState') === 'active'
@@ -295,7 +295,11 @@ function frrRows(output: string): Row[] {
     else if (several) instances.set(several[1]!, several[2]!.match(/\d+/g) ?? [])
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
-    else throw unexpectedOutputError(['the daemons of FRR'], `no daemon but "${line.slice(0, 60)}"`)
+    else
+      throw unexpectedOutputError(
+        ['the daemons of FRR'],
+        `expected a daemon entry, got "${line.slice(0, 60)}"`,
+      )
   }
   const numbered = new Set([...files.keys()].map(withoutNumber))
   const wanted = [...configured].flatMap(([name, yes]) => {

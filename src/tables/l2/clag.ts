@@ -70,7 +70,7 @@ function showOf(name: string): TableQuerySpec {
   return {
     name,
     usage: `show ${name} ${TIME_ARGS_USAGE} [count] [json]`,
-    summary: 'MLAG pairs: whether the peers see each other, and which bonds both have',
+    summary: 'MLAG pairs with their peer state and dual-connected bonds',
     columns: [
       own,
       peer,
@@ -94,12 +94,12 @@ function clagRows(output: string): Row[] {
   const isNote = (line: string) => MEMBERS.test(line) || HEARD.test(line)
   const answer = parseJsonOutput(lines.filter((line) => !isNote(line)).join('\n'), source.argv)
   if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
-    throw unexpectedOutputError(source.argv, 'something that is not an object')
+    throw unexpectedOutputError(source.argv, 'expected a JSON object')
   const status = getObject(answer as JsonObject, 'status')
   const sysMac = getString(status, 'sysMac')
   if (sysMac === undefined) {
     if (Object.keys(answer).length === 0) return []
-    throw unexpectedOutputError(source.argv, 'a status without "sysMac"')
+    throw unexpectedOutputError(source.argv, 'missing "sysMac" in the status')
   }
   const ports = Object.entries(getObject(answer as JsonObject, 'clagIntfs'))
     .map(([name, port]) => ({
@@ -156,8 +156,8 @@ function happening(change: TableChange): EventDraft | undefined {
   if (state)
     return tell('peer')(
       'ERROR',
-      `${other} is lost: it does not answer on the peer link${
-        fieldText(change.after, 'backup') === 'up' ? ', but by its backup address' : ''
+      `${other} is lost: no response on the peer link${
+        fieldText(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
       }`,
     )
   return bondHappening(change, other, tell('bonds'))

@@ -96,7 +96,7 @@ export const macTable: Table = {
     {
       name: 'macs',
       usage: `show macs [<mac>] [vlan <1-4096>] [egress-port <egress-port>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'MAC addresses that bridges know; origin: those of the host itself',
+      summary: 'bridge MAC address tables; origin shows only the addresses that the host owns',
       columns: [
         fieldColumn('Origin', 'origin'),
         fieldColumn('MAC Address', 'macAddress'),

@@ -47,7 +47,7 @@ export const stpTable: Table = {
     {
       name: 'stp-topology',
       usage: `show stp topology ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'spanning trees: the root of each bridge, the way to it, and the ports that are blocked',
+      summary: 'spanning tree root, root port and blocked ports of each bridge',
       columns: [
         hostnameColumn,
         fieldColumn('Bridge', 'bridge'),

@@ -36,7 +36,7 @@ export const vlanTable: Table = {
     {
       name: 'vlan',
       usage: `show vlan ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'VLANs of each host, and those in which it has an interface of its own',
+      summary: 'VLANs and SVIs of each host',
       columns: [
         hostnameColumn,
         fieldColumn('Interface', 'interface'),
@@ -48,7 +48,7 @@ export const vlanTable: Table = {
     {
       name: 'vlan-ports',
       usage: `show vlan <1-4096> ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'the ports that are in a VLAN',
+      summary: 'member ports of a VLAN',
       columns: [
         hostnameColumn,
         fieldColumn('Interface', 'interface'),

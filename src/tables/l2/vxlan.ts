@@ -48,7 +48,7 @@ export const vxlanTable: Table = {
     {
       name: 'vxlan',
       usage: `show vxlan [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'VNIs: their VLAN, and the VTEPs that get what is flooded',
+      summary: 'VNIs with their VLAN and replication list',
       columns: [
         hostnameColumn,
         fieldColumn('VNI', 'vni'),
@@ -128,7 +128,7 @@ function floodingOf(output: string): Flooding {
   for (const line of json < 0 ? lines : lines.slice(0, json)) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]
     if (port === undefined)
-      throw unexpectedOutputError(floodSource.argv, `no entry of a flooding list but "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError(floodSource.argv, `expected a flood list entry, got "${line.slice(0, 60)}"`)
     const to = / dst (\S+)/.exec(line)?.[1]
     const vni = / src_vni (\d+)/.exec(line)?.[1]
     const key = vni === undefined ? port : `${port} ${vni}`

@@ -41,7 +41,7 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-addresses`,
     usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
-    summary: `IPv${version} addresses of interfaces; with a prefix, those in it`,
+    summary: `IPv${version} interface addresses, optionally within a prefix`,
     columns: [
       fieldColumn('Address', 'address'),
       hostnameColumn,

@@ -76,7 +76,7 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-neighbors`,
     usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${TIME_ARGS_USAGE} [count] [json]`,
-    summary: `IPv${version} neighbours with a known MAC address; remote: learned from another switch`,
+    summary: `IPv${version} neighbors with a resolved MAC address; Remote marks those learned from another switch`,
     columns: [
       fieldColumn('IP Address', 'ipAddress'),
       hostnameColumn,

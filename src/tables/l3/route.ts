@@ -259,7 +259,7 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-routes`,
     usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
-    summary: `IPv${version} routes; of an address, all that cover it; of a prefix, those to just that; origin: the host's own`,
+    summary: `IPv${version} routes that cover an address or match a prefix exactly; origin shows only local and connected routes`,
     columns: [
       fieldColumn('Origin', 'origin'),
       fieldColumn('VRF', 'vrf'),
@@ -278,7 +278,7 @@ function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boo
   const exact = address === undefined
   // The default route would cover it, and is never taken.
   if (!exact && isEverywhere(normalizeIp(address)))
-    throw new Error(`no route leads to ${address}, which stays on a host or a link, so nothing was looked up`)
+    throw new Error(`${address} is a loopback or link-local address, which is never routed`)
   const vrf = createNameFilter(args, 'vrf')
   const separator = version === 4 ? '.' : ':'
   return ({ row }) =>

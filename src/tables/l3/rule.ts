@@ -104,7 +104,7 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-rules`,
     usage: `show ${family} rules ${TIME_ARGS_USAGE} [count] [json]`,
-    summary: `which IPv${version} packets look for their route in which table`,
+    summary: `IPv${version} policy routing rules`,
     columns: [
       fieldColumn('Priority', 'priority', '0'),
       hostnameColumn,

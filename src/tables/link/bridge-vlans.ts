@@ -50,7 +50,7 @@ function portsOf(output: string): JsonObject[] {
     return parseJsonObjects(output, argv, ['ifname'])
   const ports = Object.entries(answer).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
   if (!ports.every(({ vlans }) => Array.isArray(vlans)))
-    throw unexpectedOutputError(argv, 'something that is not a list of objects')
+    throw unexpectedOutputError(argv, 'expected a JSON array of objects')
   return ports
 }
 

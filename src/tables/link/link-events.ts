@@ -53,13 +53,12 @@ export function toLinkEvent(change: TableChange): EventDraft | undefined {
   // Between down, dormant and testing nothing changes for the traffic.
   if (state?.from !== 'up') return state ? undefined : lacpHappening(change, tell)
   const what = `state changed from up to ${state.to}`
-  if (fieldText(change.after, 'adminState') === 'down')
-    return tell('INFO', `${what}: it was shut down by configuration`)
+  if (fieldText(change.after, 'adminState') === 'down') return tell('INFO', `${what}: administratively down`)
   // The end of a guest takes the carrier a moment before it takes the interface.
   const isConfigured = configured.has(fieldText(change.after, 'type') ?? '') && !plumbing.test(name)
   return isOfGuest(change.after, name) && !isConfigured
-    ? tell('INFO', `${what}: what uses it was stopped`)
-    : tell('ERROR', `${what}, though it is configured to be up`)
+    ? tell('INFO', `${what}: its container or VM stopped`)
+    : tell('ERROR', `${what} (admin up)`)
 }
 
 /**

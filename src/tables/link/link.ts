@@ -80,14 +80,14 @@ export const linkTable: Table = {
     {
       name: 'interfaces',
       usage: `show interfaces [<remote-interface>] [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'interfaces: their type, state, VRF and settings',
+      summary: 'interfaces with their type, state, VRF and settings',
       columns,
       filter: asked,
     },
     {
       name: 'interfaces-type',
       usage: `show interfaces type (${types.join('|')}|<kind>) [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: "interfaces of one type, or of one of the kernel's other kinds",
+      summary: 'interfaces of one type or Linux link kind',
       columns,
       filter: asked,
     },

@@ -45,7 +45,7 @@ export const lldpTable: Table = {
     {
       name: 'lldp',
       usage: `show lldp [<remote-physical-interface>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'neighbours at the other end of the cable, by LLDP',
+      summary: 'LLDP neighbors',
       columns: [
         hostnameColumn,
         fieldColumn('Interface', 'interface'),
@@ -64,7 +64,7 @@ export const lldpTable: Table = {
 function lldpRows(output: string): Row[] {
   const answer = parseJsonOutput(output, named)
   if (typeof answer !== 'object' || answer === null || !('lldp' in answer))
-    throw unexpectedOutputError(named, 'JSON without the list "lldp"')
+    throw unexpectedOutputError(named, 'missing the "lldp" key')
   const interfaces = itemsIn(answer.lldp).flatMap((part) => namedIn(part.interface, 'port'))
   const rows = interfaces.flatMap((heard) => {
     const name = textIn(heard.name)
@@ -76,7 +76,7 @@ function lldpRows(output: string): Row[] {
   if (rows.length === 0 && interfaces.length > 0)
     throw unexpectedOutputError(
       named,
-      `neighbours without a name or a chassis (${JSON.stringify(interfaces[0]).slice(0, 60)})`,
+      `missing the interface name or chassis in ${JSON.stringify(interfaces[0]).slice(0, 60)}`,
     )
   return rows
 }

@@ -58,7 +58,7 @@ export const portTable: Table = {
     {
       name: 'interfaces-physical',
       usage: `show interfaces physical [<physical-port>] [empty|plugged] [peer|module] [vendor <vendor>|model <model>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'physical ports: their speed, and the modules plugged into them; who is at the other end',
+      summary: 'physical ports with their speed, transceiver modules and peers',
       columns: [
         hostnameColumn,
         fieldColumn('Interface', 'interface'),
@@ -127,7 +127,8 @@ function portRows(links: string, modules: string): Row[] {
   const ports = new Map<string, Map<string, string>>()
   for (const line of linesOf(links)) {
     const parts = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
-    if (!parts) throw unexpectedOutputError(['the ports'], `no state of a port but "${line.slice(0, 60)}"`)
+    if (!parts)
+      throw unexpectedOutputError(['the ports'], `expected a port state, got "${line.slice(0, 60)}"`)
     const values = ports.get(parts[1]!) ?? new Map<string, string>()
     ports.set(parts[1]!, values.set(parts[2]!, parts[3]!))
   }
@@ -171,7 +172,7 @@ function modulesOf(output: string): Map<string, Record<string, string>> {
       facts = {}
       ports.set(start[1]!, facts)
     } else if (ports.size === 0)
-      throw unexpectedOutputError(['ethtool'], `no port but "${line.slice(0, 60)}"`)
+      throw unexpectedOutputError(['ethtool'], `expected a port name, got "${line.slice(0, 60)}"`)
     else if (value) note(facts, value[1]!, value[2]!)
   }
   return ports

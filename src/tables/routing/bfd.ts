@@ -38,7 +38,7 @@ export const bfdTable: Table = {
       keys,
       parseFrrResponses(output, source).flatMap((answer) => {
         if (!Array.isArray(answer.value))
-          throw unexpectedOutputError(source.argv, 'JSON that is not a list of peers')
+          throw unexpectedOutputError(source.argv, 'expected a JSON array of peers')
         return getObjects({ peers: answer.value }, 'peers').flatMap((item) => {
           const peer = getString(item, 'peer')
           const vrf = qualifyVrf(answer, getString(item, 'vrf') ?? 'default')
@@ -50,7 +50,7 @@ export const bfdTable: Table = {
     {
       name: 'bfd',
       usage: `show bfd [<bfd-peer>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'BFD sessions: whether they are up, why not, and how soon they notice',
+      summary: 'BFD sessions with their state, diagnostic and detection time',
       columns: [
         hostnameColumn,
         fieldColumn('Peer', 'peer'),

@@ -53,8 +53,7 @@ export const bgpDetailsTable: Table = {
       keys,
       parseFrrResponses(output, source).flatMap((answer) => {
         const vrfs = answer.value
-        if (!isJsonObject(vrfs))
-          throw unexpectedOutputError(source.argv, 'JSON that is not an object of VRFs')
+        if (!isJsonObject(vrfs)) throw unexpectedOutputError(source.argv, 'expected a JSON object of VRFs')
         return Object.keys(vrfs).flatMap((name) => {
           const neighbors = getObject(vrfs, name)
           const vrf = qualifyVrf(answer, name)

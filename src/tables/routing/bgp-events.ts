@@ -22,7 +22,7 @@ export function toBgpEvent(change: TableChange): EventDraft | undefined {
   if (!change.after) {
     // Whether bgpd died or the neighbour was deconfigured is not known here; the table of services tells of
     // the former.
-    const why = 'bgpd does not run any more, or the neighbor was taken out of its configuration'
+    const why = 'bgpd stopped, or the neighbor was removed from the configuration'
     return was === 'established'
       ? tell('WARNING', `session is gone; it was established: ${why}`)
       : tell('INFO', `session is gone; it was ${was}`, true)

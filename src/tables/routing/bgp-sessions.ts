@@ -42,7 +42,7 @@ export interface BgpSession {
  * knows of no neighbour prints an empty object.
  */
 export function parseSessions(output: string | undefined): BgpSession[] {
-  if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'nothing')
+  if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'empty output')
   return parseFrrResponses(output, summarySource).flatMap((answer) => {
     const vrfs = vrfsOf(answer)
     const filled = Object.entries(answer.value as JsonObject).find(
@@ -51,7 +51,7 @@ export function parseSessions(output: string | undefined): BgpSession[] {
     if (filled && !vrfs.some(({ families }) => families.size > 0))
       throw unexpectedOutputError(
         summarySource.argv,
-        `a VRF "${filled[0].slice(0, 30)}" without address families`,
+        `VRF "${filled[0].slice(0, 30)}" has no address families`,
       )
     return vrfs.flatMap(({ vrf, families }) => {
       const names = [...families.values()].flatMap((family) => Object.keys(getObject(family, 'peers')))
@@ -103,7 +103,7 @@ interface Vrf {
 
 function vrfsOf(answer: FrrResponse): Vrf[] {
   if (!isJsonObject(answer.value))
-    throw unexpectedOutputError(summarySource.argv, 'JSON that is not an object of VRFs')
+    throw unexpectedOutputError(summarySource.argv, 'expected a JSON object of VRFs')
   const vrfs = answer.value
   return Object.keys(vrfs).map((vrf) => {
     const summary = getObject(vrfs, vrf)

@@ -91,7 +91,7 @@ function asked(args: QueryArguments): (stored: StoredRow) => boolean {
   const vrf = createNameFilter(args, 'vrf')
   const asn = stringArgument(args, 'number-asn')
   if (asn !== undefined && !/^\d{1,10}$/.test(asn))
-    throw new Error(`"${asn}" is not an AS number such as 65020, so nothing was looked up`)
+    throw new Error(`invalid AS number "${asn}": expected a number such as 65020`)
   return ({ row }) =>
     [row.peerName, row.peerHostname, peerText(row)].some(session) &&
     vrf(row.vrf) &&

@@ -70,8 +70,7 @@ export const evpnTable: Table = {
     const known = parseFrrResponses(vnis, zebraSource).flatMap((answer) => {
       // FRR 9 and later print `{}` where EVPN is off, as on every spine.
       const all = isJsonObject(answer.value) && Object.keys(answer.value).length === 0 ? [] : answer.value
-      if (!Array.isArray(all))
-        throw unexpectedOutputError(zebraSource.argv, 'JSON that is not a list of VNIs')
+      if (!Array.isArray(all)) throw unexpectedOutputError(zebraSource.argv, 'expected a JSON array of VNIs')
       return getObjects({ all }, 'all').flatMap((item) => {
         const vni = getNumber(item, 'vni')
         return vni === undefined ? [] : [{ daemon: qualifyDaemon(answer, 'zebra'), vni, answer, item }]
@@ -94,7 +93,7 @@ export const evpnTable: Table = {
     {
       name: 'evpn',
       usage: `show evpn [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'EVPN: VNIs, their route targets, and whether the kernel has them',
+      summary: 'EVPN VNIs with their route targets and kernel state',
       columns: [
         ...vniColumns,
         fieldColumn('VTEP IP', 'vtepIp', '-'),
@@ -108,7 +107,7 @@ export const evpnTable: Table = {
     {
       name: 'evpn-duplicates',
       usage: `show evpn duplicates [vni <text-vni>] ${TIME_ARGS_USAGE} [count] [json]`,
-      summary: 'MAC and IP addresses that EVPN has found in two places',
+      summary: 'MAC and IP addresses flagged by EVPN duplicate address detection',
       columns: [
         ...vniColumns,
         fieldColumn('VRF', 'vrf', '-'),
@@ -186,7 +185,7 @@ interface Routed {
 function routedIn(output: string | undefined): Routed[] {
   return parseFrrResponses(output, bgpSource).flatMap((answer) => {
     const all = answer.value
-    if (!isJsonObject(all)) throw unexpectedOutputError(bgpSource.argv, 'JSON that is not an object of VNIs')
+    if (!isJsonObject(all)) throw unexpectedOutputError(bgpSource.argv, 'expected a JSON object of VNIs')
     const advertiseAll = flagIn(getString(all, 'advertiseAllVnis'))
     return Object.keys(all)
       .map((name) => getObject(all, name))
@@ -228,7 +227,7 @@ function happening({ hostname, before, after }: TableChange): EventDraft | undef
   if (found.length > 0)
     return tell(
       'ERROR',
-      `duplicate address: ${truncatePrintable(found.join(', '))} moves between hosts again and again`,
+      `duplicate address: ${truncatePrintable(found.join(', '))} is flapping between hosts`,
     )
   return was.length > 0 && is.length === 0
     ? tell('INFO', `no duplicate address any more; there was ${truncatePrintable(was.join(', '))}`, true)

@@ -173,7 +173,7 @@ function vrfsOf(output: string | undefined, source: TableSource) {
 }
 
 function itemIn({ value }: FrrResponse, { argv }: TableSource): JsonObject {
-  if (!isJsonObject(value)) throw unexpectedOutputError(argv, 'JSON that is not an object')
+  if (!isJsonObject(value)) throw unexpectedOutputError(argv, 'expected a JSON object')
   return value
 }
 

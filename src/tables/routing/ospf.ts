@@ -69,7 +69,7 @@ function asked(args: QueryArguments): (stored: StoredRow) => boolean {
 function areaOf(text: string): string {
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return text
   if (!/^\d{1,10}$/.test(text) || Number(text) > 0xffff_ffff)
-    throw new Error(`"${text}" is not an area such as 0.0.0.1 or 1, so nothing was looked up`)
+    throw new Error(`invalid OSPF area "${text}": expected a value such as 0.0.0.1 or 1`)
   return [24, 16, 8, 0].map((shift) => (Number(text) >>> shift) & 255).join('.')
 }
 
@@ -89,7 +89,7 @@ function happening(change: TableChange): EventDraft | undefined {
     `${daemon} ${name}`,
   )
   if (!change.after) {
-    const why = `${daemon} does not run any more, or the interface was taken out of its configuration`
+    const why = `${daemon} stopped, or the interface was removed from the configuration`
     return full.length > 0
       ? tell('WARNING', `is gone; it had the neighbor ${truncatePrintable(full.join(', '))}: ${why}`)
       : tell('INFO', 'is gone; it had no neighbor', true)
@@ -100,7 +100,7 @@ function happening(change: TableChange): EventDraft | undefined {
     const states = lost.map(
       (id) => `${id} (${now.has(id) ? `from ${FULL} to ${now.get(id)}` : 'not heard any more'})`,
     )
-    const down = fieldChange(change, 'state')?.to === 'Down' ? ', as the interface is down' : ''
+    const down = fieldChange(change, 'state')?.to === 'Down' ? ': the interface is down' : ''
     return tell('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
   }
   const found = [...now].filter(([id, state]) => state === FULL && before.get(id) !== FULL).map(([id]) => id)

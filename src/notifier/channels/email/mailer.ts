@@ -48,14 +48,16 @@ export class Mailer {
         disableUrlAccess: true,
       })
       if (rejected.length > 0) {
-        this.log.warning(`${server} takes no mail for ${rejected.join(', ')}; the others of the list got it`)
+        this.log.warning(
+          `${server} rejected mail to ${rejected.join(', ')}; the other recipients were accepted`,
+        )
       }
-      return { outcome: 'taken' }
+      return { outcome: 'accepted' }
     } catch (error) {
-      if (signal.aborted) return { outcome: 'later', problem: `stopped before ${server} took the mail` }
+      if (signal.aborted) return { outcome: 'retry', problem: `sending mail through ${server} was canceled` }
       if (late.aborted) {
-        const problem = `${server}:${port} did not take the mail within ${this.timeoutMs / 1000} s`
-        return { outcome: 'later', problem }
+        const problem = `${server}:${port} did not accept the mail within ${this.timeoutMs / 1000} s`
+        return { outcome: 'retry', problem }
       }
       return judge(error, `${server}:${port}`)
     }
@@ -105,10 +107,10 @@ function judge(error: unknown, where: string): DeliveryResult {
   }
   const problem =
     responseCode === undefined
-      ? `${where} could not be sent a mail (${originalCode ?? code ?? 'network error'})`
-      : `${where} answered ${responseCode} (${code ?? 'no code'})`
+      ? `cannot send mail through ${where} (${originalCode ?? code ?? 'network error'})`
+      : `${where} returned SMTP ${responseCode} (${code ?? 'no code'})`
   const final = (code === 'EENVELOPE' || code === 'EMESSAGE') && (responseCode ?? 0) >= 500
-  return { outcome: final ? 'refused' : 'later', problem }
+  return { outcome: final ? 'refused' : 'retry', problem }
 }
 
 /**

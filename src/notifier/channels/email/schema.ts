@@ -15,15 +15,15 @@ export function emailSchema(zod: typeof z) {
     user: requiredStringSchema(zod, 'user').optional(),
     password: requiredStringSchema(zod, 'password').optional(),
     from: address(zod, 'from'),
-    to: array(address(zod, 'to'), '`to` must be a list of mail addresses')
-      .min(1, '`to` must be a list of mail addresses')
-      .max(100, '`to` may have 100 addresses'),
+    to: array(address(zod, 'to'), '`to` must be a list of email addresses')
+      .min(1, '`to` must be a list of email addresses')
+      .max(100, '`to` must have at most 100 addresses'),
   })
     .refine(({ user, password }) => (user === undefined) === (password === undefined), {
-      error: '`user` and `password` belong together',
+      error: '`user` and `password` must be set together',
     })
     .refine((mail) => mail.password === undefined || mail.security !== 'none' || isHere(mail.server), {
-      error: '`password` would travel in the clear: `security` must be starttls or tls',
+      error: '`password` would be sent unencrypted: `security` must be starttls or tls',
       path: ['password'],
     })
 }
@@ -31,13 +31,13 @@ export function emailSchema(zod: typeof z) {
 export type EmailSettings = z.infer<ReturnType<typeof emailSchema>>
 
 function portOf({ number }: typeof z) {
-  const sentence = '`port` must be a whole number from 1 to 65535'
+  const sentence = '`port` must be an integer from 1 to 65535'
   return number(sentence).int(sentence).min(1, sentence).max(65535, sentence).default(25)
 }
 
 function address(zod: typeof z, key: string) {
   return requiredStringSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
-    error: `\`${key}\` must have mail addresses such as noc@example.net`,
+    error: `\`${key}\` has an invalid email address: expected a value such as noc@example.net`,
   })
 }
 

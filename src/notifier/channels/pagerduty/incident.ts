@@ -68,7 +68,6 @@ function keyFor(subject: string): string {
 }
 
 /** PagerDuty takes up to 1,024 characters. */
-const summaryOf = (message: string) =>
-  truncateMessage(toSingleLine(message), 1024) || 'an event without a message'
+const summaryOf = (message: string) => truncateMessage(toSingleLine(message), 1024) || '(no message)'
 
 const messageOf = (message: string) => truncateMessage(toSingleLine(message), 10_000)

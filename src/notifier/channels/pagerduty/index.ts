@@ -87,16 +87,16 @@ class PagerDuty {
     for (const end of endsIn(those)) {
       if (this.closed.has(end.event.id)) continue
       const delivery = await this.single(end, signal)
-      if (delivery.outcome === 'later') return delivery
+      if (delivery.outcome === 'retry') return delivery
       // Otherwise it is in the burst's incident all the same.
       if (delivery.outcome === 'refused' && !opens) return delivery
       this.closed.add(end.event.id)
     }
     // Nobody is to be woken by ends alone.
-    const delivery = opens ? await this.enqueue(incident, signal) : ({ outcome: 'taken' } as const)
-    if (delivery.outcome !== 'taken') return delivery
+    const delivery = opens ? await this.enqueue(incident, signal) : ({ outcome: 'accepted' } as const)
+    if (delivery.outcome !== 'accepted') return delivery
     this.closed.clear()
-    return { outcome: 'taken', count }
+    return { outcome: 'accepted', count }
   }
 }
 

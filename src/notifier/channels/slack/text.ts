@@ -30,7 +30,7 @@ export function formatSlackMessage(notifications: readonly Notification[], tag: 
   const missing = notifications.slice(fitting.length)
   if (missing.length === 0) return [head, ...fitting, ...end].join('\n')
   const last = missing.at(-1)?.event.id ?? ''
-  const more = `... and ${missing.length} more, up to [${escaped(last)}]: the log of the notifier has them all`
+  const more = `... and ${missing.length} more, up to [${escaped(last)}]; see the notifier log for the full list`
   return [head, ...fitting, more, ...end].join('\n')
 }
 

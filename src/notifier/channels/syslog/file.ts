@@ -25,7 +25,7 @@ export class LogFileChannel implements Channel {
   }
 
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    if (signal.aborted) return { accepted: 0, problem: `stopped before ${this.path} was written` }
+    if (signal.aborted) return { accepted: 0, problem: `writing to ${this.path} was canceled` }
     const lines = notifications.map((one) => Buffer.from(formatLogFileLine(one, this.server, process.pid)))
     const before = this.brokenOff ? 1 : 0
     const bytes = Buffer.concat(before ? [Buffer.from('\n'), ...lines] : lines)
@@ -42,7 +42,7 @@ export class LogFileChannel implements Channel {
     } catch (error) {
       const { taken, rest } = whole(lines, written - before)
       if (written > 0) this.brokenOff = rest > 0
-      return { accepted: taken, problem: `${this.path} cannot be written (${errorMessage(error)})` }
+      return { accepted: taken, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
     }
   }
 

@@ -21,7 +21,7 @@ ofNobody.addSubnet('ff00::', 8, 'ipv6')
 
 export function syslogServerSchema({ string }: typeof z) {
   const sentence =
-    '`syslog_server` must be udp:// or tcp:// with the IP address of one machine and a port, such as udp://10.0.0.9:514'
+    '`syslog_server` must be udp:// or tcp:// with a unicast IP address and a port, such as udp://10.0.0.9:514'
   return string(sentence).transform((text, context): SyslogServer => {
     const server = parse(text)
     if (!server) context.addIssue({ code: 'custom', message: sentence })

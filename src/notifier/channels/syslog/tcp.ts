@@ -36,12 +36,12 @@ export class TcpSyslogChannel implements Channel {
     } catch (error) {
       // Half a message may be on the way: whatever follows needs a connection of its own.
       this.socket?.destroy()
-      const where = `the syslog server ${this.to.host}, port ${this.to.port}`
-      if (signal.aborted) return { accepted: 0, problem: `stopped before ${where} took everything` }
+      const where = `syslog server ${this.to.host} port ${this.to.port}`
+      if (signal.aborted) return { accepted: 0, problem: `sending to ${where} was canceled` }
       if (late.aborted) {
-        return { accepted: 0, problem: `${where} took nothing for ${this.timeoutMs / 1000} s` }
+        return { accepted: 0, problem: `sending to ${where} timed out after ${this.timeoutMs / 1000} s` }
       }
-      return { accepted: 0, problem: `${where} cannot be reached (${(error as NodeJS.ErrnoException).code})` }
+      return { accepted: 0, problem: `cannot connect to ${where} (${(error as NodeJS.ErrnoException).code})` }
     }
   }
 

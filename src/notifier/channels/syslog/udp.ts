@@ -22,13 +22,12 @@ export class UdpSyslogChannel implements Channel {
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     let taken = 0
     for (const one of notifications) {
-      if (signal.aborted)
-        return { accepted: taken, problem: 'stopped before everything was sent to the syslog server' }
+      if (signal.aborted) return { accepted: taken, problem: 'sending to the syslog server was canceled' }
       try {
         await this.sendOne(shortened(encodeRfc5424Message(one, this.server, process.pid)))
       } catch (error) {
         const { code } = error as NodeJS.ErrnoException
-        return { accepted: taken, problem: `the syslog server ${this.to.host} cannot be sent to (${code})` }
+        return { accepted: taken, problem: `cannot send to syslog server ${this.to.host} (${code})` }
       }
       taken++
     }

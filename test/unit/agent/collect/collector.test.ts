@@ -433,7 +433,7 @@ it('what a program says that stays is read at once, also after it was started ag
   writeFileSync(socket, '')
   const table = sampleTable('all', [programs.write('all', 'echo one 1')])
   const watch = { argv: [programs.write('watch', `echo $$ >${pidFile}; exec tail -n +1 -f ${said}`)], socket }
-  const source = { ...table.sources[0]!, watch, oneIn: 1e9 }
+  const source = { ...table.sources[0]!, watch, pollEvery: 1e9 }
   const { collector, last } = collect([{ ...table, sources: [source] }], 20)
   collector.start()
   const pid = () => Number(readFileIfExists(pidFile))
