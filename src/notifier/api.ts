@@ -43,108 +43,119 @@ export interface NotifierApiDeps {
 }
 
 /** How long a receiver may take for a test, in milliseconds. */
-const TEST_MS = 10_000
+const TEST_TIMEOUT_MS = 10_000
 
 /** What `netq config ts ... notifier ...` asks of cts-auth. */
-export function registerNotifierRoutes(server: FastifyInstance, parts: NotifierApiDeps): void {
-  const { paths, services, local, log } = parts
+export function registerNotifierRoutes(server: FastifyInstance, deps: NotifierApiDeps): void {
+  const { paths, services, local, log } = deps
   const text = 'text/plain'
-  server.post<{ Body: NotifierEdit & JsonRequest }>('/v1/notifier/edit', async (call, reply) => {
-    return reply.type(text).send(formatCommandResults(call.body, await edit(parts, call.body)))
+  server.post<{ Body: NotifierEdit & JsonRequest }>('/v1/notifier/edit', async (request, reply) => {
+    return reply.type(text).send(formatCommandResults(request.body, await editSettings(deps, request.body)))
   })
-  server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (call, reply) => {
+  server.post<{ Body: JsonRequest }>('/v1/notifier/show', async (request, reply) => {
     const store = await local.store()
     const settings = await readNotifierSettings(store)
     const running = await services.running('netq-notifier')
     const status = running ? readNotifierStatus(paths) : undefined
-    const { errors } = parts.settingsSync
+    const { errors } = deps.settingsSync
     const names = listReceivers(settings).map(({ name }) => name)
-    const told = await Promise.all(names.map(async (name) => ({ behindMs: await store.behindMs(name) })))
-    const behind = Object.fromEntries(names.map((name, index) => [name, told[index]!]))
+    const lags = await Promise.all(names.map(async (name) => ({ behindMs: await store.behindMs(name) })))
+    const behind = Object.fromEntries(names.map((name, index) => [name, lags[index]!]))
     const master = await store.isMaster()
-    const other = master ? undefined : (await parts.view()).servers.find(({ role }) => role === 'master')
-    const shown = {
-      ...{ running: running !== undefined, master, masterSilentSeconds: other?.notifierSilentSeconds },
+    const masterServer = master
+      ? undefined
+      : (await deps.view()).servers.find(({ role }) => role === 'master')
+    const overview = {
+      ...{ running: running !== undefined, master, masterSilentSeconds: masterServer?.notifierSilentSeconds },
       ...{ status, settings, behind, mistakes: errors },
     }
-    return call.body?.json
-      ? toRedactedOverview(shown)
-      : reply.type(text).send(formatNotifierOverview(shown, paths.notifierLog, Date.now()))
+    return request.body?.json
+      ? toRedactedOverview(overview)
+      : reply.type(text).send(formatNotifierOverview(overview, paths.notifierLog, Date.now()))
   })
   // For the completion at a prompt.
   server.post('/v1/notifier/names', async (): Promise<CompletionNames> => {
     const { integrations, filters, silences } = await readNotifierSettings(await local.store())
-    const ofType = Object.groupBy(integrations, ({ type }) => type)
-    const namesOf = (all: readonly { readonly name: string }[] = []) => all.map(({ name }) => name)
+    const byType = Object.groupBy(integrations, ({ type }) => type)
+    const toNames = (entries: readonly { readonly name: string }[] = []) => entries.map(({ name }) => name)
     return {
-      ...Object.fromEntries(Object.entries(ofType).map(([type, all]) => [type, namesOf(all)])),
-      integrations: namesOf(integrations),
-      filter: namesOf(filters),
-      silence: namesOf(silences),
+      ...Object.fromEntries(Object.entries(byType).map(([type, entries]) => [type, toNames(entries)])),
+      integrations: toNames(integrations),
+      filter: toNames(filters),
+      silence: toNames(silences),
     }
   })
-  server.post<{ Body: NotifierTestRequest & JsonRequest }>('/v1/notifier/test', async (call, reply) => {
-    return reply.type(text).send(formatCommandResults(call.body, [await test(parts, call.body.integration)]))
+  server.post<{ Body: NotifierTestRequest & JsonRequest }>('/v1/notifier/test', async (request, reply) => {
+    return reply
+      .type(text)
+      .send(formatCommandResults(request.body, [await sendTestNotification(deps, request.body.integration)]))
   })
-  server.post<{ Body: NotifierExplainRequest & JsonRequest }>('/v1/notifier/explain', async (call, reply) => {
-    const settings = await readNotifierSettings(await local.store())
-    const explained = explainRouting(exampleEvent(call.body?.event ?? {}), settings)
-    if (call.body?.json) return explained
-    return reply.type(text).send(explained.lines.map((line) => `${line}\n`).join(''))
-  })
+  server.post<{ Body: NotifierExplainRequest & JsonRequest }>(
+    '/v1/notifier/explain',
+    async (request, reply) => {
+      const settings = await readNotifierSettings(await local.store())
+      const explanation = explainRouting(createExampleEvent(request.body?.event ?? {}), settings)
+      if (request.body?.json) return explanation
+      return reply.type(text).send(explanation.lines.map((line) => `${line}\n`).join(''))
+    },
+  )
   // Of the notifier of this server: it told of what the store could not take, and the master's is asked to
   // write it down.
-  server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (call) => {
+  server.post('/v1/notifier/record', { bodyLimit: MAX_NOTIFIER_BODY_BYTES }, async (request) => {
     const { records } = validateRequest(
       peerRequestSchemas.notifier.options[2],
-      call.body,
+      request.body,
       'invalid notification records',
     )
-    await (await parts.master(await parts.view())).record(records)
+    await (await deps.master(await deps.view())).record(records)
     return {}
   })
-  server.post<{ Body: NotifierServiceRequest & JsonRequest }>('/v1/notifier/service', async (call, reply) => {
-    const name = 'netq-notifier'
-    const { do: what } = call.body
-    const running = await services.running(name)
-    const exit = what === 'status' && !running ? EXIT.negative : EXIT.success
-    const say = (said: CommandResult) =>
-      reply
-        .header(EXIT_HEADER, exit)
-        .type(text)
-        .send(formatCommandResults(call.body, [said], exit))
-    if (running && what === 'status') return say(commandResults.create('notifier-runs', { pid: running.pid }))
-    if (running && what === 'start')
-      return say(commandResults.create('notifier-ran-already', { pid: running.pid }))
-    if (what === 'status' || (what === 'stop' && !running))
-      return say(commandResults.create('notifier-stopped'))
-    log.info(`received a request to ${what} netq-notifier`)
-    await services[what](name)
-    return say(commandResults.create('notifier-told', { do: what }))
-  })
+  server.post<{ Body: NotifierServiceRequest & JsonRequest }>(
+    '/v1/notifier/service',
+    async (request, reply) => {
+      const name = 'netq-notifier'
+      const { do: action } = request.body
+      const running = await services.running(name)
+      const exit = action === 'status' && !running ? EXIT.negative : EXIT.success
+      const respond = (result: CommandResult) =>
+        reply
+          .header(EXIT_HEADER, exit)
+          .type(text)
+          .send(formatCommandResults(request.body, [result], exit))
+      if (running && action === 'status')
+        return respond(commandResults.create('notifier-runs', { pid: running.pid }))
+      if (running && action === 'start')
+        return respond(commandResults.create('notifier-ran-already', { pid: running.pid }))
+      if (action === 'status' || (action === 'stop' && !running))
+        return respond(commandResults.create('notifier-stopped'))
+      log.info(`received a request to ${action} netq-notifier`)
+      await services[action](name)
+      return respond(commandResults.create('notifier-told', { do: action }))
+    },
+  )
 }
 
 /**
  * Changes the settings of all servers, from those of now; what was edited by hand on this server is taken in
  * first.
  */
-async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<CommandResult[]> {
-  const { settingsSync } = parts
+async function editSettings(deps: NotifierApiDeps, change: NotifierEdit): Promise<CommandResult[]> {
+  const { settingsSync } = deps
   for (;;) {
-    const store = await parts.local.store()
-    const view = await parts.view()
-    await settingsSync.sync(store, () => parts.master(view))
+    const store = await deps.local.store()
+    const view = await deps.view()
+    await settingsSync.sync(store, () => deps.master(view))
     if (settingsSync.errors.length > 0)
       throw new ApiError(apiErrors.create('mistakes', { mistakes: settingsSync.errors }))
     try {
-      const master = await parts.master(view)
+      const master = await deps.master(view)
       const { version, text } = await master.settings()
       const sections = (text === '' ? {} : JSON.parse(text)) as EditableSections
-      const said = applyNotifierEdit(sections, wanted, Date.now())
-      const published = await checked(sections)
+      const result = applyNotifierEdit(sections, change, Date.now())
+      const published = await validateSections(sections)
       await master.publish(version, published)
       return [
-        said,
+        result,
         ...(view.formed ? [commandResults.create('used-by-all', { servers: view.servers.length })] : []),
       ]
     } catch (error) {
@@ -157,7 +168,7 @@ async function edit(parts: NotifierApiDeps, wanted: NotifierEdit): Promise<Comma
 /**
  * The sections as they are kept. Throws Declined if they make no sense; there is no file and line to name.
  */
-async function checked(sections: EditableSections): Promise<string> {
+async function validateSections(sections: EditableSections): Promise<string> {
   try {
     return serializeSections(
       (await parseNotifierSections(serializeSections(sections as NotifierSections), 'command')).sections,
@@ -168,26 +179,29 @@ async function checked(sections: EditableSections): Promise<string> {
   }
 }
 
-async function test({ paths, local, log }: NotifierApiDeps, name: string): Promise<CommandResult> {
+async function sendTestNotification(
+  { paths, local, log }: NotifierApiDeps,
+  name: string,
+): Promise<CommandResult> {
   const settings = await readNotifierSettings(await local.store())
   const receivers = listReceivers(settings)
-  const receiver = receivers.find((one) => one.name === name)
+  const receiver = receivers.find((entry) => entry.name === name)
   if (!receiver) {
-    const known = receivers.map((one) => one.name)
+    const known = receivers.map((entry) => entry.name)
     throw new ApiError(apiErrors.create('no-integration', { name, known }))
   }
   const channel = createChannel(receiver, {
     server: hostname(),
     logFile: paths.notifierLog,
     log,
-    timeoutMs: TEST_MS,
+    timeoutMs: TEST_TIMEOUT_MS,
   })
   try {
-    const event = exampleEvent({
+    const event = createExampleEvent({
       message: `TEST: test notification for ${name}, sent by an operator`,
       severity: 'INFO',
     })
-    const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_MS))
+    const sent = await channel.send([{ event, filter: 'test' }], AbortSignal.timeout(2 * TEST_TIMEOUT_MS))
     if (sent.accepted === 1) return commandResults.create('test-taken', { name })
     throw new ApiError(apiErrors.create('test-not-taken', { name, problem: sent.problem ?? '' }))
   } finally {
@@ -195,29 +209,29 @@ async function test({ paths, local, log }: NotifierApiDeps, name: string): Promi
   }
 }
 
-function exampleEvent(given: NotifierExplainRequest['event']): Event {
-  const { hostname: host = 'leaf01', severity = 'ERROR', message } = given
-  const type = typeOf(given.type ?? 'Link')
+function createExampleEvent(overrides: NotifierExplainRequest['event']): Event {
+  const { hostname: host = 'leaf01', severity = 'ERROR', message } = overrides
+  const type = parseEventType(overrides.type ?? 'Link')
   const change = type === 'Link' ? 'swp1: state changed from up to down' : 'example event'
   return {
     id: `test-${Date.now()}`,
     time: Date.now(),
     hostname: host,
     type,
-    severity: severityOf(severity),
+    severity: parseSeverity(severity),
     message: message ?? `${type.toUpperCase()}: ${host} ${change}`,
     subject: `${type} ${host} swp1`,
     recovers: false,
   }
 }
 
-function typeOf(word: string): Event['type'] {
+function parseEventType(word: string): Event['type'] {
   const known = EVENT_TYPES.find((type) => type.toLowerCase() === word.toLowerCase())
   if (!known) throw new ApiError(apiErrors.create('no-type', { type: word, known: [...EVENT_TYPES] }))
   return known
 }
 
-function severityOf(word: string): Event['severity'] {
+function parseSeverity(word: string): Event['severity'] {
   const known = SEVERITIES.find((severity) => severity === word.toUpperCase())
   if (!known) throw new ApiError(apiErrors.create('no-severity', { severity: word, known: SEVERITIES }))
   return known

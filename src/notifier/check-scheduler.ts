@@ -16,26 +16,26 @@ import type { NotifierConnections } from './store/connection.ts'
 import type { Observation } from './store/store.ts'
 
 /** How often it looks whether one is due, in milliseconds. */
-const LOOK_MS = 2000
+const POLL_INTERVAL_MS = 2000
 /** netqd gives a check up after 30 s, and others may be before it; milliseconds. */
-const ANSWER_MS = 120_000
+const CHECK_TIMEOUT_MS = 120_000
 /**
  * So long after the servers could take data again, agents may not have been heard yet, in milliseconds: what
  * cannot be judged then is judged again, and what nobody asked for waits.
  */
-const SETTLED_MS = 60_000
+const SETTLE_TIME_MS = 60_000
 
-const found = z.array(z.looseObject({ hostname: z.string(), reason: z.string(), test: z.string() }))
+const findingsSchema = z.array(z.looseObject({ hostname: z.string(), reason: z.string(), test: z.string() }))
 
 /** What of a check's answer counts here. */
-const answerSchema = z.object({
+const checkResponseSchema = z.object({
   verdict: z.enum(['passed', 'failed', 'unknown']),
-  failedNodes: found,
-  unknownNodes: found,
+  failedNodes: findingsSchema,
+  unknownNodes: findingsSchema,
   judged: z.number(),
 })
 
-type Made = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'unknown' | 'what'>
+type CheckOutcome = Pick<ValidationResult, 'verdict' | 'judged' | 'failed' | 'unknown' | 'what'>
 
 /**
  * Makes the scheduled checks, on the master. What comes of them is written down as what the servers observe
@@ -53,38 +53,44 @@ export class CheckScheduler {
   /** Makes those that are due, one after the other. @returns the milliseconds until the next look */
   async runDueChecks(): Promise<number> {
     const store = await this.local.store()
-    if (!(await store.isMaster())) return LOOK_MS
-    const all = withBuiltinValidations(await store.validations())
-    const results = resultsIn(await store.readObservations())
-    const gone = [...results.keys()].filter((name) => all.every((one) => one.name !== name))
-    await store.writeObservations(gone.map((name) => observationOf(name, undefined)))
+    if (!(await store.isMaster())) return POLL_INTERVAL_MS
+    const validations = withBuiltinValidations(await store.validations())
+    const results = parseResults(await store.readObservations())
+    const deleted = [...results.keys()].filter((name) =>
+      validations.every((validation) => validation.name !== name),
+    )
+    await store.writeObservations(deleted.map((name) => toObservation(name, undefined)))
     const { writableSince } = await this.local.reader().health()
-    for (const one of all) {
-      const last = results.get(one.name)
+    for (const validation of validations) {
+      const last = results.get(validation.name)
       // Of those that nobody asked for none is made at once: a server that starts has other things to do.
-      const since = last?.at ?? (one.created === 0 ? writableSince : undefined)
+      const since = last?.at ?? (validation.created === 0 ? writableSince : undefined)
       const now = Date.now()
       // 0: a server that has just been made the master has not said yet since when it takes data.
-      const isSettled = writableSince > 0 && now - writableSince > SETTLED_MS
-      if (!isValidationDue(one, since, now) || (one.created === 0 && !isSettled)) continue
-      const made = await this.made(one)
-      if (made.verdict === 'unknown' && !isSettled) continue
-      await store.writeObservations([observationOf(one.name, resultOf(one, made, last, now))])
+      const isSettled = writableSince > 0 && now - writableSince > SETTLE_TIME_MS
+      if (!isValidationDue(validation, since, now) || (validation.created === 0 && !isSettled)) continue
+      const outcome = await this.runCheck(validation)
+      if (outcome.verdict === 'unknown' && !isSettled) continue
+      await store.writeObservations([
+        toObservation(validation.name, toValidationResult(validation, outcome, last, now)),
+      ])
     }
-    return LOOK_MS
+    return POLL_INTERVAL_MS
   }
 
   /** What netqd answers; if it does not, nothing is known, and why. */
-  private async made({ check, args }: Validation): Promise<Made> {
-    const question = { question: `check-${check}`, args: { ...args, json: true } }
+  private async runCheck({ check, args }: Validation): Promise<CheckOutcome> {
+    const query = { question: `check-${check}`, args: { ...args, json: true } }
     try {
-      const as = answerSchema
-      const answer = await callDaemon(this.paths.netqdSocket, '/v1/show', question, ANSWER_MS, { schema: as })
-      const { verdict, failedNodes, unknownNodes, judged } = answer
+      const as = checkResponseSchema
+      const response = await callDaemon(this.paths.netqdSocket, '/v1/show', query, CHECK_TIMEOUT_MS, {
+        schema: as,
+      })
+      const { verdict, failedNodes, unknownNodes, judged } = response
       const [first] = [...failedNodes, ...unknownNodes]
       return {
         ...{ verdict, judged, failed: failedNodes.length, unknown: unknownNodes.length },
-        ...(first ? { what: whatOf(first) } : {}),
+        ...(first ? { what: formatFinding(first) } : {}),
       }
     } catch (error) {
       return { verdict: 'unknown', judged: 0, failed: 0, unknown: 0, what: errorMessage(error) }
@@ -92,36 +98,40 @@ export class CheckScheduler {
   }
 }
 
-function resultsIn(observed: Readonly<Record<string, string>>): Map<string, ValidationResult> {
-  const beginning = formatValidationResultField('')
-  const own = Object.entries(observed).filter(([field]) => field.startsWith(beginning))
+function parseResults(observed: Readonly<Record<string, string>>): Map<string, ValidationResult> {
+  const prefix = formatValidationResultField('')
+  const entries = Object.entries(observed).filter(([field]) => field.startsWith(prefix))
   return new Map(
-    own.map(([field, text]) => [field.slice(beginning.length), JSON.parse(text) as ValidationResult]),
+    entries.map(([field, text]) => [field.slice(prefix.length), JSON.parse(text) as ValidationResult]),
   )
 }
 
-function resultOf(
-  one: Validation,
-  made: Made,
+function toValidationResult(
+  validation: Validation,
+  outcome: CheckOutcome,
   last: ValidationResult | undefined,
   at: number,
 ): ValidationResult {
   const since =
-    made.verdict === 'passed' ? undefined : (last?.since ?? (made.verdict === 'failed' ? at : undefined))
+    outcome.verdict === 'passed'
+      ? undefined
+      : (last?.since ?? (outcome.verdict === 'failed' ? at : undefined))
   return {
-    ...{ check: one.check, every: one.every, at },
-    ...made,
+    ...{ check: validation.check, every: validation.every, at },
+    ...outcome,
     ...(since === undefined ? {} : { since }),
-    ...(isQuietValidation(one) ? { quiet: true } : {}),
+    ...(isQuietValidation(validation) ? { quiet: true } : {}),
   }
 }
 
-const observationOf = (name: string, row: ValidationResult | undefined): Observation => ({
+const toObservation = (name: string, row: ValidationResult | undefined): Observation => ({
   ...{ table: 'cluster', host: CLUSTER_PSEUDO_HOST, key: `${VALIDATION_KEY_PREFIX}${name}`, row },
 })
 
 /** `leaf01 default swp51: not established`: the columns of a check stand between the host and the reason. */
-function whatOf({ hostname, reason, ...more }: z.infer<typeof found>[number]): string {
-  const about = Object.entries(more).filter(([key, value]) => key !== 'test' && typeof value === 'string')
-  return `${[hostname, ...about.map(([, value]) => value)].join(' ')}: ${reason}`
+function formatFinding({ hostname, reason, ...columns }: z.infer<typeof findingsSchema>[number]): string {
+  const details = Object.entries(columns).filter(
+    ([key, value]) => key !== 'test' && typeof value === 'string',
+  )
+  return `${[hostname, ...details.map(([, value]) => value)].join(' ')}: ${reason}`
 }

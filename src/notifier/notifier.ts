@@ -20,7 +20,7 @@ import {
 } from './write-outage.ts'
 
 /** How often it looks at the servers, the agents and its settings, in milliseconds. */
-const LOOK_MS = 2000
+const POLL_INTERVAL_MS = 2000
 
 export interface NotifierDeps {
   readonly paths: Paths
@@ -39,81 +39,83 @@ export interface NotifierDeps {
  * On any server it tells of the one trouble that cannot go through the log: that nothing can be written.
  */
 export class Notifier {
-  private readonly parts: NotifierDeps
+  private readonly deps: NotifierDeps
   private readonly paths: Paths
   private readonly local: NotifierConnections
   private readonly observer: ClusterObserver
   private alarm = new WriteOutageAlarm(undefined)
-  private readonly lanes: NotificationDispatcher
-  private readonly unrecorded: PendingRecords
+  private readonly dispatcher: NotificationDispatcher
+  private readonly pendingRecords: PendingRecords
   private readonly log: Log
-  private readonly validations: CheckScheduler
-  private loop: BackgroundLoop | undefined
-  private validating: BackgroundLoop | undefined
+  private readonly checkScheduler: CheckScheduler
+  private pollLoop: BackgroundLoop | undefined
+  private checkLoop: BackgroundLoop | undefined
   /**
    * When the master last proved that it can be written to, as far as this server knows; ms since the epoch.
    */
-  private lastMark = 0
+  private lastHeartbeatMs = 0
 
-  constructor(parts: NotifierDeps) {
-    this.parts = parts
-    this.paths = parts.paths
-    this.log = parts.log
-    this.local = new NotifierConnections(parts.paths)
-    this.validations = new CheckScheduler(parts.paths, this.local)
-    this.observer = new ClusterObserver(parts.getAgentStatus, parts.listUnreadableTables)
-    this.unrecorded = new PendingRecords(parts.paths.notifierUnrecorded, parts.log)
-    this.lanes = new NotificationDispatcher(this.local, parts.log, parts.paths.notifierLog, (records) =>
-      this.unrecorded.add(records),
+  constructor(deps: NotifierDeps) {
+    this.deps = deps
+    this.paths = deps.paths
+    this.log = deps.log
+    this.local = new NotifierConnections(deps.paths)
+    this.checkScheduler = new CheckScheduler(deps.paths, this.local)
+    this.observer = new ClusterObserver(deps.getAgentStatus, deps.listUnreadableTables)
+    this.pendingRecords = new PendingRecords(deps.paths.notifierUnrecorded, deps.log)
+    this.dispatcher = new NotificationDispatcher(this.local, deps.log, deps.paths.notifierLog, (records) =>
+      this.pendingRecords.add(records),
     )
   }
 
   start(): void {
-    this.alarm = new WriteOutageAlarm(this.toldStop())
-    this.unrecorded.load()
-    const look = async () => {
-      await this.look()
-      return LOOK_MS
+    this.alarm = new WriteOutageAlarm(this.readReportedOutage())
+    this.pendingRecords.load()
+    const step = async () => {
+      await this.poll()
+      return POLL_INTERVAL_MS
     }
-    this.loop = new BackgroundLoop('cluster poll', this.log, look, () => this.parts.onPollEnd())
-    this.validating = new BackgroundLoop('scheduled checks', this.log, () => this.validations.runDueChecks())
+    this.pollLoop = new BackgroundLoop('cluster poll', this.log, step, () => this.deps.onPollEnd())
+    this.checkLoop = new BackgroundLoop('scheduled checks', this.log, () =>
+      this.checkScheduler.runDueChecks(),
+    )
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.loop?.stop(), this.validating?.stop()])
-    await this.lanes.close()
+    await Promise.all([this.pollLoop?.stop(), this.checkLoop?.stop()])
+    await this.dispatcher.close()
     this.local.close()
   }
 
   /** Looks at everything that is not in the log. */
-  private async look(): Promise<void> {
+  private async poll(): Promise<void> {
     const view = await callDaemon(this.paths.ctsAuthSocket, '/v1/view', {}, undefined, {
       schema: clusterViewSchema,
     })
-    const { store, reader, health, master } = await this.ownStore().catch((error: unknown) => {
+    const { store, reader, health, master } = await this.readLocalState().catch((error: unknown) => {
       // Without its Redis this server is not the master; it may be one of those that are left to tell that
       // there is none, once it has had settings and so knows whom.
-      if (Object.keys(this.lanes.status()).length > 0) this.judge(view, false)
+      if (Object.keys(this.dispatcher.status()).length > 0) this.checkWriteOutage(view, false)
       throw error
     })
-    this.lastMark = health.markerTime
-    this.say(master)
+    this.lastHeartbeatMs = health.markerTime
+    this.writeStatus(master)
     const settings = await readNotifierSettings(store)
-    this.parts.logLevel(settings.logLevel)
-    await this.lanes.applySettings(settings)
-    this.judge(view, master)
+    this.deps.logLevel(settings.logLevel)
+    await this.dispatcher.applySettings(settings)
+    this.checkWriteOutage(view, master)
     if (getWriteOutageReason(view) !== undefined) return
-    await this.unrecorded.flush((records) =>
+    await this.pendingRecords.flush((records) =>
       callDaemon(this.paths.ctsAuthSocket, '/v1/notifier/record', { do: 'record', records }),
     )
     if (!master) return
     const observed = await store.readObservations()
-    const [agents, asking] = await Promise.all([reader.agents(), reader.asking()])
-    const look = { agents, asking, health, view, now: Date.now() }
-    await store.writeObservations(this.observer.findChanges(look, observed))
+    const [agents, pendingAgents] = await Promise.all([reader.agents(), reader.asking()])
+    const snapshot = { agents, asking: pendingAgents, health, view, now: Date.now() }
+    await store.writeObservations(this.observer.findChanges(snapshot, observed))
   }
 
-  private async ownStore() {
+  private async readLocalState() {
     const store = await this.local.store()
     const reader = this.local.reader()
     return { store, reader, health: await reader.health(), master: await store.isMaster() }
@@ -123,25 +125,25 @@ export class Notifier {
    * Tells that nothing can be written, or can again: of a master that takes no writes, it; of no master,
    * whoever is left.
    */
-  private judge(view: ClusterView, master: boolean): void {
+  private checkWriteOutage(view: ClusterView, master: boolean): void {
     const reason = master || !findResponsiveMaster(view) ? getWriteOutageReason(view) : undefined
-    const event = this.alarm.evaluate(reason, this.lastMark, Date.now())
+    const event = this.alarm.evaluate(reason, this.lastHeartbeatMs, Date.now())
     if (!event) return
-    this.lanes.sendDirect(event)
+    this.dispatcher.sendDirect(event)
     replaceFile(this.paths.notifierAlarm, JSON.stringify(this.alarm.reported ?? null))
   }
 
-  private say(sends: boolean): void {
+  private writeStatus(sends: boolean): void {
     const status: NotifierStatus = {
       pid: process.pid,
       updated: Date.now(),
       sends,
-      lanes: this.lanes.status(),
+      lanes: this.dispatcher.status(),
     }
     replaceFile(this.paths.notifierStatus, JSON.stringify(status))
   }
 
-  private toldStop(): WriteOutage | undefined {
+  private readReportedOutage(): WriteOutage | undefined {
     try {
       return (
         (JSON.parse(readFileIfExists(this.paths.notifierAlarm) ?? 'null') as WriteOutage | null) ?? undefined

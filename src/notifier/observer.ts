@@ -36,15 +36,15 @@ export interface ObserverSnapshot {
 }
 
 /** Room that was low is ok again only above this share, so that it does not come and go. */
-const ENOUGH = 0.15
+const RECOVERED_FREE_RATIO = 0.15
 /**
  * Who is on call is told of a table that could not be read for this long, in milliseconds: three readings
  * that hang in a row (one each 15 s, given up after 10 s). A single slow one is nothing. Its end is told when
  * it was read for as long: of a table that is read now and then two notifications would come each time.
  */
-const LASTING_MS = 45_000
+const UNREADABLE_HOLD_MS = 45_000
 /** So many hosts are named in one row. */
-const NAMED = 5
+const MAX_LISTED_HOSTS = 5
 /** The host name under which what concerns the whole cluster is kept. */
 export const CLUSTER_PSEUDO_HOST = 'cluster'
 
@@ -54,122 +54,129 @@ export const CLUSTER_PSEUDO_HOST = 'cluster'
  * told of.
  */
 export class ClusterObserver {
-  private readonly statusOf: AgentStatusResolver
-  private readonly unreadableOf: UnreadableTableLister
-  private lastLook = new Map<string, string>()
+  private readonly getAgentStatus: AgentStatusResolver
+  private readonly listUnreadableTables: UnreadableTableLister
+  private previousServerRows = new Map<string, string>()
   /**
    * Since when tables that were told to be unreadable have been read, "<host> <key>" (tab between) -> ms
    * since the epoch.
    */
-  private readonly mending = new Map<string, number>()
+  private readonly readableSince = new Map<string, number>()
 
-  constructor(statusOf: AgentStatusResolver, unreadableOf: UnreadableTableLister) {
-    this.statusOf = statusOf
-    this.unreadableOf = unreadableOf
+  constructor(getAgentStatus: AgentStatusResolver, listUnreadableTables: UnreadableTableLister) {
+    this.getAgentStatus = getAgentStatus
+    this.listUnreadableTables = listUnreadableTables
   }
 
   /** @param observed "<table> <host> <key>" (tabs between) -> row, as the store has it */
-  findChanges(look: ObserverSnapshot, observed: Readonly<Record<string, string>>): Observation[] {
-    const wanted = new Map<string, Observation>()
-    const want = (table: string, host: string, key: string, row: object | undefined) =>
-      wanted.set(`${table}\t${host}\t${key}`, { table, host, key, row })
-    for (const agent of look.agents) {
-      const { status } = this.statusOf(agent, look.health, look.now)
-      want('agent', agent.hostname, agent.hostname, { status })
+  findChanges(snapshot: ObserverSnapshot, observed: Readonly<Record<string, string>>): Observation[] {
+    const desired = new Map<string, Observation>()
+    const put = (table: string, host: string, key: string, row: object | undefined) =>
+      desired.set(`${table}\t${host}\t${key}`, { table, host, key, row })
+    for (const agent of snapshot.agents) {
+      const { status } = this.getAgentStatus(agent, snapshot.health, snapshot.now)
+      put('agent', agent.hostname, agent.hostname, { status })
     }
-    for (const { hostname, limited } of look.agents) {
-      const row = limitRow(limited, look.now, rowIn(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`))
-      if (row) want('agent', hostname, LIMIT_REACHED_KEY, row)
+    for (const { hostname, limited } of snapshot.agents) {
+      const row = toLimitRow(
+        limited,
+        snapshot.now,
+        parseObservedRow(observed, `agent\t${hostname}\t${LIMIT_REACHED_KEY}`),
+      )
+      if (row) put('agent', hostname, LIMIT_REACHED_KEY, row)
     }
-    for (const one of this.readability(look, observed)) want('agent', one.host, one.key, one.row)
-    const known = (host: string, key: string) => rowIn(observed, `cluster\t${host}\t${key}`)
-    for (const row of this.settledServers(look.view))
-      want('cluster', row.server, `server ${row.server}`, row.row)
-    for (const { server, room } of look.view.servers) {
+    for (const entry of this.findCollectionChanges(snapshot, observed))
+      put('agent', entry.host, entry.key, entry.row)
+    const known = (host: string, key: string) => parseObservedRow(observed, `cluster\t${host}\t${key}`)
+    for (const row of this.getStableServerRows(snapshot.view))
+      put('cluster', row.server, `server ${row.server}`, row.row)
+    for (const { server, room } of snapshot.view.servers) {
       if (!room) continue
       const { memory, disk } = computeFreeFractions(room)
-      want('cluster', server, `memory ${server}`, roomRow(memory, known(server, `memory ${server}`)))
-      want('cluster', server, `disk ${server}`, roomRow(disk, known(server, `disk ${server}`)))
+      put('cluster', server, `memory ${server}`, toCapacityRow(memory, known(server, `memory ${server}`)))
+      put('cluster', server, `disk ${server}`, toCapacityRow(disk, known(server, `disk ${server}`)))
     }
-    for (const { server, held } of look.view.servers) {
+    for (const { server, held } of snapshot.view.servers) {
       const before = known(server, `held ${server}`)
       if (held && (before || held.length > 0))
-        want('cluster', server, `held ${server}`, crowdRow('held', held, before))
+        put('cluster', server, `held ${server}`, toHostListRow('held', held, before))
     }
-    for (const { key, hosts } of asked(look))
-      want('cluster', CLUSTER_PSEUDO_HOST, key, crowdRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
-    const { lastChange } = look.view
+    for (const { key, hosts } of groupPendingAgents(snapshot))
+      put('cluster', CLUSTER_PSEUDO_HOST, key, toHostListRow('asked', hosts, known(CLUSTER_PSEUDO_HOST, key)))
+    const { lastChange } = snapshot.view
     // The gap of an old change is no longer exact once the log has forgotten it: a known change stays as it
     // was told.
     if (lastChange && known(CLUSTER_PSEUDO_HOST, 'master')?.at !== lastChange.time) {
       const { time, to, why, gap, exact, stopped } = lastChange
       const known = gap === undefined ? {} : { gapMs: gap, exact, stopped }
-      want('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...known, at: time })
+      put('cluster', CLUSTER_PSEUDO_HOST, 'master', { master: to, why, gapMs: null, ...known, at: time })
     }
-    return [...this.gone(look, observed), ...wanted.values()].filter(({ table, host, key, row }) => {
-      return (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
-    })
+    return [...this.findRemovedRows(snapshot, observed), ...desired.values()].filter(
+      ({ table, host, key, row }) => {
+        return (observed[`${table}\t${host}\t${key}`] ?? '') !== (row ? JSON.stringify(row) : '')
+      },
+    )
   }
 
   /** What is new of the tables that agents cannot read, or could not. */
-  private readability(
-    look: ObserverSnapshot,
+  private findCollectionChanges(
+    snapshot: ObserverSnapshot,
     observed: Readonly<Record<string, string>>,
   ): Omit<Observation, 'table'>[] {
-    const unreadable = this.unreadableOf(look.agents)
-    const keyOf = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
-    const isTold = (host: string, key: string) =>
-      rowIn(observed, `agent\t${host}\t${key}`)?.state === 'unreadable'
+    const unreadable = this.listUnreadableTables(snapshot.agents)
+    const toKey = (table: string) => `${UNREADABLE_KEY_PREFIX}${table}`
+    const isReported = (host: string, key: string) =>
+      parseObservedRow(observed, `agent\t${host}\t${key}`)?.state === 'unreadable'
     const fresh = new Set(
-      look.agents
-        .filter((agent) => this.statusOf(agent, look.health, look.now).status === 'Fresh')
+      snapshot.agents
+        .filter((agent) => this.getAgentStatus(agent, snapshot.health, snapshot.now).status === 'Fresh')
         .map(({ hostname }) => hostname),
     )
     // Of a host that is not heard nothing is known, and that is told already.
-    const news = unreadable
+    const failures = unreadable
       .filter(({ table, hostname }) => findTable(table) && fresh.has(hostname))
-      .filter(({ since }) => look.now - since >= LASTING_MS)
+      .filter(({ since }) => snapshot.now - since >= UNREADABLE_HOLD_MS)
       .map(({ hostname, table, why }) => {
-        return { host: hostname, key: keyOf(table), row: { state: 'unreadable', why } }
+        return { host: hostname, key: toKey(table), row: { state: 'unreadable', why } }
       })
-    const still = new Set(unreadable.map(({ hostname, table }) => `${hostname}\t${keyOf(table)}`))
-    const agents = new Map(look.agents.map((agent) => [agent.hostname, agent]))
-    const ends = Object.keys(observed).flatMap((field): Omit<Observation, 'table'>[] => {
+    const stillUnreadable = new Set(unreadable.map(({ hostname, table }) => `${hostname}\t${toKey(table)}`))
+    const agents = new Map(snapshot.agents.map((agent) => [agent.hostname, agent]))
+    const recoveries = Object.keys(observed).flatMap((field): Omit<Observation, 'table'>[] => {
       const [table, host = '', key = ''] = field.split('\t')
       const agent = agents.get(host)
-      if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isTold(host, key))
+      if (table !== 'agent' || !key.startsWith(UNREADABLE_KEY_PREFIX) || !agent || !isReported(host, key))
         return []
-      const one = `${host}\t${key}`
+      const tableKey = `${host}\t${key}`
       // Of a host that is not heard it is not known to be read.
-      if (still.has(one) || !fresh.has(host)) {
-        this.mending.delete(one)
+      if (stillUnreadable.has(tableKey) || !fresh.has(host)) {
+        this.readableSince.delete(tableKey)
         return []
       }
       // An agent of a version that does not say is not known to read it.
       if (!agent.info.unreadable) return [{ host, key, row: undefined }]
-      const since = this.mending.get(one) ?? look.now
-      this.mending.set(one, since)
-      if (look.now - since < LASTING_MS) return []
-      this.mending.delete(one)
+      const since = this.readableSince.get(tableKey) ?? snapshot.now
+      this.readableSince.set(tableKey, since)
+      if (snapshot.now - since < UNREADABLE_HOLD_MS) return []
+      this.readableSince.delete(tableKey)
       return [{ host, key, row: { state: 'readable' } }]
     })
     // Why it cannot be read may change with each reading: that is no news.
-    return [...news.filter(({ host, key }) => !isTold(host, key)), ...ends]
+    return [...failures.filter(({ host, key }) => !isReported(host, key)), ...recoveries]
   }
 
-  private settledServers({ servers }: ClusterView): { server: string; row: object }[] {
+  private getStableServerRows({ servers }: ClusterView): { server: string; row: object }[] {
     const rows = servers.map(({ server, status, role }) => ({
       server,
       row: { status: serverStatuses.format(stripVolatileFacts(status)), code: status.code, role },
     }))
     const texts = new Map(rows.map(({ server, row }) => [server, JSON.stringify(row)]))
-    const settled = rows.filter(({ server }) => this.lastLook.get(server) === texts.get(server))
-    this.lastLook = texts
-    return settled
+    const stable = rows.filter(({ server }) => this.previousServerRows.get(server) === texts.get(server))
+    this.previousServerRows = texts
+    return stable
   }
 
   /** Rows of agents that were removed and of servers that were replaced. */
-  private gone(
+  private findRemovedRows(
     { agents, view }: ObserverSnapshot,
     observed: Readonly<Record<string, string>>,
   ): Observation[] {
@@ -177,25 +184,25 @@ export class ClusterObserver {
     const servers = new Set(view.servers.map(({ server }) => server))
     return Object.keys(observed).flatMap((field) => {
       const [table = '', host = '', key = ''] = field.split('\t')
-      const there = table === 'agent' ? hosts.has(host) : host === CLUSTER_PSEUDO_HOST || servers.has(host)
-      return there ? [] : [{ table, host, key, row: undefined }]
+      const exists = table === 'agent' ? hosts.has(host) : host === CLUSTER_PSEUDO_HOST || servers.has(host)
+      return exists ? [] : [{ table, host, key, row: undefined }]
     })
   }
 }
 
 /** Of which hosts agents ask for the names: of those that are known, and of new ones. */
-function asked({
+function groupPendingAgents({
   asking,
   agents,
   now,
 }: ObserverSnapshot): { readonly key: string; readonly hosts: string[] }[] {
   const known = new Set(agents.map(({ hostname }) => hostname))
-  const here = asking
-    .filter((one) => now - one.asked < PENDING_AGENT_ACTIVE_MS)
+  const recent = asking
+    .filter((entry) => now - entry.asked < PENDING_AGENT_ACTIVE_MS)
     .map(({ hostname }) => hostname)
   return [
-    { key: 'names', hosts: here.filter((host) => known.has(host)) },
-    { key: 'enrolment', hosts: here.filter((host) => !known.has(host)) },
+    { key: 'names', hosts: recent.filter((host) => known.has(host)) },
+    { key: 'enrolment', hosts: recent.filter((host) => !known.has(host)) },
   ]
 }
 
@@ -203,39 +210,39 @@ function asked({
  * One row, whoever they are: anybody on the network can ask for the names of all hosts, or send from many
  * addresses, and that is one matter. Which hosts they are is said of the moment when it began.
  */
-function crowdRow(
-  some: 'asked' | 'held',
+function toHostListRow(
+  activeState: 'asked' | 'held',
   hosts: readonly string[],
-  known: Readonly<Record<string, unknown>> | undefined,
+  previous: Readonly<Record<string, unknown>> | undefined,
 ): object {
-  const state = hosts.length > 0 ? some : 'quiet'
-  if (known?.state === state) return known
-  const more = hosts.length > NAMED ? [`${hosts.length - NAMED} more`] : []
-  return { state, detail: [...hosts.slice(0, NAMED), ...more].join(', ') }
+  const state = hosts.length > 0 ? activeState : 'quiet'
+  if (previous?.state === state) return previous
+  const overflow = hosts.length > MAX_LISTED_HOSTS ? [`${hosts.length - MAX_LISTED_HOSTS} more`] : []
+  return { state, detail: [...hosts.slice(0, MAX_LISTED_HOSTS), ...overflow].join(', ') }
 }
 
 /** What is told of a host's limits; undefined: it never reached one. */
-function limitRow(
+function toLimitRow(
   limited: QuotaViolation | undefined,
   now: number,
-  known: Readonly<Record<string, unknown>> | undefined,
+  previous: Readonly<Record<string, unknown>> | undefined,
 ): object | undefined {
-  const is = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
+  const isLimited = limited !== undefined && now - limited.last < LIMIT_ACTIVE_MS
   // Which of its limits it is may change with each batch: that is no news.
-  if (is)
-    return known?.state === 'limited'
-      ? known
+  if (isLimited)
+    return previous?.state === 'limited'
+      ? previous
       : { state: 'limited', why: quotaReasons.format(limited.limitation) }
-  return known ? { state: 'free' } : undefined
+  return previous ? { state: 'free' } : undefined
 }
 
-function roomRow(free: number, known: Readonly<Record<string, unknown>> | undefined): object {
-  const low = free < LOW_FREE_FRACTION || (known?.state === 'low' && free < ENOUGH)
-  if ((known?.state === 'low') === low && known) return known
+function toCapacityRow(free: number, previous: Readonly<Record<string, unknown>> | undefined): object {
+  const low = free < LOW_FREE_FRACTION || (previous?.state === 'low' && free < RECOVERED_FREE_RATIO)
+  if ((previous?.state === 'low') === low && previous) return previous
   return { state: low ? 'low' : 'ok', detail: `${Math.max(0, Math.round(free * 100))} % free` }
 }
 
-function rowIn(
+function parseObservedRow(
   observed: Readonly<Record<string, string>>,
   field: string,
 ): Record<string, unknown> | undefined {

@@ -8,10 +8,10 @@ import type { ReceiverStatus } from './dispatch/receiver-queue.ts'
 import type { NotifierStatus } from './status.ts'
 
 /** It says how it is every 2 s; what is older than this, in milliseconds, is told with its age. */
-const BELIEVED_MS = 10_000
+const MAX_STATUS_AGE_MS = 10_000
 
 /** A receiver is behind by so much now and then although all is well, in milliseconds. */
-const BEHIND_MS = 30_000
+const MAX_NORMAL_LAG_MS = 30_000
 
 export interface NotifierOverview {
   readonly running: boolean
@@ -29,65 +29,70 @@ export interface NotifierOverview {
 
 /** `netq config ts show notifier json`: what may be shown to everybody. */
 export function toRedactedOverview({ settings, ...rest }: NotifierOverview): object {
-  const shown = {
+  const overview = {
     ...rest,
     // Build f0105f5 has `mistakes` inside `status`.
     status: rest.status && { ...rest.status, mistakes: rest.mistakes },
     settings: { ...settings, integrations: settings.integrations.map(redactIntegration) },
   }
-  return convertTimesToSeconds(shown, ['updated', 'lastSent', 'since', 'time', 'until']) as object
+  return convertTimesToSeconds(overview, ['updated', 'lastSent', 'since', 'time', 'until']) as object
 }
 
 /** `netq config ts show notifier`. */
-export function formatNotifierOverview(shown: NotifierOverview, logFile: string, now: number): string {
-  const { running, master, masterSilentSeconds, status, settings, behind, mistakes } = shown
-  const sends = !master && masterSilentSeconds === undefined
+export function formatNotifierOverview(overview: NotifierOverview, logFile: string, now: number): string {
+  const { running, master, masterSilentSeconds, status, settings, behind, mistakes: errors } = overview
+  const isMasterSending = !master && masterSilentSeconds === undefined
   const { filters, silences, logLevel } = settings
   const receivers = listReceivers(settings).map((receiver) => {
-    const shown: Record<string, string> =
+    const overview: Record<string, string> =
       receiver.type === 'syslog'
         ? { file: logFile }
         : receiver.type === 'syslog-server'
           ? { server: formatSyslogUrl(receiver.server) }
           : redactIntegration(receiver)
-    const { name, type, severity, ...rest } = shown
+    const { name, type, severity, ...rest } = overview
     const details = Object.entries(rest).map(([key, value]) => `${key}: ${value}`)
-    const lane = status?.sends
-      ? laneText(status.lanes[receiver.name], now)
-      : toldText(behind[receiver.name]?.behindMs, sends)
-    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), lane]
+    const receiverStatus = status?.sends
+      ? formatReceiverStatus(status.lanes[receiver.name], now)
+      : formatLag(behind[receiver.name]?.behindMs, isMasterSending)
+    return [name ?? receiver.name, type ?? receiver.type, severity ?? '-', details.join(', '), receiverStatus]
   })
-  const parts = [
-    `${doing(shown)}\nLog level: ${logLevel}\n`,
-    ...(running && status && now - status.updated > BELIEVED_MS
+  const sections = [
+    `${formatState(overview)}\nLog level: ${logLevel}\n`,
+    ...(running && status && now - status.updated > MAX_STATUS_AGE_MS
       ? [`Its status was last updated ${formatAge(now - status.updated)} ago; it may be hung.\n`]
       : []),
-    ...mistakes.map((mistake) => `${mistake}\n`),
+    ...errors.map((error) => `${error}\n`),
     `\n${formatTable(['Integration', 'Type', 'Severity', 'Details', 'Status'], receivers)}`,
     `\n${formatTable(
       ['Filter', 'Rule', 'Output'],
       filters.map(({ name, rule, output, terminateOnMatch }) => [
         name,
-        ruleText(rule),
+        formatRule(rule),
         `${typeof output === 'string' ? output : output.join(', ') || 'syslog only'}${terminateOnMatch ? '' : ' (continue)'}`,
       ]),
     )}`,
   ]
   const active = silences.filter(({ until }) => until > now)
   if (active.length > 0) {
-    const rows = active.map(({ name, rule, until }) => [name, ruleText(rule), formatAge(until - now)])
-    parts.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
+    const rows = active.map(({ name, rule, until }) => [name, formatRule(rule), formatAge(until - now)])
+    sections.push(`\n${formatTable(['Silence', 'Rule', 'Ends In'], rows)}`)
   }
-  return parts.join('')
+  return sections.join('')
 }
 
-function doing({ running, master, masterSilentSeconds: silent, status }: NotifierOverview): string {
+function formatState({
+  running,
+  master,
+  masterSilentSeconds: silentSeconds,
+  status,
+}: NotifierOverview): string {
   if (!running) {
-    const matters = master ? ', which is the master: no notifications are being sent' : ''
-    return `netq-notifier is not running on this server${matters}. To start it: netq config ts start notifier`
+    const consequence = master ? ', which is the master: no notifications are being sent' : ''
+    return `netq-notifier is not running on this server${consequence}. To start it: netq config ts start notifier`
   }
-  if (silent !== undefined)
-    return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silent * 1000)}: no notifications are being sent.`
+  if (silentSeconds !== undefined)
+    return `netq-notifier is running; the notifier on the master has been unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent.`
   if (status?.sends)
     return 'netq-notifier is running; this server is the master and is sending notifications.'
   return master
@@ -95,25 +100,26 @@ function doing({ running, master, masterSilentSeconds: silent, status }: Notifie
     : 'netq-notifier is running on standby; the master sends the notifications.'
 }
 
-function laneText(lane: ReceiverStatus | undefined, now: number): string {
-  if (!lane) return '-'
-  if (lane.trouble) return `failing for ${formatAge(now - lane.trouble.since)}: ${lane.trouble.problem}`
-  const { refused } = lane
-  if (refused && (lane.lastSent ?? 0) <= refused.time)
+function formatReceiverStatus(receiverStatus: ReceiverStatus | undefined, now: number): string {
+  if (!receiverStatus) return '-'
+  if (receiverStatus.trouble)
+    return `failing for ${formatAge(now - receiverStatus.trouble.since)}: ${receiverStatus.trouble.problem}`
+  const { refused } = receiverStatus
+  if (refused && (receiverStatus.lastSent ?? 0) <= refused.time)
     return `last notification rejected ${formatAge(now - refused.time)} ago: ${refused.problem}`
-  return lane.lastSent === undefined
+  return receiverStatus.lastSent === undefined
     ? 'nothing sent yet'
-    : `ok, last sent ${formatAge(now - lane.lastSent)} ago`
+    : `ok, last sent ${formatAge(now - receiverStatus.lastSent)} ago`
 }
 
 /** What a server that does not send knows by the store: nobody else would say that the master's hangs. */
-function toldText(behindMs: number | undefined, sends: boolean): string {
+function formatLag(behindMs: number | undefined, isMasterSending: boolean): string {
   if (behindMs === undefined) return '-'
-  if (behindMs < BEHIND_MS) return sends ? 'sent by the master' : 'not sending'
-  return `${formatAge(behindMs)} behind${sends ? '; check the notifier on the master' : ''}`
+  if (behindMs < MAX_NORMAL_LAG_MS) return isMasterSending ? 'sent by the master' : 'not sending'
+  return `${formatAge(behindMs)} behind${isMasterSending ? '; check the notifier on the master' : ''}`
 }
 
-function ruleText(rule: FilterRule): string {
-  const parts = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
-  return parts.join(', ') || '(everything)'
+function formatRule(rule: FilterRule): string {
+  const sections = Object.entries(rule).map(([key, value]) => `${key}: ${value}`)
+  return sections.join(', ') || '(everything)'
 }

@@ -19,7 +19,7 @@ export interface NotifierStatus {
  * A notifier that has said nothing for longer is not just restarted or upgraded, in milliseconds: it says how
  * it is every 2 s.
  */
-const SILENT_MS = 30_000
+const MAX_SILENCE_MS = 30_000
 
 /**
  * For how long the notifier of this server has said nothing, in seconds; undefined while it speaks, and where
@@ -27,7 +27,7 @@ const SILENT_MS = 30_000
  */
 export function readNotifierSilenceSeconds(paths: Paths, now = Date.now()): number | undefined {
   const { updated = now } = readNotifierStatus(paths) ?? {}
-  return now - updated > SILENT_MS ? Math.round((now - updated) / 1000) : undefined
+  return now - updated > MAX_SILENCE_MS ? Math.round((now - updated) / 1000) : undefined
 }
 
 /** Undefined if the file is missing, corrupt or of a newer format. */

@@ -12,7 +12,7 @@ export interface WriteOutage {
 }
 
 /** How long a trouble must last before it is told, in milliseconds: a failover is over sooner. */
-const PATIENCE_MS = 8000
+const ALARM_DELAY_MS = 8000
 
 /**
  * The one trouble that cannot go through the store: that the store takes no writes. The master tells of it
@@ -26,27 +26,27 @@ export class WriteOutageAlarm {
   reported: WriteOutage | undefined
   private since: number | undefined
   /** The last mark when the trouble was first seen: a later look may have one of after its end already. */
-  private mark = 0
+  private heartbeatAtStart = 0
 
-  /** @param told by an earlier life of this process */
-  constructor(told?: WriteOutage) {
-    this.reported = told
+  /** @param reported by an earlier life of this process */
+  constructor(reported?: WriteOutage) {
+    this.reported = reported
   }
 
   /**
    * @param reason why nothing can be written, or undefined if it can
-   * @param lastMark when the master last proved that it can be written to, ms since the epoch
+   * @param lastHeartbeatMs when the master last proved that it can be written to, ms since the epoch
    * @returns an event to be told at once, if there is one
    */
-  evaluate(reason: string | undefined, lastMark: number, now: number): Event | undefined {
+  evaluate(reason: string | undefined, lastHeartbeatMs: number, now: number): Event | undefined {
     if (reason === undefined) {
       const { reported } = this
       this.since = undefined
-      this.mark = 0
+      this.heartbeatAtStart = 0
       this.reported = undefined
       return (
         reported &&
-        writesEvent(
+        toWriteStateEvent(
           { taken: false, ...reported },
           { taken: true, reason: null, since: now },
           reported.since,
@@ -55,11 +55,16 @@ export class WriteOutageAlarm {
       )
     }
     this.since ??= now
-    this.mark ||= lastMark
-    if (this.reported || now - this.since < PATIENCE_MS) return undefined
-    const since = this.mark || this.since
+    this.heartbeatAtStart ||= lastHeartbeatMs
+    if (this.reported || now - this.since < ALARM_DELAY_MS) return undefined
+    const since = this.heartbeatAtStart || this.since
     this.reported = { since, reason }
-    return writesEvent({ taken: true, reason: null, since: 0 }, { taken: false, reason, since }, since, now)
+    return toWriteStateEvent(
+      { taken: true, reason: null, since: 0 },
+      { taken: false, reason, since },
+      since,
+      now,
+    )
   }
 }
 
@@ -83,9 +88,9 @@ export function getWriteOutageReason(view: ClusterView): string | undefined {
     : undefined
 }
 
-type Writes = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
+type WriteState = { readonly taken: boolean; readonly reason: string | null; readonly since: number }
 
-function writesEvent(before: Writes, after: Writes, since: number, now: number): Event {
+function toWriteStateEvent(before: WriteState, after: WriteState, since: number, now: number): Event {
   const change = { hostname: CLUSTER_PSEUDO_HOST, key: 'writes', before, after }
   const id = `writes-${since}${after.taken ? '-end' : ''}`
   return { id, ...draftToEvent(CLUSTER_PSEUDO_HOST, now, toClusterEvent(change)!) }

@@ -53,10 +53,10 @@ export const tables: readonly Table[] = [
 
 const byName = new Map(tables.map((table) => [table.name, table]))
 /** The first table whose rows each of these completes. */
-const completing = new Map(
+const parentByJoinedTable = new Map(
   tables
     .flatMap(({ name, shows }) =>
-      shows.flatMap(({ joins = [] }) => joins.map((one) => [one.name, name] as const)),
+      shows.flatMap(({ joins = [] }) => joins.map((joined) => [joined.name, name] as const)),
     )
     .reverse(),
 )
@@ -66,7 +66,7 @@ const completing = new Map(
  * rows goes by that one's.
  */
 export function getTableTitle(name: string): string {
-  return completing.get(name) ?? findTable(name)?.title ?? name
+  return parentByJoinedTable.get(name) ?? findTable(name)?.title ?? name
 }
 
 /**
@@ -90,10 +90,10 @@ export function findTable(name: string): Table | undefined {
  * rows do.
  */
 export function findTableQuery(
-  question: string,
+  queryName: string,
 ): { readonly table: Table; readonly show: TableQuerySpec } | undefined {
   for (const table of tables) {
-    const show = table.shows.find(({ name }) => name === question)
+    const show = table.shows.find(({ name }) => name === queryName)
     if (show) return { table, show }
   }
   return undefined
@@ -101,6 +101,6 @@ export function findTableQuery(
 
 /** The tables that a question names by one of `shownNames`; all, where it names none. */
 export function selectTables(args: QueryArguments): readonly Table[] {
-  const named = visibleTableTitles.find((name) => args[name] === true)
-  return visibleTables.filter(({ name }) => named === undefined || getTableTitle(name) === named)
+  const title = visibleTableTitles.find((name) => args[name] === true)
+  return visibleTables.filter(({ name }) => title === undefined || getTableTitle(name) === title)
 }

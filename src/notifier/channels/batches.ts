@@ -14,35 +14,35 @@ export type DeliveryResult =
  * notification and not nine times (500 halved).
  */
 export class AdaptiveBatcher {
-  private readonly limit: number
-  private most: number
+  private readonly maxSize: number
+  private size: number
 
-  /** @param limit how many notifications a message may have */
-  constructor(limit: number) {
-    this.limit = limit
-    this.most = limit
+  /** @param maxSize how many notifications a message may have */
+  constructor(maxSize: number) {
+    this.maxSize = maxSize
+    this.size = maxSize
   }
 
   async send(
     notifications: readonly Notification[],
-    deliver: (some: readonly Notification[]) => Promise<DeliveryResult>,
+    deliver: (batch: readonly Notification[]) => Promise<DeliveryResult>,
   ): Promise<SendResult> {
-    let taken = 0
-    while (taken < notifications.length) {
-      const some = notifications.slice(taken, taken + this.most)
-      const delivery = await deliver(some)
+    let accepted = 0
+    while (accepted < notifications.length) {
+      const batch = notifications.slice(accepted, accepted + this.size)
+      const delivery = await deliver(batch)
       if (delivery.outcome === 'accepted') {
-        taken += delivery.count ?? some.length
-        this.most = Math.min(this.limit, this.most * 2)
+        accepted += delivery.count ?? batch.length
+        this.size = Math.min(this.maxSize, this.size * 2)
       } else if (delivery.outcome === 'retry') {
         const { problem, retryAfterMs } = delivery
-        return { accepted: taken, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
-      } else if (some.length === 1) {
-        return { accepted: taken, problem: delivery.problem, refused: true }
+        return { accepted: accepted, problem, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+      } else if (batch.length === 1) {
+        return { accepted: accepted, problem: delivery.problem, refused: true }
       } else {
-        this.most = Math.ceil(some.length / 2)
+        this.size = Math.ceil(batch.length / 2)
       }
     }
-    return { accepted: taken }
+    return { accepted: accepted }
   }
 }

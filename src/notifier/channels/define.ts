@@ -29,7 +29,7 @@ export interface IntegrationType<Type extends string, Schema extends z.ZodObject
 
 /** Lets the compiler find the types of a kind. */
 export function defineIntegrationType<const Type extends string, Schema extends z.ZodObject>(
-  what: IntegrationType<Type, Schema>,
+  definition: IntegrationType<Type, Schema>,
 ): IntegrationType<Type, Schema> {
-  return what
+  return definition
 }

@@ -21,9 +21,9 @@ export function toSingleLine(text: string): string {
 }
 
 /** At most so many UTF-16 units, without half a character at the end; what was cut off is told by `...`. */
-export function truncateMessage(text: string, most: number): string {
-  if (text.length <= most) return text
-  return `${text.slice(0, most - 3).replace(/[\ud800-\udbff]$/, '')}...`
+export function truncateMessage(text: string, maxLength: number): string {
+  if (text.length <= maxLength) return text
+  return `${text.slice(0, maxLength - 3).replace(/[\ud800-\udbff]$/, '')}...`
 }
 
 /** `2 CRITICAL, 35 INFO`: the worst first. */
@@ -32,8 +32,8 @@ export function formatSeverityCounts(notifications: readonly Notification[]): st
   return [...SEVERITIES]
     .reverse()
     .flatMap((severity) => {
-      const some = counts.get(severity)
-      return some ? [`${some.length} ${severity}`] : []
+      const group = counts.get(severity)
+      return group ? [`${group.length} ${severity}`] : []
     })
     .join(', ')
 }
@@ -42,8 +42,8 @@ export function formatSeverityCounts(notifications: readonly Notification[]): st
 export function formatTypeCounts(notifications: readonly Notification[]): string {
   const counts = Map.groupBy(notifications, ({ event }) => event.type)
   return [...counts]
-    .sort(([a, some], [b, others]) => others.length - some.length || (a < b ? -1 : 1))
-    .map(([type, some]) => `${some.length} ${toSingleLine(type)}`)
+    .sort(([a, group], [b, otherGroup]) => otherGroup.length - group.length || (a < b ? -1 : 1))
+    .map(([type, group]) => `${group.length} ${toSingleLine(type)}`)
     .join(', ')
 }
 

@@ -17,13 +17,13 @@ export interface ReceiverRequest {
  * However long a receiver asks to be left alone, it is asked again after an hour: it may have been its
  * mistake.
  */
-const longestWaitMs = 3_600_000
+const MAX_RETRY_AFTER_MS = 3_600_000
 
 /**
  * What a receiver answered: its status, how long it wants to be left alone, and the beginning of what it
  * said.
  */
-interface Answer {
+interface ReceiverResponse {
   readonly status: number
   readonly retryAfter: string | null
   readonly text: string
@@ -35,83 +35,83 @@ interface Answer {
  * host. Without a proxy, connections are kept by Node's fetch for the next message, for as long as the
  * receiver offers.
  */
-export async function postToReceiver(given: ReceiverRequest): Promise<DeliveryResult> {
-  const { signal, timeoutMs } = given
-  const { host } = new URL(given.url)
-  const late = AbortSignal.timeout(timeoutMs)
+export async function postToReceiver(request: ReceiverRequest): Promise<DeliveryResult> {
+  const { signal, timeoutMs } = request
+  const { host } = new URL(request.url)
+  const timeout = AbortSignal.timeout(timeoutMs)
   try {
-    return judge(host, await answerTo(given, AbortSignal.any([signal, late])))
+    return toDeliveryResult(host, await sendRequest(request, AbortSignal.any([signal, timeout])))
   } catch (error) {
     if (signal.aborted) return { outcome: 'retry', problem: `the request to ${host} was canceled` }
-    if (late.aborted) {
+    if (timeout.aborted) {
       return { outcome: 'retry', problem: `${host} did not respond within ${timeoutMs / 1000} s` }
     }
     if (error instanceof ProxyError) return { outcome: 'retry', problem: `${host}: ${error.message}` }
-    return { outcome: 'retry', problem: `cannot connect to ${host} (${codeOf(error)})` }
+    return { outcome: 'retry', problem: `cannot connect to ${host} (${getErrorCode(error)})` }
   }
 }
 
-async function answerTo(
+async function sendRequest(
   { url, body, headers, proxy: setting }: ReceiverRequest,
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<ReceiverResponse> {
   const address = new URL(url)
-  const all = { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...headers }
+  const allHeaders = { 'content-type': 'application/json', 'user-agent': 'netq-notifier', ...headers }
   const proxy = selectProxy(address, setting)
   if (proxy) {
-    const answer = await postViaProxy({ url: address, proxy, body, headers: all, signal })
-    const retryAfter = answer.headers['retry-after'] ?? null
-    return { status: answer.statusCode ?? 0, retryAfter, text: await shortBody(answer) }
+    const response = await postViaProxy({ url: address, proxy, body, headers: allHeaders, signal })
+    const retryAfter = response.headers['retry-after'] ?? null
+    return { status: response.statusCode ?? 0, retryAfter, text: await readBodyPrefix(response) }
   }
-  const answer = await fetch(url, { method: 'POST', body, headers: all, redirect: 'manual', signal })
+  const response = await fetch(url, { method: 'POST', body, headers: allHeaders, redirect: 'manual', signal })
   return {
-    status: answer.status,
-    retryAfter: answer.headers.get('retry-after'),
-    text: await shortBody(answer.body),
+    status: response.status,
+    retryAfter: response.headers.get('retry-after'),
+    text: await readBodyPrefix(response.body),
   }
 }
 
-function judge(host: string, { status, retryAfter, text }: Answer): DeliveryResult {
-  const words = STATUS_CODES[status]
-  const answered = `${host} returned HTTP ${status}${words === undefined ? '' : ` (${words})`}`
-  const meaning = classifyResponse(status, text)
-  if (meaning === 'accepted') return { outcome: 'accepted' }
+function toDeliveryResult(host: string, { status, retryAfter, text }: ReceiverResponse): DeliveryResult {
+  const statusText = STATUS_CODES[status]
+  const summary = `${host} returned HTTP ${status}${statusText === undefined ? '' : ` (${statusText})`}`
+  const responseClass = classifyResponse(status, text)
+  if (responseClass === 'accepted') return { outcome: 'accepted' }
   if (status >= 300 && status < 400) {
     return {
       outcome: 'retry',
-      problem: `${answered}: redirects are not followed; set the final URL in netq.yml`,
+      problem: `${summary}: redirects are not followed; set the final URL in netq.yml`,
     }
   }
   const isOk = status < 300
-  if (meaning === 'bad-message') {
+  if (responseClass === 'bad-message') {
     return {
       outcome: 'refused',
-      problem: isOk ? `${answered}, but the response body says that the message is invalid` : answered,
+      problem: isOk ? `${summary}, but the response body says that the message is invalid` : summary,
     }
   }
-  const retryAfterMs = waitAskedFor(retryAfter)
-  const why =
-    meaning === 'bad-credentials'
+  const retryAfterMs = parseRetryAfter(retryAfter)
+  const detail =
+    responseClass === 'bad-credentials'
       ? ': the key or URL in netq.yml was rejected'
       : isOk
         ? ', but the response body reports an error'
         : ''
   return {
     outcome: 'retry',
-    problem: `${answered}${why}`,
+    problem: `${summary}${detail}`,
     ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
   }
 }
 
 /** Retry-After, in seconds or as a date, as milliseconds from now. */
-function waitAskedFor(header: string | null): number | undefined {
+function parseRetryAfter(header: string | null): number | undefined {
   if (header === null) return undefined
   const wait = /^\d+$/.test(header.trim()) ? Number(header) * 1000 : Date.parse(header) - Date.now()
-  return Number.isNaN(wait) ? undefined : Math.min(longestWaitMs, Math.max(0, wait))
+  return Number.isNaN(wait) ? undefined : Math.min(MAX_RETRY_AFTER_MS, Math.max(0, wait))
 }
 
 /** A connection can be used again only when the answer was read; a long one is not worth it, and is cut. */
-async function shortBody(body: AsyncIterable<Uint8Array> | null): Promise<string> {
+async function readBodyPrefix(body: AsyncIterable<Uint8Array> | null): Promise<string> {
   const chunks: Uint8Array[] = []
   try {
     let bytes = 0
@@ -127,8 +127,8 @@ async function shortBody(body: AsyncIterable<Uint8Array> | null): Promise<string
 }
 
 /** Node's fetch has it in the cause of its own error. */
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } }
-  const given = cause?.code ?? code
-  return typeof given === 'string' ? given : 'network error'
+  const found = cause?.code ?? code
+  return typeof found === 'string' ? found : 'network error'
 }

@@ -10,10 +10,15 @@ import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook/index.ts'
 
 /** Every kind of integration. The schema of netq.yml and what is shown of it derive from this list. */
-const kinds = [slackIntegration, pagerDutyIntegration, webhookIntegration, emailIntegration] as const
+const INTEGRATION_TYPES = [
+  slackIntegration,
+  pagerDutyIntegration,
+  webhookIntegration,
+  emailIntegration,
+] as const
 
 /** An entry of `notifier-integrations`, validated: the keys are those of the file. */
-export type Integration = z.infer<ReturnType<(typeof kinds)[number]['schema']>>
+export type Integration = z.infer<ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>>
 
 /** Whatever notifications are sent to: the integrations, and what is there without being one. */
 export type Receiver =
@@ -39,53 +44,57 @@ export function listReceivers(settings: {
 
 /** The schema of one entry. */
 export function integrationSchema(zod: typeof z) {
-  const schemas = kinds.map((one) => one.schema(zod)) as unknown as [
-    ReturnType<(typeof kinds)[number]['schema']>,
+  const schemas = INTEGRATION_TYPES.map((entry) => entry.schema(zod)) as unknown as [
+    ReturnType<(typeof INTEGRATION_TYPES)[number]['schema']>,
   ]
   return zod.discriminatedUnion('type', schemas, {
-    error: `an integration requires a \`type\`, one of ${kinds.map(({ type }) => type).join(', ')}`,
+    error: `an integration requires a \`type\`, one of ${INTEGRATION_TYPES.map(({ type }) => type).join(', ')}`,
   })
 }
 
 /** Constructs only: nothing is opened before the first notification. `close` ends what is open. */
 export function createChannel(
   receiver: Receiver,
-  given: Omit<ChannelContext, 'timeoutMs'> & Partial<ChannelContext>,
+  options: Omit<ChannelContext, 'timeoutMs'> & Partial<ChannelContext>,
 ): Channel {
-  const context = { timeoutMs: 10_000, ...given }
+  const context = { timeoutMs: 10_000, ...options }
   if (receiver.type === 'syslog') return new LogFileChannel(context)
   if (receiver.type === 'syslog-server') return createSyslogChannel(receiver.server, context)
-  return kindOf(receiver).createChannel(receiver, context)
+  return getIntegrationType(receiver).createChannel(receiver, context)
 }
 
 /** Whether an integration gets an event, as far as its own severity goes. */
-export function meetsMinSeverity({ severity, recovers }: Event, to: Integration): boolean {
-  if (recovers && kindOf(to).tracksIncidents) return true
-  return SEVERITIES.indexOf(severity) >= SEVERITIES.indexOf(to.severity)
+export function meetsMinSeverity({ severity, recovers }: Event, integration: Integration): boolean {
+  if (recovers && getIntegrationType(integration).tracksIncidents) return true
+  return SEVERITIES.indexOf(severity) >= SEVERITIES.indexOf(integration.severity)
 }
 
 /** An integration that goes by a proxy if it can (mail and syslog cannot) and has none of its own. */
 export function applyDefaultProxy(integration: Integration, proxy: string | undefined): Integration {
-  const goesByHttp = integration.type !== 'email'
-  return goesByHttp && proxy !== undefined && integration.proxy === undefined
+  const usesHttp = integration.type !== 'email'
+  return usesHttp && proxy !== undefined && integration.proxy === undefined
     ? { ...integration, proxy }
     : integration
 }
 
 /** The password of a proxy is in its address. */
-const PASSWORD = /(?<=^http:\/\/)[^@]*(?=@)/
+const URL_CREDENTIALS = /(?<=^http:\/\/)[^@]*(?=@)/
 
 /** An integration as it may be shown: its keys, with the values of those that are secret replaced. */
 export function redactIntegration(integration: Integration): Record<string, string> {
-  const { secrets } = kindOf(integration)
+  const { secrets } = getIntegrationType(integration)
   return Object.fromEntries(
     Object.entries(integration).map(([key, value]) => [
       key,
-      secrets.includes(key as never) ? '(hidden)' : [value].flat().join(', ').replace(PASSWORD, '(hidden)'),
+      secrets.includes(key as never)
+        ? '(hidden)'
+        : [value].flat().join(', ').replace(URL_CREDENTIALS, '(hidden)'),
     ]),
   )
 }
 
-function kindOf({ type }: Integration): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
-  return kinds.find((one) => one.type === type) as never
+function getIntegrationType({
+  type,
+}: Integration): IntegrationType<string, z.ZodType<Integration> & z.ZodObject> {
+  return INTEGRATION_TYPES.find((entry) => entry.type === type) as never
 }

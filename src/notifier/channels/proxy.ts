@@ -7,12 +7,12 @@ import { requiredStringSchema } from './schema-fields.ts'
 
 /** `proxy` of an integration: the address of an HTTP proxy, or `none` for straight to the receiver. */
 export function proxySchema(zod: typeof z) {
-  return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxy(value), {
+  return requiredStringSchema(zod, 'proxy').refine((value) => value === 'none' || isProxyUrl(value), {
     error: '`proxy` must be an HTTP proxy URL such as http://10.0.0.1:3128, or none',
   })
 }
 
-function isProxy(value: string): boolean {
+function isProxyUrl(value: string): boolean {
   const url = URL.parse(value)
   return url?.protocol === 'http:' && url.hostname !== '' && ['', '/'].includes(url.pathname)
 }
@@ -24,37 +24,37 @@ function isProxy(value: string): boolean {
  */
 export function selectProxy(url: URL, setting: string | undefined, env = process.env): URL | undefined {
   if (setting !== undefined) return setting === 'none' ? undefined : new URL(setting)
-  const given = (name: string) => env[name.toLowerCase()] || env[name] || undefined
-  const proxy = url.protocol === 'https:' ? given('HTTPS_PROXY') : given('HTTP_PROXY')
-  if (proxy === undefined || isExcepted(url, given('NO_PROXY') ?? '')) return undefined
+  const getVariable = (name: string) => env[name.toLowerCase()] || env[name] || undefined
+  const proxy = url.protocol === 'https:' ? getVariable('HTTPS_PROXY') : getVariable('HTTP_PROXY')
+  if (proxy === undefined || isProxyBypassed(url, getVariable('NO_PROXY') ?? '')) return undefined
   const address = proxy.includes('://') ? proxy : `http://${proxy}`
-  return isProxy(address) ? new URL(address) : undefined
+  return isProxyUrl(address) ? new URL(address) : undefined
 }
 
 /**
  * Names with what is below them, addresses, networks such as 10.0.0.0/8, each with a port or without; `*` is
  * all.
  */
-function isExcepted({ hostname, port, protocol }: URL, exceptions: string): boolean {
+function isProxyBypassed({ hostname, port, protocol }: URL, noProxy: string): boolean {
   const host = hostname.replace(/^\[|\]$/g, '').toLowerCase()
-  if (host === 'localhost' || isIn(host, '127.0.0.0/8') || host === '::1') return true
-  const ownPort = port || (protocol === 'https:' ? '443' : '80')
-  return exceptions
+  if (host === 'localhost' || isInSubnet(host, '127.0.0.0/8') || host === '::1') return true
+  const targetPort = port || (protocol === 'https:' ? '443' : '80')
+  return noProxy
     .toLowerCase()
     .split(/[\s,]+/)
     .filter((entry) => entry !== '')
     .some((entry) => {
       if (entry === '*') return true
-      const [, name = '', itsPort] =
+      const [, name = '', entryPort] =
         /^\[?(.*?)\]?(?::(\d+))?$/.exec(isIP(entry) === 6 ? `[${entry}]` : entry) ?? []
-      if (itsPort !== undefined && itsPort !== ownPort) return false
-      if (name.includes('/')) return isIn(host, name)
+      if (entryPort !== undefined && entryPort !== targetPort) return false
+      if (name.includes('/')) return isInSubnet(host, name)
       const suffix = name.replace(/^\*?\.?/, '')
       return host === suffix || host.endsWith(`.${suffix}`)
     })
 }
 
-function isIn(host: string, network: string): boolean {
+function isInSubnet(host: string, network: string): boolean {
   const version = isIP(host)
   const [address = '', length] = network.split('/')
   if (version === 0 || isIP(address) !== version) return false
@@ -86,26 +86,26 @@ export class ProxyError extends Error {}
  */
 export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessage> {
   const { url, proxy, body, headers, signal } = post
-  const all = { ...headers, 'content-length': String(Buffer.byteLength(body)) }
+  const allHeaders = { ...headers, 'content-length': String(Buffer.byteLength(body)) }
   if (url.protocol === 'http:') {
-    const asking = request({
-      ...addressOf(proxy),
+    const outgoing = request({
+      ...toHostAndPort(proxy),
       method: 'POST',
       path: url.href,
-      headers: { ...all, host: url.host, ...authorization(proxy) },
+      headers: { ...allHeaders, host: url.host, ...toAuthHeaders(proxy) },
       agent: false,
       signal,
     })
-    return answerTo(asking, body).catch((error: NodeJS.ErrnoException) => {
-      throw unreachable(proxy, error)
+    return awaitResponse(outgoing, body).catch((error: NodeJS.ErrnoException) => {
+      throw unreachableError(proxy, error)
     })
   }
-  const socket = await tunnel(post)
+  const socket = await openTunnel(post)
   const servername = isIP(url.hostname.replace(/^\[|\]$/g, '')) ? '' : url.hostname
-  return answerTo(
+  return awaitResponse(
     secureRequest(url, {
       method: 'POST',
-      headers: { ...all, host: url.host },
+      headers: { ...allHeaders, host: url.host },
       signal,
       // With an agent, even `false`, Node would connect by itself.
       createConnection: () => connect({ socket, servername, host: url.hostname }),
@@ -114,56 +114,56 @@ export async function postViaProxy(post: ProxiedRequest): Promise<IncomingMessag
   )
 }
 
-function tunnel({ url, proxy, signal }: ProxiedRequest): Promise<Socket> {
-  const to = `${url.hostname}:${url.port || 443}`
-  const asking = request({
-    ...addressOf(proxy),
+function openTunnel({ url, proxy, signal }: ProxiedRequest): Promise<Socket> {
+  const authority = `${url.hostname}:${url.port || 443}`
+  const outgoing = request({
+    ...toHostAndPort(proxy),
     method: 'CONNECT',
-    path: to,
-    headers: { host: to, ...authorization(proxy) },
+    path: authority,
+    headers: { host: authority, ...toAuthHeaders(proxy) },
     agent: false,
     signal,
   })
   return new Promise((resolve, reject) => {
-    asking.on('connect', ({ statusCode }, socket: Socket) => {
+    outgoing.on('connect', ({ statusCode }, socket: Socket) => {
       if (statusCode === 200) resolve(socket)
       else {
         socket.destroy()
-        reject(refusal(proxy, statusCode))
+        reject(connectRejectedError(proxy, statusCode))
       }
     })
-    asking.on('response', ({ statusCode }) => {
-      asking.destroy()
-      reject(refusal(proxy, statusCode))
+    outgoing.on('response', ({ statusCode }) => {
+      outgoing.destroy()
+      reject(connectRejectedError(proxy, statusCode))
     })
-    asking.on('error', (error: NodeJS.ErrnoException) => reject(unreachable(proxy, error)))
-    asking.end()
+    outgoing.on('error', (error: NodeJS.ErrnoException) => reject(unreachableError(proxy, error)))
+    outgoing.end()
   })
 }
 
-function refusal(proxy: URL, status: number | undefined): ProxyError {
-  const why = status === 407 ? ': authentication is required; use http://USER:PASSWORD@HOST:PORT' : ''
-  return new ProxyError(`proxy ${proxy.host} returned HTTP ${status} to CONNECT${why}`)
+function connectRejectedError(proxy: URL, status: number | undefined): ProxyError {
+  const hint = status === 407 ? ': authentication is required; use http://USER:PASSWORD@HOST:PORT' : ''
+  return new ProxyError(`proxy ${proxy.host} returned HTTP ${status} to CONNECT${hint}`)
 }
 
-function unreachable(proxy: URL, { code }: NodeJS.ErrnoException): ProxyError {
+function unreachableError(proxy: URL, { code }: NodeJS.ErrnoException): ProxyError {
   return new ProxyError(`cannot connect to proxy ${proxy.host} (${code ?? 'network error'})`)
 }
 
-function answerTo(asking: ClientRequest, body: string): Promise<IncomingMessage> {
+function awaitResponse(outgoing: ClientRequest, body: string): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
-    asking.on('response', resolve)
-    asking.on('error', reject)
-    asking.end(body)
+    outgoing.on('response', resolve)
+    outgoing.on('error', reject)
+    outgoing.end(body)
   })
 }
 
-function addressOf({ hostname, port }: URL) {
+function toHostAndPort({ hostname, port }: URL) {
   return { host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || 80) }
 }
 
-function authorization({ username, password }: URL): Record<string, string> {
+function toAuthHeaders({ username, password }: URL): Record<string, string> {
   if (username === '') return {}
-  const plain = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`
-  return { 'proxy-authorization': `Basic ${Buffer.from(plain).toString('base64')}` }
+  const credentials = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`
+  return { 'proxy-authorization': `Basic ${Buffer.from(credentials).toString('base64')}` }
 }

@@ -3,52 +3,52 @@ import { sectionSchema } from '../../config/yml-file.ts'
 import { SEVERITIES, type Severity } from './types.ts'
 
 /** Names that an output has besides those of the integrations. */
-const RESERVED = ['ALL', 'None', 'syslog', 'syslog-server'] as const
+const RESERVED_NAMES = ['ALL', 'None', 'syslog', 'syslog-server'] as const
 
 /** An entry of `notifier-integrations`: the keys that every kind has, and its own. */
 export function integrationEntrySchema<Type extends string, Shape extends z.core.$ZodLooseShape>(
   zod: typeof z,
   type: Type,
-  own: Shape,
+  extraFields: Shape,
 ) {
   const shape = {
-    name: nameField(zod),
+    name: nameSchema(zod),
     type: zod.literal(type),
-    severity: severityOf(zod),
-    ...own,
+    severity: severitySchema(zod),
+    ...extraFields,
   }
   return sectionSchema(zod, shape, 'an integration must be a mapping with keys such as `name` and `type`')
 }
 
-function nameField({ string }: typeof z) {
-  const sentence =
+function nameSchema({ string }: typeof z) {
+  const message =
     'an integration requires a `name` of up to 64 letters, digits, dots, dashes and underscores, without spaces'
-  return string(sentence)
-    .regex(/^[a-z\d][\w.-]{0,63}$/i, sentence)
-    .refine((name) => !RESERVED.some((other) => other.toLowerCase() === name.toLowerCase()), {
-      error: `these integration names are reserved: ${RESERVED.join(', ')}`,
+  return string(message)
+    .regex(/^[a-z\d][\w.-]{0,63}$/i, message)
+    .refine((name) => !RESERVED_NAMES.some((reserved) => reserved.toLowerCase() === name.toLowerCase()), {
+      error: `these integration names are reserved: ${RESERVED_NAMES.join(', ')}`,
     })
 }
 
 /** The least severity that is sent, in capitals or not; INFO, which is all, where it is not given. */
-function severityOf({ string }: typeof z) {
-  const sentence = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
-  return string(sentence)
+function severitySchema({ string }: typeof z) {
+  const message = `\`severity\` must be one of ${SEVERITIES.join(', ')}`
+  return string(message)
     .transform((requiredStringSchema) => requiredStringSchema.toUpperCase())
     .refine(
       (requiredStringSchema): requiredStringSchema is Severity =>
         SEVERITIES.some((known) => known === requiredStringSchema),
-      { error: sentence },
+      { error: message },
     )
     .default('INFO')
 }
 
 /** A text that must be there, of up to 1,000 printable characters; digits alone need quotes in YAML. */
-export function requiredStringSchema({ string }: typeof z, key: string, least = 1) {
-  const long = least > 1 ? ` of at least ${least} characters` : ''
-  const sentence = `\`${key}\` is required and must be a string${long} (quote it if it is all digits)`
-  return string(sentence)
-    .min(least, sentence)
+export function requiredStringSchema({ string }: typeof z, key: string, minLength = 1) {
+  const lengthHint = minLength > 1 ? ` of at least ${minLength} characters` : ''
+  const message = `\`${key}\` is required and must be a string${lengthHint} (quote it if it is all digits)`
+  return string(message)
+    .min(minLength, message)
     .max(1000, `\`${key}\` must be at most 1000 characters`)
     .regex(/^[^\0-\x1f\x7f]*$/, `\`${key}\` must be a single line`)
 }

@@ -5,18 +5,18 @@ import type { NotifierEdit } from '../../model/protocol/local-api.ts'
 /** The notifier's sections of netq.yml as plain values, not validated. */
 export interface EditableSections {
   'netq-notifier'?: Record<string, unknown> | null
-  'notifier-integrations'?: Item[] | null
-  'notifier-filters'?: Item[] | null
-  'notifier-silences'?: Item[] | null
+  'notifier-integrations'?: SectionEntry[] | null
+  'notifier-filters'?: SectionEntry[] | null
+  'notifier-silences'?: SectionEntry[] | null
 }
 
-type Item = { name: string } & Record<string, unknown>
+type SectionEntry = { name: string } & Record<string, unknown>
 
 /**
  * What is in force where no filter is configured; it must be written down before another one is put before
  * it.
  */
-const DEFAULT: Item = { name: 'default', rule: null, output: ['ALL'] }
+const DEFAULT_FILTER: SectionEntry = { name: 'default', rule: null, output: ['ALL'] }
 
 /**
  * Carries out one command on the sections. Whether the outcome makes sense is for the schema to judge.
@@ -41,39 +41,39 @@ export function applyNotifierEdit(
     case 'del-loglevel':
       return setKey(sections, 'log_level', undefined)
         ? commandResults.create('log-level-deleted')
-        : nothing('no-log-level')
+        : throwNotSet('no-log-level')
     case 'set-syslog':
       setKey(sections, 'syslog_server', edit.server)
       return commandResults.create('syslog-set', { server: edit.server })
     case 'del-syslog':
       return setKey(sections, 'syslog_server', undefined)
         ? commandResults.create('syslog-deleted')
-        : nothing('no-syslog-server')
+        : throwNotSet('no-syslog-server')
     case 'del':
       return remove(sections, edit)
   }
 }
 
 /** Of what is to be taken away and is not there. */
-function nothing(code: 'no-log-level' | 'no-syslog-server'): never {
+function throwNotSet(code: 'no-log-level' | 'no-syslog-server'): never {
   throw new ApiError(apiErrors.create(code))
 }
 
 /** Sets a key of the notifier's own section, or takes it out. Returns whether there was one. */
 function setKey(sections: EditableSections, key: string, value: string | undefined): boolean {
-  const { [key]: known, ...rest } = sections['netq-notifier'] ?? {}
+  const { [key]: previous, ...rest } = sections['netq-notifier'] ?? {}
   const section = value === undefined ? rest : { ...rest, [key]: value }
   if (Object.keys(section).length > 0) sections['netq-notifier'] = section
   else delete sections['netq-notifier']
-  return known !== undefined
+  return previous !== undefined
 }
 
-type Of<What extends NotifierEdit['do']> = Extract<NotifierEdit, { do: What }>
+type EditCommand<Action extends NotifierEdit['do']> = Extract<NotifierEdit, { do: Action }>
 
 /** Added again under the same name, an integration takes the new keys whole. */
 function addIntegration(
   sections: EditableSections,
-  { type, name, keys }: Of<'add-integration'>,
+  { type, name, keys }: EditCommand<'add-integration'>,
 ): CommandResult {
   const items = sections['notifier-integrations'] ?? []
   sections['notifier-integrations'] = items
@@ -90,57 +90,60 @@ function addIntegration(
 }
 
 /** Added again under the same name, a filter takes a further rule, a further output, or another place. */
-function addFilter(sections: EditableSections, edit: Of<'add-filter'>): CommandResult {
+function addFilter(sections: EditableSections, edit: EditCommand<'add-filter'>): CommandResult {
   const items = sections['notifier-filters'] ?? []
   sections['notifier-filters'] = items
-  if (items.length === 0 && edit.name !== DEFAULT.name) items.push({ ...DEFAULT })
+  if (items.length === 0 && edit.name !== DEFAULT_FILTER.name) items.push({ ...DEFAULT_FILTER })
   const at = items.findIndex(({ name }) => name === edit.name)
-  const item: Item = at < 0 ? { name: edit.name } : items[at]!
+  const item: SectionEntry = at < 0 ? { name: edit.name } : items[at]!
   if (edit.rule) item.rule = { ...(item.rule as object | null), [edit.rule[0]]: edit.rule[1] }
   else if (at < 0) item.rule = null
-  if (edit.output !== undefined) item.output = outputs(item.output, edit.output)
+  if (edit.output !== undefined) item.output = mergeOutputs(item.output, edit.output)
   const anchor = edit.before ?? edit.after
-  const said = commandResults.create(at < 0 ? 'item-added' : 'item-changed', {
+  const result = commandResults.create(at < 0 ? 'item-added' : 'item-changed', {
     what: 'filter',
     name: edit.name,
   })
-  if (at >= 0 && anchor === undefined) return said
+  if (at >= 0 && anchor === undefined) return result
   const others = items.filter((other) => other !== item)
-  others.splice(placeOf(others, edit), 0, item)
+  others.splice(findFilterPosition(others, edit), 0, item)
   sections['notifier-filters'] = others
-  return said
+  return result
 }
 
 /** Where no place is named, before the default filter: behind it nothing would ever match. */
-function placeOf(others: readonly Item[], { before, after }: Of<'add-filter'>): number {
-  const anchor = before ?? after ?? DEFAULT.name
+function findFilterPosition(
+  others: readonly SectionEntry[],
+  { before, after }: EditCommand<'add-filter'>,
+): number {
+  const anchor = before ?? after ?? DEFAULT_FILTER.name
   const at = others.findIndex(({ name }) => name === anchor)
   if (at >= 0) return after === undefined ? at : at + 1
   if (before === undefined && after === undefined) return others.length
-  throw new ApiError(apiErrors.create('no-filter', { name: anchor, known: namesOf(others) }))
+  throw new ApiError(apiErrors.create('no-filter', { name: anchor, known: toNames(others) }))
 }
 
-function outputs(known: unknown, output: string): string[] {
+function mergeOutputs(current: unknown, output: string): string[] {
   const words = output.split(',').filter((word) => word !== '')
   // None and ALL say it all; a name is added to other names.
-  if (words.some(saysItAll)) return words
-  const names = (Array.isArray(known) ? known : []).filter((name) => !saysItAll(name))
+  if (words.some(isAllOrNone)) return words
+  const names = (Array.isArray(current) ? current : []).filter((name) => !isAllOrNone(name))
   return [...new Set([...names, ...words])]
 }
 
-const saysItAll = (word: unknown) => /^(none|all)$/i.test(String(word))
+const isAllOrNone = (word: unknown) => /^(none|all)$/i.test(String(word))
 
 /** The longest silence, in milliseconds. What is to be silent for ever is a filter's. */
-const SILENCE_MS = 366 * 24 * 3600 * 1000
+const MAX_SILENCE_MS = 366 * 24 * 3600 * 1000
 
 function addSilence(
   sections: EditableSections,
-  { rule: [key, value], until: end, forMs = 0 }: Of<'add-silence'>,
+  { rule: [key, value], until: end, forMs = 0 }: EditCommand<'add-silence'>,
   now: number,
 ): CommandResult {
   const at = end ?? now + forMs
   if (at <= now) throw new ApiError(apiErrors.create('silence-past'))
-  if (at - now > SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
+  if (at - now > MAX_SILENCE_MS) throw new ApiError(apiErrors.create('silence-long'))
   const until = new Date(at).toISOString().replace(/\.\d+Z$/, 'Z')
   const items = (sections['notifier-silences'] ?? []).filter((item) => Date.parse(String(item.until)) > now)
   const used = new Set(items.map(({ name }) => name))
@@ -152,34 +155,35 @@ function addSilence(
   return commandResults.create('silence-added', { name, key, value, until })
 }
 
-const places = {
+const SECTION_BY_KIND = {
   filter: 'notifier-filters',
   silence: 'notifier-silences',
 } as const satisfies Record<string, keyof EditableSections>
 
-function remove(sections: EditableSections, { what, name }: Of<'del'>): CommandResult {
-  const place = what === 'filter' || what === 'silence' ? places[what] : 'notifier-integrations'
-  const items = sections[place] ?? []
-  const fits = (item: Item) => item.name === name && (place !== 'notifier-integrations' || item.type === what)
-  if (!items.some(fits)) {
-    const known = namesOf(
-      place === 'notifier-integrations' ? items.filter(({ type }) => type === what) : items,
+function remove(sections: EditableSections, { what, name }: EditCommand<'del'>): CommandResult {
+  const section = what === 'filter' || what === 'silence' ? SECTION_BY_KIND[what] : 'notifier-integrations'
+  const items = sections[section] ?? []
+  const matches = (item: SectionEntry) =>
+    item.name === name && (section !== 'notifier-integrations' || item.type === what)
+  if (!items.some(matches)) {
+    const known = toNames(
+      section === 'notifier-integrations' ? items.filter(({ type }) => type === what) : items,
     )
     throw new ApiError(apiErrors.create('nothing-called', { what, name, known }))
   }
-  const users = place === 'notifier-integrations' ? usersOf(sections, name) : []
-  if (users.length > 0) throw new ApiError(apiErrors.create('in-use', { name, filters: users }))
-  sections[place] = items.filter((item) => !fits(item))
+  const filters = section === 'notifier-integrations' ? findFiltersUsing(sections, name) : []
+  if (filters.length > 0) throw new ApiError(apiErrors.create('in-use', { name, filters: filters }))
+  sections[section] = items.filter((item) => !matches(item))
   return commandResults.create('item-deleted', { what, name })
 }
 
 /** The filters that have an integration among their outputs. */
-function usersOf(sections: EditableSections, integration: string): string[] {
+function findFiltersUsing(sections: EditableSections, integration: string): string[] {
   return (sections['notifier-filters'] ?? [])
     .filter(({ output }) => Array.isArray(output) && output.includes(integration))
     .map(({ name }) => name)
 }
 
-function namesOf(items: readonly Item[]): string[] {
+function toNames(items: readonly SectionEntry[]): string[] {
   return items.map(({ name }) => name)
 }

@@ -64,13 +64,13 @@ export async function parseNotifierSections(
   const [{ z }, { notifierFileSchema }] = await Promise.all([import('zod'), import('./schema.ts')])
   const file = await parseYamlFile(path, text)
   const result = notifierFileSchema(z).safeParse(file.value)
-  const mistakes = [
+  const errors = [
     ...(result.error?.issues ?? []).flatMap((issue) => toConfigIssues(issue, file)),
-    ...wrongNames(file),
+    ...validateNames(file),
   ]
-  if (!result.success || mistakes.length > 0) throw new ConfigError(inOrder(mistakes))
+  if (!result.success || errors.length > 0) throw new ConfigError(sortByLine(errors))
   const sections = Object.entries(file.value).filter(([name]) => isNotifierSection(name))
-  return { sections: Object.fromEntries(sections), settings: settingsOf(result.data) }
+  return { sections: Object.fromEntries(sections), settings: toSettings(result.data) }
 }
 
 /**
@@ -96,14 +96,16 @@ export async function replaceNotifierSections(text: string, sections: NotifierSe
   return changed ? document.toString({ lineWidth: 0, nullStr: '' }) : text
 }
 
-function settingsOf(file: NotifierFile): NotifierSettings {
+function toSettings(file: NotifierFile): NotifierSettings {
   const notifier = file['netq-notifier']
   const filters = file['notifier-filters'] ?? []
   return {
     logLevel: notifier?.log_level ?? 'info',
     ...(notifier?.syslog_server ? { syslogServer: notifier.syslog_server } : {}),
-    integrations: (file['notifier-integrations'] ?? []).map((one) => applyDefaultProxy(one, notifier?.proxy)),
-    filters: filters.length > 0 ? filters.map(filterOf) : [everything],
+    integrations: (file['notifier-integrations'] ?? []).map((entry) =>
+      applyDefaultProxy(entry, notifier?.proxy),
+    ),
+    filters: filters.length > 0 ? filters.map(toFilter) : [DEFAULT_FILTER],
     silences: (file['notifier-silences'] ?? []).map(({ name, rule, until }) => ({
       name,
       rule: (rule ?? {}) as FilterRule,
@@ -112,21 +114,21 @@ function settingsOf(file: NotifierFile): NotifierSettings {
   }
 }
 
-const everything: NotifierFilter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
+const DEFAULT_FILTER: NotifierFilter = { name: 'default', rule: {}, output: 'ALL', terminateOnMatch: true }
 
-function filterOf(entry: NonNullable<NotifierFile['notifier-filters']>[number]): NotifierFilter {
+function toFilter(entry: NonNullable<NotifierFile['notifier-filters']>[number]): NotifierFilter {
   const { name, rule, output, terminate_on_match: terminates } = entry
-  const word = output?.length === 1 ? wordOf(output[0]) : undefined
+  const keyword = output?.length === 1 ? parseOutputKeyword(output[0]) : undefined
   return {
     name,
     rule: (rule ?? {}) as FilterRule,
-    output: word ?? output ?? [],
+    output: keyword ?? output ?? [],
     terminateOnMatch: terminates ?? true,
   }
 }
 
 /** `ALL` and `None` are words, in capitals or not. */
-function wordOf(output: unknown): 'ALL' | 'None' | undefined {
+function parseOutputKeyword(output: unknown): 'ALL' | 'None' | undefined {
   const lower = String(output).toLowerCase()
   return lower === 'all' ? 'ALL' : lower === 'none' ? 'None' : undefined
 }
@@ -135,8 +137,8 @@ function wordOf(output: unknown): 'ALL' | 'None' | undefined {
  * Names that two entries have, and outputs that are nothing's name. Looks at raw values: others may be wrong
  * as well.
  */
-function wrongNames(file: ParsedYamlFile): ConfigIssue[] {
-  const mistakes: ConfigIssue[] = []
+function validateNames(file: ParsedYamlFile): ConfigIssue[] {
+  const errors: ConfigIssue[] = []
   const integrations = new Set<unknown>()
   const kinds = {
     'notifier-integrations': 'integration',
@@ -145,40 +147,40 @@ function wrongNames(file: ParsedYamlFile): ConfigIssue[] {
   }
   for (const [section, kind] of Object.entries(kinds)) {
     const seen = section === 'notifier-integrations' ? integrations : new Set<unknown>()
-    for (const [index, { name }] of entriesOf(file, section)) {
+    for (const [index, { name }] of getEntries(file, section)) {
       if (typeof name !== 'string') continue
       if (seen.has(name)) {
-        mistakes.push(createConfigIssue(file, [section, index, 'name'], `duplicate ${kind} name ${name}`))
+        errors.push(createConfigIssue(file, [section, index, 'name'], `duplicate ${kind} name ${name}`))
       }
       seen.add(name)
     }
   }
-  for (const [index, { output }] of entriesOf(file, 'notifier-filters')) {
+  for (const [index, { output }] of getEntries(file, 'notifier-filters')) {
     if (!Array.isArray(output)) continue
-    for (const [place, name] of output.entries()) {
-      const problem = outputProblem(name, output, integrations)
+    for (const [position, name] of output.entries()) {
+      const problem = validateOutput(name, output, integrations)
       if (problem)
-        mistakes.push(createConfigIssue(file, ['notifier-filters', index, 'output', place], problem))
+        errors.push(createConfigIssue(file, ['notifier-filters', index, 'output', position], problem))
     }
   }
-  return mistakes
+  return errors
 }
 
-function outputProblem(name: unknown, output: unknown[], integrations: Set<unknown>): string | undefined {
+function validateOutput(name: unknown, output: unknown[], integrations: Set<unknown>): string | undefined {
   if (typeof name !== 'string') return undefined
-  if (wordOf(name))
+  if (parseOutputKeyword(name))
     return output.length === 1 ? undefined : `\`output\` cannot combine ${name} with other outputs`
   if (integrations.has(name) || name === 'syslog') return undefined
   const known = integrations.size === 0 ? 'none is configured' : `configured: ${[...integrations].join(', ')}`
   return `\`output\` refers to unknown integration ${name} (${known})`
 }
 
-function entriesOf({ value }: ParsedYamlFile, section: string): [number, Record<string, unknown>][] {
+function getEntries({ value }: ParsedYamlFile, section: string): [number, Record<string, unknown>][] {
   const list = value[section]
   if (!Array.isArray(list)) return []
   return [...list.entries()].filter(([, entry]) => entry !== null && typeof entry === 'object')
 }
 
-function inOrder(mistakes: readonly ConfigIssue[]): ConfigIssue[] {
-  return mistakes.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0))
+function sortByLine(errors: readonly ConfigIssue[]): ConfigIssue[] {
+  return errors.toSorted((a, b) => (a.line ?? 0) - (b.line ?? 0))
 }

@@ -27,20 +27,20 @@ export function notifierFileSchema(zod: typeof z) {
     },
     '`netq-notifier` must be a mapping',
   ).partial()
-  const outputs = '`output` must be a list of integrations, [ALL] or [None]'
+  const outputError = '`output` must be a list of integrations, [ALL] or [None]'
   const filter = sectionSchema(
     zod,
     {
-      name: label(zod, 'a filter'),
+      name: nameSchema(zod, 'a filter'),
       rule: ruleSchema(zod).nullish(),
-      output: array(string(outputs), outputs).nullish(),
+      output: array(string(outputError), outputError).nullish(),
       terminate_on_match: boolean('`terminate_on_match` must be True or False').nullish(),
     },
     'a filter must be a mapping with keys such as `name`, `rule` and `output`',
   )
   const silence = sectionSchema(
     zod,
-    { name: label(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
+    { name: nameSchema(zod, 'a silence'), rule: ruleSchema(zod).nullish(), until: untilSchema(zod) },
     'a silence must be a mapping with the keys `name`, `rule` and `until`',
   )
   const list = <Entry extends z.ZodType>(name: string, entry: Entry) =>
@@ -57,9 +57,9 @@ export type NotifierFile = z.infer<ReturnType<typeof notifierFileSchema>>
 
 function ruleSchema(zod: typeof z) {
   const value = (key: keyof FilterRule) => {
-    const sentence = `\`${key}\` must be a regular expression (quote it if it is all digits)`
+    const message = `\`${key}\` must be a regular expression (quote it if it is all digits)`
     return zod
-      .string(sentence)
+      .string(message)
       .max(1000, `\`${key}\` must be at most 1000 characters`)
       .superRefine((pattern, context) => {
         const problem = validateRegex(pattern)
@@ -83,17 +83,17 @@ function ruleSchema(zod: typeof z) {
 
 const isSeverity = (text: string) => SEVERITIES.some((known) => known === text.toUpperCase())
 
-function label({ string }: typeof z, what: string) {
-  const sentence = `${what} requires a \`name\` of up to 64 printable characters`
-  return string(sentence).regex(/^[^\0-\x1f\x7f]{1,64}$/, sentence)
+function nameSchema({ string }: typeof z, subject: string) {
+  const message = `${subject} requires a \`name\` of up to 64 printable characters`
+  return string(message).regex(/^[^\0-\x1f\x7f]{1,64}$/, message)
 }
 
 /** ISO 8601, to milliseconds since the epoch. */
 function untilSchema({ string }: typeof z) {
-  const sentence = '`until` must be a time such as 2026-11-23T18:00:00Z'
-  return string(sentence).transform((text, context): number => {
+  const message = '`until` must be a time such as 2026-11-23T18:00:00Z'
+  return string(message).transform((text, context): number => {
     const time = parseIsoTime(text)
-    if (time === undefined) context.addIssue({ code: 'custom', message: sentence })
+    if (time === undefined) context.addIssue({ code: 'custom', message: message })
     return time ?? 0
   })
 }

@@ -6,15 +6,15 @@ export interface ReceiverCursor {
   readonly line: number
 }
 
-const END = Number.MAX_SAFE_INTEGER
+const END_OF_ENTRY = Number.MAX_SAFE_INTEGER
 
 /** Up to and with the last line of an entry. */
 export function toEntryEndCursor(entry: string): ReceiverCursor {
-  return { entry, line: END }
+  return { entry, line: END_OF_ENTRY }
 }
 
 export function isAtEntryEnd({ line }: ReceiverCursor): boolean {
-  return line === END
+  return line === END_OF_ENTRY
 }
 
 /** "<entry>.<line>", or "<entry>" for the whole of it. */
@@ -25,13 +25,13 @@ export function formatCursor(cursor: ReceiverCursor): string {
 /** Undefined if the text is no cursor. */
 export function parseCursor(text: string | undefined): ReceiverCursor | undefined {
   const [, entry, line] = /^(\d+-\d+)(?:\.(\d+))?$/.exec(text ?? '') ?? []
-  return entry === undefined ? undefined : { entry, line: line === undefined ? END : Number(line) }
+  return entry === undefined ? undefined : { entry, line: line === undefined ? END_OF_ENTRY : Number(line) }
 }
 
 /** How often the cursor of a lane with nothing to tell is written, in milliseconds of log. */
-const QUIET_STEP_MS = 10_000
+const IDLE_SAVE_INTERVAL_MS = 10_000
 
 /** Whether `end` is so far past the cursor that it is worth writing down. */
 export function isCursorSaveDue(end: ReceiverCursor, cursor: ReceiverCursor): boolean {
-  return parseEntryTime(end.entry) - parseEntryTime(cursor.entry) > QUIET_STEP_MS
+  return parseEntryTime(end.entry) - parseEntryTime(cursor.entry) > IDLE_SAVE_INTERVAL_MS
 }

@@ -10,12 +10,12 @@ import { ReceiverQueue, type ReceiverQueueDeps, type ReceiverStatus } from './re
 import { routeEvent } from './routing.ts'
 
 /** How long a lane with nothing to do waits until it reads the log again, in milliseconds. */
-const IDLE_MS = 200
+const IDLE_POLL_MS = 200
 
-interface Running {
-  readonly lane: ReceiverQueue
+interface RunningQueue {
+  readonly queue: ReceiverQueue
   /** The receiver's settings as text: what it was made from. */
-  readonly madeFrom: string
+  readonly settingsJson: string
   stop(): Promise<void>
 }
 
@@ -24,7 +24,7 @@ export class NotificationDispatcher {
   private readonly local: NotifierConnections
   private readonly log: Log
   private readonly logFile: string
-  private readonly running = new Map<string, Running>()
+  private readonly running = new Map<string, RunningQueue>()
   private settings: NotifierSettings | undefined
 
   private readonly record: ReceiverQueueDeps['record']
@@ -39,23 +39,23 @@ export class NotificationDispatcher {
   /** From now on by these settings. A lane whose receiver stays as it was goes on where it is. */
   async applySettings(settings: NotifierSettings): Promise<void> {
     this.settings = settings
-    const wanted = new Map(listReceivers(settings).map((one) => [one.name, one]))
-    for (const [name, { madeFrom, stop }] of this.running) {
-      if (JSON.stringify(wanted.get(name)) === madeFrom) continue
+    const wanted = new Map(listReceivers(settings).map((receiver) => [receiver.name, receiver]))
+    for (const [name, { settingsJson, stop }] of this.running) {
+      if (JSON.stringify(wanted.get(name)) === settingsJson) continue
       this.running.delete(name)
       await stop()
     }
     for (const [name, receiver] of wanted) {
-      if (!this.running.has(name)) this.running.set(name, this.launch(receiver))
+      if (!this.running.has(name)) this.running.set(name, this.startQueue(receiver))
     }
   }
 
   sendDirect(event: Event): void {
-    for (const { lane } of this.running.values()) lane.enqueueDirect(event)
+    for (const { queue } of this.running.values()) queue.enqueueDirect(event)
   }
 
   status(): Record<string, ReceiverStatus> {
-    return Object.fromEntries([...this.running].map(([name, { lane }]) => [name, lane.status]))
+    return Object.fromEntries([...this.running].map(([name, { queue }]) => [name, queue.status]))
   }
 
   async close(): Promise<void> {
@@ -63,10 +63,10 @@ export class NotificationDispatcher {
     this.running.clear()
   }
 
-  private launch(receiver: Receiver): Running {
+  private startQueue(receiver: Receiver): RunningQueue {
     const { log, logFile } = this
     const channel = createChannel(receiver, { server: hostname(), logFile, log })
-    const lane = new ReceiverQueue({
+    const queue = new ReceiverQueue({
       integration: receiver.name,
       channel,
       route: (event) => routeEvent(event, this.settings!).get(receiver.name),
@@ -75,17 +75,17 @@ export class NotificationDispatcher {
       record: this.record,
     })
     const loop = new BackgroundLoop(receiver.name, log, async (signal) => {
-      await lane.flushDirect(signal)
+      await queue.flushDirect(signal)
       const store = await this.local.store()
       if (!(await store.isMaster())) {
-        lane.resetCursor()
-        return IDLE_MS
+        queue.resetCursor()
+        return IDLE_POLL_MS
       }
-      return (await lane.step(store, signal)) ? 0 : IDLE_MS
+      return (await queue.step(store, signal)) ? 0 : IDLE_POLL_MS
     })
     return {
-      lane,
-      madeFrom: JSON.stringify(receiver),
+      queue,
+      settingsJson: JSON.stringify(receiver),
       stop: async () => {
         await loop.stop()
         await channel.close()

@@ -1,15 +1,15 @@
 import type { PositionedEvent } from './events.ts'
 
 /** So many events of one subject within this time are flapping. */
-const TIMES = 4
-const WITHIN_MS = 60_000
+const FLAP_THRESHOLD = 4
+const FLAP_WINDOW_MS = 60_000
 /** Subjects remembered at most; the oldest are forgotten first. */
-const SUBJECTS = 20_000
+const MAX_SUBJECTS = 20_000
 /**
  * Events remembered of a subject at most. Each is compared with these: without a bound 50,000 of one took 40
  * s.
  */
-const EVENTS = 100
+const MAX_EVENTS_PER_SUBJECT = 100
 
 /**
  * Says of what comes and goes that it does: an operator who reads `up` needs to know that it was down three
@@ -20,29 +20,30 @@ export class FlapDetector {
   /** Subject -> event id -> time. */
   private readonly recent = new Map<string, Map<string, number>>()
 
-  annotate(placed: readonly PositionedEvent[]): PositionedEvent[] {
-    return placed.map((one) => {
-      const { event } = one
-      const count = this.count(event.subject, event.id, event.time)
-      if (count < TIMES) return one
-      const changes = count < EVENTS ? `${count} changes` : `${EVENTS} changes or more`
-      const message = `${event.message} (flapping: ${changes} within ${WITHIN_MS / 1000} s)`
-      return { ...one, event: { ...event, message } }
+  annotate(events: readonly PositionedEvent[]): PositionedEvent[] {
+    return events.map((entry) => {
+      const { event } = entry
+      const count = this.recordAndCount(event.subject, event.id, event.time)
+      if (count < FLAP_THRESHOLD) return entry
+      const changes =
+        count < MAX_EVENTS_PER_SUBJECT ? `${count} changes` : `${MAX_EVENTS_PER_SUBJECT} changes or more`
+      const message = `${event.message} (flapping: ${changes} within ${FLAP_WINDOW_MS / 1000} s)`
+      return { ...entry, event: { ...event, message } }
     })
   }
 
-  private count(subject: string, id: string, time: number): number {
+  private recordAndCount(subject: string, id: string, time: number): number {
     const times = this.recent.get(subject) ?? new Map<string, number>()
     times.set(id, time)
-    if (times.size > EVENTS) times.delete(times.keys().next().value!)
+    if (times.size > MAX_EVENTS_PER_SUBJECT) times.delete(times.keys().next().value!)
     this.recent.delete(subject)
     this.recent.set(subject, times)
-    if (this.recent.size > SUBJECTS) this.recent.delete(this.recent.keys().next().value!)
+    if (this.recent.size > MAX_SUBJECTS) this.recent.delete(this.recent.keys().next().value!)
     let count = 0
-    for (const [known, at] of times) {
+    for (const [eventId, at] of times) {
       // What is newer is kept: a batch that failed is marked again.
-      if (at < time - 10 * WITHIN_MS) times.delete(known)
-      else if (at > time - WITHIN_MS && at <= time) count += 1
+      if (at < time - 10 * FLAP_WINDOW_MS) times.delete(eventId)
+      else if (at > time - FLAP_WINDOW_MS && at <= time) count += 1
     }
     return count
   }

@@ -5,14 +5,14 @@ import type { PositionedEvent } from './events.ts'
 export const MAX_HOST_EVENTS_PER_MINUTE = 2000
 const MINUTE_MS = 60_000
 /** Hosts remembered at most; those of which something was told last stay. */
-const HOSTS = 5000
+const MAX_HOSTS = 5000
 
 /** What was told of a host in one minute of the log. */
-interface Told {
+interface HostWindow {
   readonly minute: number
   readonly ids: Set<string>
   /** The first that was too many, in whose place it is told that there were more. */
-  more?: string
+  firstDroppedId?: string
 }
 
 /**
@@ -20,41 +20,41 @@ interface Told {
  * others have to tell would come after all of them. The same events again are told as before.
  */
 export class HostRateLimiter {
-  private readonly hosts = new Map<string, Told>()
+  private readonly hosts = new Map<string, HostWindow>()
 
-  limit(placed: readonly PositionedEvent[]): PositionedEvent[] {
-    return placed.flatMap((one) => {
-      const { id, hostname, time } = one.event
-      const told = this.told(hostname, Math.floor(time / MINUTE_MS))
-      if (told.ids.has(id)) return [one]
-      if (told.ids.size < MAX_HOST_EVENTS_PER_MINUTE) {
-        told.ids.add(id)
-        return [one]
+  limit(events: readonly PositionedEvent[]): PositionedEvent[] {
+    return events.flatMap((entry) => {
+      const { id, hostname, time } = entry.event
+      const window = this.getWindow(hostname, Math.floor(time / MINUTE_MS))
+      if (window.ids.has(id)) return [entry]
+      if (window.ids.size < MAX_HOST_EVENTS_PER_MINUTE) {
+        window.ids.add(id)
+        return [entry]
       }
-      told.more ??= id
-      return told.more === id ? [{ ...one, event: flood(one.event) }] : []
+      window.firstDroppedId ??= id
+      return window.firstDroppedId === id ? [{ ...entry, event: toRateLimitEvent(entry.event) }] : []
     })
   }
 
-  private told(hostname: string, minute: number): Told {
-    const known = this.hosts.get(hostname)
-    const told = known?.minute === minute ? known : { minute, ids: new Set<string>() }
+  private getWindow(hostname: string, minute: number): HostWindow {
+    const previous = this.hosts.get(hostname)
+    const window = previous?.minute === minute ? previous : { minute, ids: new Set<string>() }
     this.hosts.delete(hostname)
-    this.hosts.set(hostname, told)
-    if (this.hosts.size > HOSTS) this.hosts.delete(this.hosts.keys().next().value!)
-    return told
+    this.hosts.set(hostname, window)
+    if (this.hosts.size > MAX_HOSTS) this.hosts.delete(this.hosts.keys().next().value!)
+    return window
   }
 }
 
-function flood({ id, time, hostname }: Event): Event {
-  const see = `netq ${hostname} show changes`
+function toRateLimitEvent({ id, time, hostname }: Event): Event {
+  const command = `netq ${hostname} show changes`
   return {
     id,
     time,
     hostname,
     type: 'Agent',
     severity: 'ERROR',
-    message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: further notifications are dropped until the minute ends; run: ${see}`,
+    message: `AGENT: ${hostname}: more than ${MAX_HOST_EVENTS_PER_MINUTE} events within a minute: further notifications are dropped until the minute ends; run: ${command}`,
     subject: `Agent ${hostname} flood`,
     recovers: false,
   }

@@ -4,7 +4,7 @@ import { readFileIfExists, replaceFile } from '../../platform/files.ts'
 import { errorMessage, type Log } from '../../platform/log.ts'
 
 /** Records that are kept at most: a stop of writes makes one an integration, its end another. */
-const KEPT = 1000
+const MAX_PENDING_RECORDS = 1000
 
 /**
  * What was sent while the store took no writes. The worst events are among it, so it is kept on this server's
@@ -22,11 +22,11 @@ export class PendingRecords {
 
   /** Takes up what the process before has kept. */
   load(): void {
-    this.records = kept(this.path)
+    this.records = readRecords(this.path)
   }
 
   add(records: readonly DeliveryRecord[]): void {
-    this.keep([...this.records, ...records].slice(-KEPT))
+    this.save([...this.records, ...records].slice(-MAX_PENDING_RECORDS))
   }
 
   /**
@@ -38,9 +38,9 @@ export class PendingRecords {
   async flush(record: (records: readonly DeliveryRecord[]) => Promise<unknown>): Promise<void> {
     try {
       while (this.records.length > 0) {
-        const some = this.records.slice(0, MAX_RECORDS_PER_REQUEST)
-        await record(some)
-        this.keep(this.records.filter((one) => !some.includes(one)))
+        const batch = this.records.slice(0, MAX_RECORDS_PER_REQUEST)
+        await record(batch)
+        this.save(this.records.filter((entry) => !batch.includes(entry)))
       }
     } catch (error) {
       this.log.info(
@@ -50,7 +50,7 @@ export class PendingRecords {
   }
 
   /** A full disk must not keep the notifier from sending. */
-  private keep(records: readonly DeliveryRecord[]): void {
+  private save(records: readonly DeliveryRecord[]): void {
     this.records = records
     try {
       replaceFile(this.path, JSON.stringify(records))
@@ -62,7 +62,7 @@ export class PendingRecords {
   }
 }
 
-function kept(path: string): DeliveryRecord[] {
+function readRecords(path: string): DeliveryRecord[] {
   try {
     return JSON.parse(readFileIfExists(path) ?? '[]') as DeliveryRecord[]
   } catch {

@@ -17,18 +17,18 @@ import type { FlapDetector } from './flap-detector.ts'
 import { HostRateLimiter } from './host-rate-limit.ts'
 
 /** Entries read at once, and notifications sent at once. */
-const ENTRIES = 500
-const BATCH = 500
+const MAX_ENTRIES_PER_READ = 500
+const MAX_BATCH_SIZE = 500
 /**
  * How long the lane gathers before it sends, in milliseconds: what one fault causes on many hosts is told at
  * once.
  */
-const GATHER_MS = 300
+const GROUP_WAIT_MS = 300
 /** The log is kept for longer than this, in milliseconds. */
-const RECENT_MS = 60_000
+const MIN_LOG_RETENTION_MS = 60_000
 /** First and longest wait before a receiver that failed is tried again, in milliseconds. */
-const RETRY_MS = 1000
-const RETRY_MAX_MS = 60_000
+const INITIAL_RETRY_MS = 1000
+const MAX_RETRY_MS = 60_000
 
 /** How a lane is doing. Times are milliseconds since the epoch. */
 export interface ReceiverStatus {
@@ -63,33 +63,33 @@ export interface ReceiverQueueDeps {
  */
 export class ReceiverQueue {
   readonly integration: string
-  private readonly parts: ReceiverQueueDeps
-  private readonly urgent: Notification[] = []
-  private readonly portion = new AdaptivePageSize(ENTRIES)
-  private readonly floods = new HostRateLimiter()
+  private readonly deps: ReceiverQueueDeps
+  private readonly direct: Notification[] = []
+  private readonly pageSize = new AdaptivePageSize(MAX_ENTRIES_PER_READ)
+  private readonly rateLimiter = new HostRateLimiter()
   /** Everything up to here was looked at; the store has it up to `saved`. */
   private cursor: ReceiverCursor | undefined
-  private saved: ReceiverCursor | undefined
+  private savedCursor: ReceiverCursor | undefined
   private failures = 0
-  private gapTold: string | undefined
+  private reportedGap: string | undefined
   private notBefore = 0
   private gatheringSince: number | undefined
   private lastSent: number | undefined
   private trouble: ReceiverStatus['trouble']
   private refused: ReceiverStatus['refused']
 
-  constructor(parts: ReceiverQueueDeps) {
-    this.parts = parts
-    this.integration = parts.integration
+  constructor(deps: ReceiverQueueDeps) {
+    this.deps = deps
+    this.integration = deps.integration
   }
 
   /** Something that cannot be in the log, because nothing can be written now. It is sent first, and once. */
   enqueueDirect(event: Event): void {
-    const route = this.parts.route(event)
+    const route = this.deps.route(event)
     if (!route) return
     const { filter, silenced } = route
-    if (silenced) this.parts.record([this.recordOf({ event, filter }, 'silenced', 0)])
-    else this.urgent.push({ event, filter })
+    if (silenced) this.deps.record([this.toRecord({ event, filter }, 'silenced', 0)])
+    else this.direct.push({ event, filter })
   }
 
   get status(): ReceiverStatus {
@@ -108,17 +108,17 @@ export class ReceiverQueue {
 
   /** Sends what is urgent; needs no store. */
   async flushDirect(signal: AbortSignal): Promise<void> {
-    if (this.urgent.length === 0 || performance.now() < this.notBefore) return
-    const sent = await this.parts.channel.send(this.urgent.slice(0, BATCH), signal)
+    if (this.direct.length === 0 || performance.now() < this.notBefore) return
+    const sent = await this.deps.channel.send(this.direct.slice(0, MAX_BATCH_SIZE), signal)
     const tries = this.failures + 1
-    const done = this.urgent.splice(0, sent.accepted + (sent.refused ? 1 : 0))
-    this.note(sent)
+    const done = this.direct.splice(0, sent.accepted + (sent.refused ? 1 : 0))
+    this.recordResult(sent)
     if (done.length === 0) return
-    this.parts.record(
-      done.map((one, i) =>
+    this.deps.record(
+      done.map((entry, i) =>
         i < sent.accepted
-          ? this.recordOf(one, 'sent', tries)
-          : this.recordOf(one, 'refused', tries, sent.problem),
+          ? this.toRecord(entry, 'sent', tries)
+          : this.toRecord(entry, 'refused', tries, sent.problem),
       ),
     )
   }
@@ -129,35 +129,36 @@ export class ReceiverQueue {
    */
   async step(store: NotifierStore, signal: AbortSignal): Promise<boolean> {
     if (performance.now() < this.notBefore) return false
-    this.cursor ??= this.saved =
-      parseCursor(await store.cursor(this.integration)) ?? (await this.begin(store))
-    await this.tellGap(store, this.cursor)
-    const { wanted, end, more } = await this.read(store, this.cursor)
-    if (wanted.length === 0) {
+    this.cursor ??= this.savedCursor =
+      parseCursor(await store.cursor(this.integration)) ?? (await this.initCursor(store))
+    await this.reportGap(store, this.cursor)
+    const { events, end, hasMore } = await this.read(store, this.cursor)
+    if (events.length === 0) {
       // Only every so often: the cursor of a quiet lane need not follow every entry of the log.
-      if (isCursorSaveDue(end, this.saved ?? this.cursor)) await this.move(store, end, [])
+      if (isCursorSaveDue(end, this.savedCursor ?? this.cursor)) await this.advanceCursor(store, end, [])
       this.cursor = end
-      return more
+      return hasMore
     }
     this.gatheringSince ??= performance.now()
-    if (!more && wanted.length < BATCH && performance.now() - this.gatheringSince < GATHER_MS) return false
+    if (!hasMore && events.length < MAX_BATCH_SIZE && performance.now() - this.gatheringSince < GROUP_WAIT_MS)
+      return false
     this.gatheringSince = undefined
-    return (await this.send(store, wanted, more ? undefined : end, signal)) || more
+    return (await this.send(store, events, hasMore ? undefined : end, signal)) || hasMore
   }
 
   /** A new integration is told of what happens from now on. */
-  private async begin(store: NotifierStore): Promise<ReceiverCursor> {
+  private async initCursor(store: NotifierStore): Promise<ReceiverCursor> {
     const start = toEntryEndCursor(await store.lastEntryId())
     await store.saveCursor(this.integration, formatCursor(start), [])
     return start
   }
 
   /** A receiver that was gone for longer than the log is kept is told that it was not told of everything. */
-  private async tellGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
+  private async reportGap(store: NotifierStore, cursor: ReceiverCursor): Promise<void> {
     const from = parseEntryTime(cursor.entry)
-    if (Date.now() - from < RECENT_MS || this.gapTold === cursor.entry) return
+    if (Date.now() - from < MIN_LOG_RETENTION_MS || this.reportedGap === cursor.entry) return
     if (!(await store.isTrimmedAfter(cursor.entry))) return
-    this.gapTold = cursor.entry
+    this.reportedGap = cursor.entry
     this.enqueueDirect({
       id: `gap-${this.integration}-${cursor.entry}`,
       time: Date.now(),
@@ -177,87 +178,89 @@ export class ReceiverQueue {
   private async read(
     store: NotifierStore,
     cursor: ReceiverCursor,
-  ): Promise<{ wanted: PositionedEvent[]; end: ReceiverCursor; more: boolean }> {
-    const begun = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
-    const { entries: rest, isLastPage } = await this.portion.read(
+  ): Promise<{ events: PositionedEvent[]; end: ReceiverCursor; hasMore: boolean }> {
+    const partialEntry = isAtEntryEnd(cursor) ? undefined : await store.entry(cursor.entry)
+    const { entries: entries, isLastPage } = await this.pageSize.read(
       (count) => store.entriesAfter(cursor.entry, count),
       ({ text, before }) => text.length + before.join('').length,
     )
-    const wanted = begun ? this.wantedOf(extractEvents(begun).filter(({ line }) => line > cursor.line)) : []
-    let looked = 0
+    const events = partialEntry
+      ? this.selectEvents(extractEvents(partialEntry).filter(({ line }) => line > cursor.line))
+      : []
+    let scanned = 0
     // What is not sent now is looked at again, and an entry may have a thousand events.
-    for (; looked < rest.length && wanted.length < BATCH; looked++)
-      wanted.push(...this.wantedOf(extractEvents(rest[looked]!)))
+    for (; scanned < entries.length && events.length < MAX_BATCH_SIZE; scanned++)
+      events.push(...this.selectEvents(extractEvents(entries[scanned]!)))
     return {
-      wanted,
-      end: toEntryEndCursor(rest[looked - 1]?.id ?? cursor.entry),
-      more: looked < rest.length || !isLastPage,
+      events,
+      end: toEntryEndCursor(entries[scanned - 1]?.id ?? cursor.entry),
+      hasMore: scanned < entries.length || !isLastPage,
     }
   }
 
-  private wantedOf(placed: readonly PositionedEvent[]): PositionedEvent[] {
-    return this.parts.flapDetector
-      .annotate(this.floods.limit(placed))
-      .filter(({ event }) => this.parts.route(event))
+  private selectEvents(events: readonly PositionedEvent[]): PositionedEvent[] {
+    return this.deps.flapDetector
+      .annotate(this.rateLimiter.limit(events))
+      .filter(({ event }) => this.deps.route(event))
   }
 
   private async send(
     store: NotifierStore,
-    wanted: readonly PositionedEvent[],
+    events: readonly PositionedEvent[],
     end: ReceiverCursor | undefined,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const batch = wanted.slice(0, BATCH)
+    const batch = events.slice(0, MAX_BATCH_SIZE)
     await store.saveCursor(this.integration, formatCursor(this.cursor!), [])
-    const routed = batch.map(({ event }) => ({ event, ...this.parts.route(event)! }))
+    const routed = batch.map(({ event }) => ({ event, ...this.deps.route(event)! }))
     const outgoing = routed.filter(({ silenced }) => !silenced)
     const sent: SendResult =
-      outgoing.length === 0 ? { accepted: 0 } : await this.parts.channel.send(outgoing, signal)
+      outgoing.length === 0 ? { accepted: 0 } : await this.deps.channel.send(outgoing, signal)
     const tries = this.failures + 1
-    this.parts.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
-    this.note(sent)
+    this.deps.log.debug(`${this.integration}: ${sent.accepted} of ${outgoing.length} notifications accepted`)
+    this.recordResult(sent)
     // Everything up to the first that was neither taken, nor refused for good, nor silenced is done.
-    const undone = outgoing[sent.accepted + (sent.refused ? 1 : 0)]
-    const done = undone ? routed.findIndex(({ event }) => event === undone.event) : routed.length
+    const firstUnsent = outgoing[sent.accepted + (sent.refused ? 1 : 0)]
+    const done = firstUnsent ? routed.findIndex(({ event }) => event === firstUnsent.event) : routed.length
     if (done === 0) return false
     const refused = sent.refused ? outgoing[sent.accepted] : undefined
-    const records = routed.slice(0, done).map((one) => {
-      if (one.silenced) return this.recordOf(one, 'silenced', tries)
-      if (one.event !== refused?.event) return this.recordOf(one, 'sent', tries)
-      return this.recordOf(one, 'refused', tries, sent.problem)
+    const records = routed.slice(0, done).map((entry) => {
+      if (entry.silenced) return this.toRecord(entry, 'silenced', tries)
+      if (entry.event !== refused?.event) return this.toRecord(entry, 'sent', tries)
+      return this.toRecord(entry, 'refused', tries, sent.problem)
     })
     const last = batch[done - 1]!
-    const all = end && done === wanted.length
-    await this.move(
+    const isComplete = end && done === events.length
+    await this.advanceCursor(
       store,
-      all ? end : { entry: last.event.id.slice(0, last.event.id.lastIndexOf('.')), line: last.line },
+      isComplete ? end : { entry: last.event.id.slice(0, last.event.id.lastIndexOf('.')), line: last.line },
       records,
     )
-    return done < wanted.length && sent.problem === undefined
+    return done < events.length && sent.problem === undefined
   }
 
-  private recordOf(
+  private toRecord(
     { event, filter }: Notification,
     outcome: DeliveryRecord['outcome'],
     tries: number,
     problem?: string,
   ): DeliveryRecord {
-    const why = problem === undefined ? {} : { problem }
-    return { time: Date.now(), integration: this.integration, filter, outcome, tries, ...why, event }
+    const problemField = problem === undefined ? {} : { problem }
+    return { time: Date.now(), integration: this.integration, filter, outcome, tries, ...problemField, event }
   }
 
-  private async move(
+  private async advanceCursor(
     store: NotifierStore,
     cursor: ReceiverCursor,
     records: readonly DeliveryRecord[],
   ): Promise<void> {
     await store.saveCursor(this.integration, formatCursor(cursor), records)
-    this.cursor = this.saved = cursor
+    this.cursor = this.savedCursor = cursor
   }
 
   /** Remembers how it went, and when the receiver may be tried again. */
-  private note({ problem, retryAfterMs, refused, accepted }: SendResult): void {
-    const { integration, log } = this.parts
+  private recordResult({ problem, retryAfterMs, refused, accepted }: SendResult): void {
+    const { integration, log } = this.deps
     if (accepted > 0) this.lastSent = Date.now()
     if (problem === undefined || refused) {
       if (this.trouble) log.info(`${integration}: accepting notifications again`)
@@ -270,7 +273,7 @@ export class ReceiverQueue {
       return
     }
     this.failures = accepted > 0 ? 1 : this.failures + 1
-    const wait = Math.min(RETRY_MS * 2 ** (this.failures - 1), RETRY_MAX_MS)
+    const wait = Math.min(INITIAL_RETRY_MS * 2 ** (this.failures - 1), MAX_RETRY_MS)
     this.notBefore = performance.now() + Math.max(wait, retryAfterMs ?? 0)
     if (problem !== this.trouble?.problem) log.warning(`${integration}: ${problem}`)
     this.trouble = { problem, since: this.trouble?.since ?? Date.now() }

@@ -29,12 +29,12 @@ export interface ReceiverRoute {
  * asked. Never throws, whatever the event.
  */
 export function routeEvent(event: Event, settings: NotifierSettings): ReadonlyMap<string, ReceiverRoute> {
-  const route = silenceOf(event, settings) === undefined ? {} : ({ silenced: true } as const)
+  const route = findSilence(event, settings) === undefined ? {} : ({ silenced: true } as const)
   const routes = new Map<string, ReceiverRoute>()
   for (const filter of settings.filters) {
-    if (misses(filter.rule, event).length > 0) continue
-    for (const name of namesOf(filter, settings)) {
-      if (routes.has(name) || missedSeverity(event, name, settings)) continue
+    if (findMismatches(filter.rule, event).length > 0) continue
+    for (const name of listFilterReceivers(filter, settings)) {
+      if (routes.has(name) || getUnmetSeverity(event, name, settings)) continue
       routes.set(name, { filter: filter.name, ...route })
     }
     if (filter.terminateOnMatch) break
@@ -43,8 +43,9 @@ export function routeEvent(event: Event, settings: NotifierSettings): ReadonlyMa
 }
 
 /** The name of the silence that an event falls under. */
-function silenceOf(event: Event, { silences }: NotifierSettings): string | undefined {
-  return silences.find(({ rule, until }) => event.time < until && misses(rule, event).length === 0)?.name
+function findSilence(event: Event, { silences }: NotifierSettings): string | undefined {
+  return silences.find(({ rule, until }) => event.time < until && findMismatches(rule, event).length === 0)
+    ?.name
 }
 
 /** What `routesOf` decides, and why. */
@@ -59,92 +60,98 @@ export interface RoutingExplanation {
 /** For `netq config ts notifier explain`. */
 export function explainRouting(event: Event, settings: NotifierSettings): RoutingExplanation {
   const names = [...routeEvent(event, settings).keys()]
-  const silence = silenceOf(event, settings) ?? null
-  const where = names.length === 0 ? 'nowhere' : names.join(', ')
+  const silence = findSilence(event, settings) ?? null
+  const destinations = names.length === 0 ? 'nowhere' : names.join(', ')
   const lines = [
     `Event: ${event.type} on ${event.hostname || 'no host'}, ${event.severity}: ${event.message}`,
     ...explainFilters(event, settings),
     silence === null
-      ? `Sent to: ${where}`
-      : `Sent to: nowhere, silenced by ${silence} (would be sent to: ${where})`,
+      ? `Sent to: ${destinations}`
+      : `Sent to: nowhere, silenced by ${silence} (would be sent to: ${destinations})`,
   ]
   return { sentTo: silence === null ? names : [], silence, lines }
 }
 
 function explainFilters(event: Event, settings: NotifierSettings): string[] {
   const lines: string[] = []
-  let ended: string | undefined
+  let terminatedBy: string | undefined
   let matched = false
   for (const filter of settings.filters) {
-    if (ended !== undefined) {
-      lines.push(`Filter ${filter.name}: skipped (matching stopped at ${ended})`)
+    if (terminatedBy !== undefined) {
+      lines.push(`Filter ${filter.name}: skipped (matching stopped at ${terminatedBy})`)
       continue
     }
-    const [miss] = misses(filter.rule, event)
-    if (miss !== undefined) {
-      lines.push(`Filter ${filter.name}: no match (${miss})`)
+    const [mismatch] = findMismatches(filter.rule, event)
+    if (mismatch !== undefined) {
+      lines.push(`Filter ${filter.name}: no match (${mismatch})`)
       continue
     }
     matched = true
-    if (filter.terminateOnMatch) ended = filter.name
-    lines.push(`Filter ${filter.name}: matches ${reason(filter.rule)}, ${outputText(filter)}`)
-    for (const name of namesOf(filter, settings)) {
-      const least = missedSeverity(event, name, settings)
-      if (least) lines.push(`  not sent to ${name}: ${event.severity} is below its minimum severity ${least}`)
+    if (filter.terminateOnMatch) terminatedBy = filter.name
+    lines.push(`Filter ${filter.name}: matches ${formatRuleKeys(filter.rule)}, ${formatOutput(filter)}`)
+    for (const name of listFilterReceivers(filter, settings)) {
+      const minSeverity = getUnmetSeverity(event, name, settings)
+      if (minSeverity)
+        lines.push(`  not sent to ${name}: ${event.severity} is below its minimum severity ${minSeverity}`)
     }
   }
   if (!matched) lines.push('No filter matches')
   return lines
 }
 
-const reason = (rule: FilterRule) => {
+const formatRuleKeys = (rule: FilterRule) => {
   const keys = Object.keys(rule)
   return keys.length === 0 ? '(empty rule)' : `(${keys.join(', ')})`
 }
 
-function outputText({ output, terminateOnMatch }: NotifierFilter): string {
-  const on = terminateOnMatch ? '' : '; matching continues'
-  if (typeof output === 'string') return `output ${output}${on}`
-  return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${on}`
+function formatOutput({ output, terminateOnMatch }: NotifierFilter): string {
+  const continuation = terminateOnMatch ? '' : '; matching continues'
+  if (typeof output === 'string') return `output ${output}${continuation}`
+  return `${output.length === 0 ? 'no output: syslog only' : `output ${output.join(', ')}`}${continuation}`
 }
 
 /** The names of the receivers that a filter sends to. */
-function namesOf({ output }: NotifierFilter, { integrations, syslogServer }: NotifierSettings): string[] {
+function listFilterReceivers(
+  { output }: NotifierFilter,
+  { integrations, syslogServer }: NotifierSettings,
+): string[] {
   if (output === 'None') return []
-  const always = syslogServer ? ['syslog', 'syslog-server'] : ['syslog']
+  const syslogReceivers = syslogServer ? ['syslog', 'syslog-server'] : ['syslog']
   const listed = output === 'ALL' ? integrations.map(({ name }) => name) : output
-  return [...always, ...listed.filter((name) => !always.includes(name))]
+  return [...syslogReceivers, ...listed.filter((name) => !syslogReceivers.includes(name))]
 }
 
 /** The severity of the receiver, if the event does not reach it. */
-function missedSeverity(
+function getUnmetSeverity(
   event: Event,
   name: string,
   { integrations }: NotifierSettings,
 ): Severity | undefined {
-  const to = integrations.find((one) => one.name === name)
-  return to && !meetsMinSeverity(event, to) ? to.severity : undefined
+  const integration = integrations.find((entry) => entry.name === name)
+  return integration && !meetsMinSeverity(event, integration) ? integration.severity : undefined
 }
 
 /** Why a rule does not match: a reason for each of its keys that does not. */
-function misses(rule: FilterRule, event: Event): string[] {
-  return (Object.entries(rule) as [RuleKey, string][]).flatMap(([key, wanted]) => {
-    const value = fieldOf(event, key)
+function findMismatches(rule: FilterRule, event: Event): string[] {
+  return (Object.entries(rule) as [RuleKey, string][]).flatMap(([key, expected]) => {
+    const value = getRuleField(event, key)
     if (key === 'severity') {
-      const least = SEVERITIES.indexOf(wanted.toUpperCase() as Severity)
-      if (least >= 0) {
-        return SEVERITIES.indexOf(event.severity) >= least ? [] : [`severity ${value} is below ${wanted}`]
+      const minSeverity = SEVERITIES.indexOf(expected.toUpperCase() as Severity)
+      if (minSeverity >= 0) {
+        return SEVERITIES.indexOf(event.severity) >= minSeverity
+          ? []
+          : [`severity ${value} is below ${expected}`]
       }
     }
     // Host names are kept in lower case; build f0105f5 told of them as they were, and filters may be of then.
-    const pattern = key === 'hostname' ? `(?i)${wanted}` : wanted
-    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} does not match ${wanted}`]
+    const pattern = key === 'hostname' ? `(?i)${expected}` : expected
+    return isFullMatch(pattern, value) ? [] : [`${key} ${JSON.stringify(value)} does not match ${expected}`]
   })
 }
 
-function fieldOf(event: Event, key: RuleKey): string {
+function getRuleField(event: Event, key: RuleKey): string {
   if (key !== 'ifname') return String(event[key])
   // What is left of `Link leaf01 swp5` after the type and the host.
-  const before = `${event.type} ${event.hostname} `
-  return event.subject.startsWith(before) ? event.subject.slice(before.length) : ''
+  const prefix = `${event.type} ${event.hostname} `
+  return event.subject.startsWith(prefix) ? event.subject.slice(prefix.length) : ''
 }

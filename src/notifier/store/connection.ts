@@ -6,27 +6,27 @@ import { NotifierStore } from './store.ts'
 
 /** The notifier's connections to the Redis of its own server. */
 export class NotifierConnections {
-  private readonly forStore: LocalRedisConnection
+  private readonly storeConnection: LocalRedisConnection
   /** One of its own: on the other, what is read would wait behind each WAIT. */
-  private readonly forReader: LocalRedisConnection
+  private readonly readerConnection: LocalRedisConnection
 
   constructor(paths: Paths) {
     const secrets = () => requireServiceSecrets(paths)
-    this.forStore = createNotifierConnection({ paths, secrets, commandMs: 3000 })
-    this.forReader = createNotifierConnection({ paths, secrets, commandMs: 5000 })
+    this.storeConnection = createNotifierConnection({ paths, secrets, commandMs: 3000 })
+    this.readerConnection = createNotifierConnection({ paths, secrets, commandMs: 5000 })
   }
 
   /** Rejects with a sentence if Redis does not answer. */
   async store(): Promise<NotifierStore> {
-    return new NotifierStore(await this.forStore.get())
+    return new NotifierStore(await this.storeConnection.get())
   }
 
   reader(): LocalStoreReader {
-    return new LocalStoreReader(this.forReader)
+    return new LocalStoreReader(this.readerConnection)
   }
 
   close(): void {
-    this.forStore.close()
-    this.forReader.close()
+    this.storeConnection.close()
+    this.readerConnection.close()
   }
 }

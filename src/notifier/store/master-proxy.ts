@@ -18,42 +18,42 @@ export function createLocalMasterStore(store: NotifierStore): MasterStore {
 
 /** The store of another server, whose cts-auth is asked. Rejects with its sentence. */
 export function createRemoteMasterStore(
-  ask: (question: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
+  callMaster: (request: NotifierPeerRequest) => Promise<NotifierPeerResponse>,
 ): MasterStore {
-  const settingsBy = async (question: NotifierPeerRequest): Promise<VersionedSettings> => {
-    const answer = await ask(question)
-    if ('stale' in answer) throw new VersionConflictError(answer.stale)
-    if (!('version' in answer))
+  const requestSettings = async (request: NotifierPeerRequest): Promise<VersionedSettings> => {
+    const response = await callMaster(request)
+    if ('stale' in response) throw new VersionConflictError(response.stale)
+    if (!('version' in response))
       throw new Error('the response from the master does not contain the notifier settings')
-    return answer
+    return response
   }
   return {
-    settings: () => settingsBy({ do: 'settings' }),
-    publish: async (version, text) => (await settingsBy({ do: 'publish', version, text })).version,
+    settings: () => requestSettings({ do: 'settings' }),
+    publish: async (version, text) => (await requestSettings({ do: 'publish', version, text })).version,
     record: async (records) => {
-      await ask({ do: 'record', records: [...records] })
+      await callMaster({ do: 'record', records: [...records] })
     },
   }
 }
 
 /** The part of the master: does what another member asks with the store of otherMasterStore. */
 export async function handleNotifierRequest(
-  question: NotifierPeerRequest,
+  request: NotifierPeerRequest,
   store: MasterStore,
 ): Promise<NotifierPeerResponse> {
-  switch (question.do) {
+  switch (request.do) {
     case 'settings':
       return store.settings()
     case 'publish':
       try {
-        const { text } = question
-        return { version: await store.publish(question.version, text), text }
+        const { text } = request
+        return { version: await store.publish(request.version, text), text }
       } catch (error) {
         if (error instanceof VersionConflictError) return { stale: error.message }
         throw error
       }
     case 'record':
-      await store.record(question.records)
+      await store.record(request.records)
       return { recorded: true }
   }
 }

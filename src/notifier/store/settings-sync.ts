@@ -24,17 +24,17 @@ export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'
  * @param agreed digest of what both were at last; '' at first
  */
 export function decideSyncAction(file: string, shared: string | undefined, agreed: string): SyncAction {
-  if (file === (shared ?? '')) return digest(file) === agreed ? 'nothing' : 'agree'
+  if (file === (shared ?? '')) return toDigest(file) === agreed ? 'nothing' : 'agree'
   if (shared === undefined) return 'publish'
-  if (digest(file) === agreed || (file === '' && agreed === '')) return 'adopt'
-  return digest(shared) === agreed ? 'publish' : 'conflict'
+  if (toDigest(file) === agreed || (file === '' && agreed === '')) return 'adopt'
+  return toDigest(shared) === agreed ? 'publish' : 'conflict'
 }
 
 /** What was read of this server at one moment. `file`: its netq.yml, '' if there is none. */
-type Seen = { readonly agreed: string; readonly file: string } | { readonly problem: unknown }
+type LocalState = { readonly agreed: string; readonly file: string } | { readonly problem: unknown }
 
 /** Those in the store are right and in force; what is wrong is that the file does not show them. */
-class NotWritten extends Error {}
+class FileWriteError extends Error {}
 
 /**
  * Keeps the notifier's sections of this server's netq.yml and the settings in the store, by which all servers
@@ -45,12 +45,12 @@ class NotWritten extends Error {}
 export class NotifierSettingsSync {
   private readonly paths: Paths
   private readonly log: Log
-  private last: Promise<unknown> = Promise.resolve()
+  private lastSync: Promise<unknown> = Promise.resolve()
   /**
    * What was found when there were no settings anywhere, and nothing to do: most servers' lot for most of
    * their life. To read and to agree again at each look was a fifth of what cts-auth did at rest.
    */
-  private settled: string | undefined
+  private idleFingerprint: string | undefined
   /** What is wrong with the file, one line a mistake; the settings in the store then stay in force. */
   errors: readonly string[] = []
 
@@ -67,83 +67,83 @@ export class NotifierSettingsSync {
    * @param master finds the store where changes are published
    */
   sync(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
-    const look = this.last.catch(() => {}).then(() => this.compare(local, master))
-    this.last = look
-    return look
+    const run = this.lastSync.catch(() => {}).then(() => this.syncOnce(local, master))
+    this.lastSync = run
+    return run
   }
 
-  private async compare(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
+  private async syncOnce(local: NotifierStore, master: () => Promise<MasterStore>): Promise<void> {
     // Before the store, as an older version's notifier may be writing what it found there: what it has
     // written is then never older than what is found here, and not taken for an operator's change back to it.
-    const seen = this.seen()
+    const localState = this.readLocalState()
     const { version, text } = await local.settings()
     const shared = version > 0 ? text : undefined
     try {
-      await this.follow(seen, shared, (file) => this.publish(master, version, file))
-      this.complain([])
+      await this.reconcile(localState, shared, (file) => this.publish(master, version, file))
+      this.reportErrors([])
     } catch (error) {
-      this.complain(...this.wordsFor(error))
+      this.reportErrors(...this.describeError(error))
     }
   }
 
   /** Makes file and store the same. */
-  private async follow(
-    seen: Seen,
+  private async reconcile(
+    localState: LocalState,
     shared: string | undefined,
     publish: (file: string) => Promise<void>,
   ): Promise<void> {
-    if ('problem' in seen) throw seen.problem
-    const found = JSON.stringify([seen, shared])
-    if (found === this.settled) return
-    this.settled = undefined
-    const { sections } = await parseNotifierSections(seen.file, this.paths.netqConfig)
+    if ('problem' in localState) throw localState.problem
+    const fingerprint = JSON.stringify([localState, shared])
+    if (fingerprint === this.idleFingerprint) return
+    this.idleFingerprint = undefined
+    const { sections } = await parseNotifierSections(localState.file, this.paths.netqConfig)
     const file = serializeSections(sections)
     // A file that is gone or has nothing in it was lost, or cut short by a full disk: nobody's wish.
-    const step = decideSyncAction(file, shared, seen.file === '' ? '' : seen.agreed)
-    if (step === 'agree') this.agree(file)
-    if (step === 'publish') await publish(file)
+    const action = decideSyncAction(file, shared, localState.file === '' ? '' : localState.agreed)
+    if (action === 'agree') this.saveSyncedDigest(file)
+    if (action === 'publish') await publish(file)
     try {
-      if (step === 'conflict') this.keepBeside()
-      if (step === 'conflict' || step === 'adopt') await this.write(shared!)
-      if (file !== '') this.guard()
-      else if (step === 'nothing' || step === 'agree') this.settled = found
+      if (action === 'conflict') this.saveConflictingFile()
+      if (action === 'conflict' || action === 'adopt') await this.write(shared!)
+      if (file !== '') this.restrictPermissions()
+      else if (action === 'nothing' || action === 'agree') this.idleFingerprint = fingerprint
     } catch (error) {
-      throw error instanceof ConfigError ? error : new NotWritten(errorMessage(error))
+      throw error instanceof ConfigError ? error : new FileWriteError(errorMessage(error))
     }
   }
 
-  private seen(): Seen {
+  private readLocalState(): LocalState {
     try {
-      return { agreed: this.agreed(), file: readFileIfExists(this.paths.netqConfig) ?? '' }
+      return { agreed: this.readSyncedDigest(), file: readFileIfExists(this.paths.netqConfig) ?? '' }
     } catch (problem) {
       return { problem }
     }
   }
 
-  private wordsFor(error: unknown): [mistakes: readonly string[], so: string] {
+  private describeError(error: unknown): [mistakes: readonly string[], so: string] {
     const { netqConfig } = this.paths
-    const asBefore = 'The previous notifier settings remain in effect until this is fixed.'
-    if (error instanceof ConfigError) return [error.lines, asBefore]
-    if (!(error instanceof NotWritten)) {
-      const why = `could not be synchronized with the cluster settings: ${errorMessage(error)}`
-      return [[`${netqConfig} ${why}`], asBefore]
+    const unchanged = 'The previous notifier settings remain in effect until this is fixed.'
+    if (error instanceof ConfigError) return [error.lines, unchanged]
+    if (!(error instanceof FileWriteError)) {
+      const reason = `could not be synchronized with the cluster settings: ${errorMessage(error)}`
+      return [[`${netqConfig} ${reason}`], unchanged]
     }
-    const so = 'The cluster settings are in effect; writing the file will be retried.'
-    return [[`${netqConfig} could not be written: ${error.message}`], so]
+    const consequence = 'The cluster settings are in effect; writing the file will be retried.'
+    return [[`${netqConfig} could not be written: ${error.message}`], consequence]
   }
 
-  private complain(mistakes: readonly string[], so = ''): void {
-    if (mistakes.length > 0 && mistakes.join() !== this.errors.join())
-      for (const line of [...mistakes, so]) this.log.error(line)
-    this.errors = mistakes
+  private reportErrors(errors: readonly string[], consequence = ''): void {
+    if (errors.length > 0 && errors.join() !== this.errors.join())
+      for (const line of [...errors, consequence]) this.log.error(line)
+    this.errors = errors
   }
 
   private async publish(master: () => Promise<MasterStore>, version: number, text: string): Promise<void> {
     try {
-      const made = await (await master()).publish(version, text)
-      this.agree(text)
+      const newVersion = await (await master()).publish(version, text)
+      this.saveSyncedDigest(text)
       this.log.info(
-        `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${made})`,
+        `${this.paths.netqConfig} changed; published its notifier settings to all servers (version ${newVersion})`,
       )
     } catch (error) {
       // The next look finds what the others published, and decides again.
@@ -155,47 +155,47 @@ export class NotifierSettingsSync {
     const path = this.paths.netqConfig
     const text = readFileIfExists(path)
     const sections = (shared === '' ? {} : JSON.parse(shared)) as NotifierSections
-    const fresh = await replaceNotifierSections(text ?? '', sections)
+    const updated = await replaceNotifierSections(text ?? '', sections)
     const target = text === undefined ? path : realpathSync(path)
-    replaceFile(target, fresh, text === undefined ? MODE : modeFor(statSync(target).mode))
-    this.agree(shared)
+    replaceFile(target, updated, text === undefined ? FILE_MODE : toRestrictedMode(statSync(target).mode))
+    this.saveSyncedDigest(shared)
     this.log.info(`${path}: updated the notifier sections from the cluster settings`)
-    this.guard()
+    this.restrictPermissions()
   }
 
   /**
    * Webhooks and keys are nobody's business but the services', which find their own settings in the same
    * file.
    */
-  private guard(): void {
+  private restrictPermissions(): void {
     const group = readServiceAccount(this.paths)?.gid
     const target = realpathSync(this.paths.netqConfig)
     const { mode, uid, gid } = statSync(target)
     if (group !== undefined && gid !== group) chownSync(target, uid, group)
-    if ((mode & 0o777) !== modeFor(mode)) chmodSync(target, modeFor(mode))
+    if ((mode & 0o777) !== toRestrictedMode(mode)) chmodSync(target, toRestrictedMode(mode))
   }
 
-  private keepBeside(): void {
+  private saveConflictingFile(): void {
     const { netqConfig } = this.paths
-    const kept = `${netqConfig}.${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
-    replaceFile(kept, readFileIfExists(netqConfig) ?? '', 0o600)
+    const backupPath = `${netqConfig}.${new Date().toISOString().slice(0, 19).replace(/[-:]/g, '')}`
+    replaceFile(backupPath, readFileIfExists(netqConfig) ?? '', 0o600)
     this.log.warning(
-      `${netqConfig} conflicts with a notifier change made on another server; using that change and saving this file as ${kept}`,
+      `${netqConfig} conflicts with a notifier change made on another server; using that change and saving this file as ${backupPath}`,
     )
   }
 
-  private agreed(): string {
+  private readSyncedDigest(): string {
     return readFileIfExists(this.paths.notifierAgreed) ?? ''
   }
 
-  private agree(text: string): void {
-    replaceFile(this.paths.notifierAgreed, digest(text))
+  private saveSyncedDigest(text: string): void {
+    replaceFile(this.paths.notifierAgreed, toDigest(text))
   }
 }
 
 /** Of a file that holds keys of receivers. */
-const MODE = 0o640
-const modeFor = (mode: number) => (mode & 0o760) | MODE
+const FILE_MODE = 0o640
+const toRestrictedMode = (mode: number) => (mode & 0o760) | FILE_MODE
 
 /** The settings in force by a store. */
 export async function readNotifierSettings(store: NotifierStore): Promise<NotifierSettings> {
@@ -204,15 +204,17 @@ export async function readNotifierSettings(store: NotifierStore): Promise<Notifi
 
 /** Sections as they are kept in the store: JSON, '' for none, and the same text for the same meaning. */
 export function serializeSections(sections: NotifierSections): string {
-  const inOrder = (_key: string, value: unknown) =>
+  const sortKeys = (_key: string, value: unknown) =>
     typeof value === 'object' && value !== null && !Array.isArray(value)
-      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => rank(a) - rank(b) || (a < b ? -1 : 1)))
+      ? Object.fromEntries(
+          Object.entries(value).sort(([a], [b]) => getKeyRank(a) - getKeyRank(b) || (a < b ? -1 : 1)),
+        )
       : value
-  return Object.keys(sections).length === 0 ? '' : JSON.stringify(sections, inOrder)
+  return Object.keys(sections).length === 0 ? '' : JSON.stringify(sections, sortKeys)
 }
 
 /** Keys that a reader of netq.yml looks for first are first. */
-const rank = (key: string) => ['name', 'type'].indexOf(key) >>> 0
+const getKeyRank = (key: string) => ['name', 'type'].indexOf(key) >>> 0
 
 /** Of a text of the store, which was valid when it was published (JSON is YAML). */
 export async function parseStoredSettings(text: string): Promise<NotifierSettings> {
@@ -224,6 +226,6 @@ export async function parseReceiverNames(text: string): Promise<string[]> {
   return listReceivers(await parseStoredSettings(text)).map(({ name }) => name)
 }
 
-function digest(text: string): string {
+function toDigest(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }

@@ -42,9 +42,9 @@ export interface MasterStore {
 export class VersionConflictError extends Error {}
 
 /** How long a WAIT for a replica may take, in milliseconds; past it the master may be cut off. */
-const WAIT_MS = 1000
+const REPLICA_WAIT_MS = 1000
 /** Observations in one call: the master does nothing else meanwhile. */
-const OBSERVATIONS_AT_ONCE = 500
+const OBSERVATION_BATCH_SIZE = 500
 
 /**
  * What the notifier asks of one Redis. A method that rejects leaves the connection unusable; make a new one.
@@ -117,7 +117,7 @@ export class NotifierStore {
   async saveCursor(integration: string, cursor: string, records: readonly object[]): Promise<void> {
     const texts = records.map((record) => JSON.stringify(record))
     await this.redis.call('FCALL', 'netq_notified', 0, integration, cursor, ...texts)
-    await this.prove()
+    await this.waitForReplica()
   }
 
   /**
@@ -126,14 +126,14 @@ export class NotifierStore {
   async record(records: readonly DeliveryRecord[]): Promise<void> {
     const args = records.flatMap((record) => [record.integration, record.event.id, JSON.stringify(record)])
     await this.redis.call('FCALL', 'netq_record', 0, ...args)
-    await this.prove()
+    await this.waitForReplica()
   }
 
   /** Writes down what differs from what was seen last. Rejects like `notified`. */
   async writeObservations(observations: readonly Observation[]): Promise<void> {
-    for (let i = 0; i < observations.length; i += OBSERVATIONS_AT_ONCE) {
+    for (let i = 0; i < observations.length; i += OBSERVATION_BATCH_SIZE) {
       const args = observations
-        .slice(i, i + OBSERVATIONS_AT_ONCE)
+        .slice(i, i + OBSERVATION_BATCH_SIZE)
         .flatMap(({ table, host, key, row }) => [table, host, key, row ? JSON.stringify(row) : ''])
       await this.redis.call('FCALL', 'netq_observe', 0, ...args)
     }
@@ -161,11 +161,11 @@ export class NotifierStore {
    */
   async publish(version: number, text: string, integrations: readonly string[]): Promise<number> {
     try {
-      const made = Number(
+      const newVersion = Number(
         await this.redis.call('FCALL', 'netq_settings', 0, String(version), text, ...integrations),
       )
-      await this.prove()
-      return made
+      await this.waitForReplica()
+      return newVersion
     } catch (error) {
       if (error instanceof Error && error.message.startsWith('STALE '))
         throw new VersionConflictError(error.message.slice(6))
@@ -174,10 +174,10 @@ export class NotifierStore {
   }
 
   /** Everything written on this connection so far is on a replica, where the cluster has any. */
-  private async prove(): Promise<void> {
+  private async waitForReplica(): Promise<void> {
     const servers = (await this.redis.hget(this.keys.cluster, 'servers')) ?? ''
     if (servers.split(' ').length < 2) return
-    if (Number(await this.redis.call('WAIT', 1, WAIT_MS)) < 1)
+    if (Number(await this.redis.call('WAIT', 1, REPLICA_WAIT_MS)) < 1)
       throw new Error('no replica acknowledged a notifier write within 1 s')
   }
 }

@@ -24,7 +24,7 @@ export async function buildNotFoundWarnings(
   for (const argument of Object.keys(args)) {
     const [value, named] = [stringArgument(args, argument), findArgumentField(table, argument)]
     if (value === undefined || !named) continue
-    const { what, field } = named
+    const { label, field } = named
     if (argument === 'state') {
       if (!LINK_STATES.includes(value.toLowerCase()))
         found.push(queryWarnings.create('unknown-state', { state: value, states: LINK_STATES }))
@@ -37,7 +37,7 @@ export async function buildNotFoundWarnings(
     const fits = createNameFilter(args, argument)
     if (rows.some(alone) || everywhere.some(({ row }) => fits(row[field]))) continue
     const known = everywhere.flatMap(({ row }) => (row[field] == null ? [] : [String(row[field])]))
-    found.push(buildUnknownValueWarning(what, value, new Set(known)))
+    found.push(buildUnknownValueWarning(label, value, new Set(known)))
   }
   return found
 }

@@ -10,8 +10,8 @@ export const lastChangedColumn: Column = {
 }
 
 /** A column that shows a field as it is; `absent` stands where the row has no value. */
-export function fieldColumn(head: string, field: string, absent = ''): Column {
-  return { header: head, cell: ({ row }) => formatCell(row[field]) || absent }
+export function fieldColumn(header: string, field: string, placeholder = ''): Column {
+  return { header: header, cell: ({ row }) => formatCell(row[field]) || placeholder }
 }
 
 /** A value as it is shown. */

@@ -29,14 +29,14 @@ export function fieldChange(
 }
 
 /** Makes a happening of how bad it is and what happened; `recovers`: it ends a trouble. */
-export type EventBuilder = (severity: EventDraft['severity'], what: string, recovers?: boolean) => EventDraft
+export type EventBuilder = (severity: EventDraft['severity'], text: string, recovers?: boolean) => EventDraft
 
-/** @param beginning what all messages of this thing begin with, e.g. `LINK: leaf01 swp5` */
-export function createEventBuilder(type: EventType, beginning: string, about: string): EventBuilder {
-  return (severity, what, recovers = false) => ({
+/** @param prefix what all messages of this thing begin with, e.g. `LINK: leaf01 swp5` */
+export function createEventBuilder(type: EventType, prefix: string, about: string): EventBuilder {
+  return (severity, text, recovers = false) => ({
     type,
     severity,
-    message: `${beginning}: ${what}`,
+    message: `${prefix}: ${text}`,
     about,
     ...(recovers ? { recovers } : {}),
   })

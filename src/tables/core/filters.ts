@@ -12,64 +12,65 @@ export function stringArgument(args: QueryArguments, name: string): string | und
 }
 
 /** No name has more letters, though any host may push one of a million; to try a pattern takes its length. */
-const LONGEST_NAME = 1000
+const MAX_MATCHED_NAME_CHARS = 1000
 
 /** Whether a name is the one that was asked for, fits the pattern that was (text/parse/glob.ts), or none was. */
 export function createNameFilter(args: QueryArguments, argument: string): (name: unknown) => boolean {
   const pattern = stringArgument(args, argument)
   if (pattern === undefined) return () => true
-  const fits = compileGlob(pattern)
-  return (name) => name === pattern || (typeof name === 'string' && name.length <= LONGEST_NAME && fits(name))
+  const matches = compileGlob(pattern)
+  return (name) =>
+    name === pattern || (typeof name === 'string' && name.length <= MAX_MATCHED_NAME_CHARS && matches(name))
 }
 
-interface Named {
+interface ArgumentTarget {
   /** What it is called in a sentence. */
-  readonly what: string
+  readonly label: string
   /** The field that has it, by its name in one table or another. */
   readonly fields: readonly string[]
 }
-const anInterface: Named = { what: 'interface', fields: ['interface'] }
+const INTERFACE_TARGET: ArgumentTarget = { label: 'interface', fields: ['interface'] }
 
 /** The arguments that name something that rows have, of whatever table. */
-const NAMED: Readonly<Record<string, Named>> = {
-  'remote-interface': anInterface,
-  'remote-physical-interface': anInterface,
-  'physical-port': anInterface,
-  interface: anInterface,
-  state: { what: 'state', fields: ['state'] },
-  'text-vni': { what: 'VNI', fields: ['vni'] },
-  'egress-port': { what: 'egress port', fields: ['egressPort'] },
-  kind: { what: 'interface kind', fields: ['kind'] },
-  vrf: { what: 'VRF', fields: ['vrf'] },
-  name: { what: 'name', fields: ['service', 'name'] },
-  mac: { what: 'MAC address', fields: ['macAddress'] },
-  'bgp-session': { what: 'neighbor', fields: ['peerName'] },
-  'area-id': { what: 'area', fields: ['area'] },
-  'bfd-peer': { what: 'peer', fields: ['peer'] },
-  'number-asn': { what: 'AS number', fields: ['peerAsn'] },
-  vendor: { what: 'vendor', fields: ['vendor'] },
-  model: { what: 'model', fields: ['model'] },
-  'model-id': { what: 'model ID', fields: ['modelId'] },
-  version: { what: 'version', fields: ['version'] },
-  arch: { what: 'architecture', fields: ['arch'] },
-  transport: { what: 'transport', fields: ['transport'] },
-  image: { what: 'image', fields: ['image'] },
-  'memory-type': { what: 'type', fields: ['type'] },
+const ARGUMENT_TARGETS: Readonly<Record<string, ArgumentTarget>> = {
+  'remote-interface': INTERFACE_TARGET,
+  'remote-physical-interface': INTERFACE_TARGET,
+  'physical-port': INTERFACE_TARGET,
+  interface: INTERFACE_TARGET,
+  state: { label: 'state', fields: ['state'] },
+  'text-vni': { label: 'VNI', fields: ['vni'] },
+  'egress-port': { label: 'egress port', fields: ['egressPort'] },
+  kind: { label: 'interface kind', fields: ['kind'] },
+  vrf: { label: 'VRF', fields: ['vrf'] },
+  name: { label: 'name', fields: ['service', 'name'] },
+  mac: { label: 'MAC address', fields: ['macAddress'] },
+  'bgp-session': { label: 'neighbor', fields: ['peerName'] },
+  'area-id': { label: 'area', fields: ['area'] },
+  'bfd-peer': { label: 'peer', fields: ['peer'] },
+  'number-asn': { label: 'AS number', fields: ['peerAsn'] },
+  vendor: { label: 'vendor', fields: ['vendor'] },
+  model: { label: 'model', fields: ['model'] },
+  'model-id': { label: 'model ID', fields: ['modelId'] },
+  version: { label: 'version', fields: ['version'] },
+  arch: { label: 'architecture', fields: ['arch'] },
+  transport: { label: 'transport', fields: ['transport'] },
+  image: { label: 'image', fields: ['image'] },
+  'memory-type': { label: 'type', fields: ['type'] },
 }
 
 /** What an argument names, and the field of a table that has it; undefined: none has. */
 export function findArgumentField(
   table: Table,
   argument: string,
-): { what: string; field: string } | undefined {
-  const named = Object.hasOwn(NAMED, argument) ? NAMED[argument] : undefined
-  const field = named?.fields.find((one) => table.fields.includes(one))
-  return named && field !== undefined ? { what: named.what, field } : undefined
+): { label: string; field: string } | undefined {
+  const target = Object.hasOwn(ARGUMENT_TARGETS, argument) ? ARGUMENT_TARGETS[argument] : undefined
+  const field = target?.fields.find((candidate) => table.fields.includes(candidate))
+  return target && field !== undefined ? { label: target.label, field } : undefined
 }
 
 /** Whether a value is the one that was asked for, or none was. */
-export function matchesFilter(asked: string | number | undefined, value: unknown): boolean {
-  return asked === undefined || asked === value
+export function matchesFilter(wanted: string | number | undefined, value: unknown): boolean {
+  return wanted === undefined || wanted === value
 }
 
 /**
@@ -82,8 +83,8 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
   const prefix = parsePrefix(normalizeIp(text))
   if (!prefix) throw new Error(`invalid IPv${version} address or prefix "${text}"`)
   if (prefix.version !== version) {
-    const other = prefix.version === 4 ? 'ip' : 'ipv6'
-    throw new Error(`${text} is an IPv${prefix.version} address; use "show ${other} ..."`)
+    const family = prefix.version === 4 ? 'ip' : 'ipv6'
+    throw new Error(`${text} is an IPv${prefix.version} address; use "show ${family} ..."`)
   }
   return prefix
 }
@@ -92,10 +93,10 @@ export function parsePrefixArgument(args: QueryArguments, version: 4 | 6): IpPre
  * Whether an interface's address is asked for: an address (however long its prefix on the interface), an
  * address with its prefix length, or a prefix, which asks for every address in it.
  */
-export function matchesAddressFilter(asked: IpPrefix | undefined, address: IpPrefix): boolean {
-  if (!asked) return true
-  if (hasHostBits(asked)) return asked.bits === address.bits && asked.length === address.length
-  return containsPrefix(asked, { ...address, length: address.version === 4 ? 32 : 128 })
+export function matchesAddressFilter(wanted: IpPrefix | undefined, address: IpPrefix): boolean {
+  if (!wanted) return true
+  if (hasHostBits(wanted)) return wanted.bits === address.bits && wanted.length === address.length
+  return containsPrefix(wanted, { ...address, length: address.version === 4 ? 32 : 128 })
 }
 
 /**

@@ -6,8 +6,8 @@ import type { TableSource } from './table.ts'
  * itself costs 37 ms of a processor each time (agent/sources/frr-vty.ts). Where FRR runs elsewhere, such as in a
  * container, it starts vtysh, which knows the way.
  */
-export function vtySource(daemon: string, command: string, more: Partial<TableSource> = {}): TableSource {
-  return { argv: ['vtysh', '-d', daemon, '-c', command], triggers: [], ...more }
+export function vtySource(daemon: string, command: string, options: Partial<TableSource> = {}): TableSource {
+  return { argv: ['vtysh', '-d', daemon, '-c', command], triggers: [], ...options }
 }
 
 /**
@@ -28,7 +28,7 @@ export const formatNoDaemonLine = (daemon: string) => `no ${daemon}\n`
 export const VTYSH_NO_DAEMON = /failed to connect to any daemons/
 
 /** The line before the answer of a daemon with a pathspace. */
-export const formatPathspaceLine = (space: string) => `pathspace ${space}\n`
+export const formatPathspaceLine = (pathspace: string) => `pathspace ${pathspace}\n`
 
 export interface FrrResponse {
   /** FRR that was started with `-N ns1` has its sockets in a folder of that name. */
@@ -42,11 +42,11 @@ export interface FrrResponse {
  * Throws an Error with one sentence if an answer is not JSON.
  */
 export function parseFrrResponses(output: string | undefined, { argv }: TableSource): FrrResponse[] {
-  const [own = '', ...others] = (output ?? '').split(/^pathspace (\S+)$/m)
-  const spaces = others.flatMap((pathspace, i) =>
-    i % 2 === 0 ? [{ pathspace, text: others[i + 1] ?? '' }] : [],
+  const [defaultText = '', ...sections] = (output ?? '').split(/^pathspace (\S+)$/m)
+  const pathspaces = sections.flatMap((pathspace, i) =>
+    i % 2 === 0 ? [{ pathspace, text: sections[i + 1] ?? '' }] : [],
   )
-  return [{ pathspace: undefined, text: own }, ...spaces].flatMap(({ pathspace, text }) =>
+  return [{ pathspace: undefined, text: defaultText }, ...pathspaces].flatMap(({ pathspace, text }) =>
     text
       .split(/^no \S+$|(?<=^[}\]])\s*\n(?=[{[])/m)
       .filter((document) => document.trim() !== '')

@@ -7,29 +7,33 @@ import type { IncrementalSpec, Row, TableSource } from './table.ts'
  * `sources`) may not be missing.
  */
 export function createFullParser(
-  followed: IncrementalSpec,
-  { sources, keys, needs }: { sources: readonly TableSource[]; keys: readonly string[]; needs: number },
+  spec: IncrementalSpec,
+  {
+    sources,
+    keys,
+    requiredSource,
+  }: { sources: readonly TableSource[]; keys: readonly string[]; requiredSource: number },
 ): (outputs: readonly (string | undefined)[]) => Row[] {
   return (outputs) => {
-    if (outputs[needs] === undefined) return []
-    const byName = new Map<string, JsonObject[]>()
-    const listed: JsonObject[] = []
-    for (const [place, { argv, lists }] of sources.entries()) {
-      const output = outputs[place]
+    if (outputs[requiredSource] === undefined) return []
+    const groups = new Map<string, JsonObject[]>()
+    const allObjects: JsonObject[] = []
+    for (const [index, { argv, lists }] of sources.entries()) {
+      const output = outputs[index]
       if (!lists || output === undefined) continue
       for (const item of parseJsonObjects(output, argv, lists.needed)) {
-        const name = followed.groupKey(item, lists.kind)
-        if (name === undefined) continue
-        listed.push(item)
-        const same = byName.get(name)
-        if (same) same.push(item)
-        else byName.set(name, [item])
+        const key = spec.groupKey(item, lists.kind)
+        if (key === undefined) continue
+        allObjects.push(item)
+        const group = groups.get(key)
+        if (group) group.push(item)
+        else groups.set(key, [item])
       }
     }
-    const rowsOf = followed.createRowBuilder(outputs, listed)
+    const buildRows = spec.createRowBuilder(outputs, allObjects)
     return uniqueRows(
       keys,
-      [...byName].flatMap(([name, items]) => rowsOf(name, items)),
+      [...groups].flatMap(([key, items]) => buildRows(key, items)),
     )
   }
 }

@@ -13,27 +13,29 @@ export type { JsonObject }
 export function parseJsonObjects(
   output: string,
   argv: readonly string[],
-  needed: readonly string[],
+  requiredFields: readonly string[],
 ): JsonObject[] {
   const list = parseJsonOutput(output, argv)
   if (!Array.isArray(list)) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
-  const given = list.filter((one) => !isJsonObject(one) || Object.keys(one).length > 0)
-  const items = given.filter((one) => isJsonObject(one) && needed.every((field) => getString(one, field)))
-  if (items.length > 0 || given.length === 0) return items as JsonObject[]
-  if (!isJsonObject(given[0])) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
+  const nonEmpty = list.filter((entry) => !isJsonObject(entry) || Object.keys(entry).length > 0)
+  const items = nonEmpty.filter(
+    (entry) => isJsonObject(entry) && requiredFields.every((field) => getString(entry, field)),
+  )
+  if (items.length > 0 || nonEmpty.length === 0) return items as JsonObject[]
+  if (!isJsonObject(nonEmpty[0])) throw unexpectedOutputError(argv, 'expected a JSON array of objects')
   throw unexpectedOutputError(
     argv,
-    `missing "${needed.join('" or "')}" in ${JSON.stringify(given[0]).slice(0, 60)}`,
+    `missing "${requiredFields.join('" or "')}" in ${JSON.stringify(nonEmpty[0]).slice(0, 60)}`,
   )
 }
 
 /** Objects in which iproute2 before 6.3 prints keys twice; JSON.parse would keep the second. */
-const TWICE = '"encap"'
+const DUPLICATE_KEY_MARKER = '"encap"'
 
 /** The value of a program's JSON output. Throws an Error with one sentence if it is not JSON. */
 export function parseJsonOutput(output: string, argv: readonly string[]): unknown {
   try {
-    return output.includes(TWICE) ? parseLenientJson(output) : JSON.parse(output)
+    return output.includes(DUPLICATE_KEY_MARKER) ? parseLenientJson(output) : JSON.parse(output)
   } catch {
     // The reader that bears more takes about ten times as long.
   }
@@ -48,9 +50,9 @@ export function parseJsonOutput(output: string, argv: readonly string[]): unknow
 }
 
 /** The error of an output that is not what the program is known to print. */
-export function unexpectedOutputError(argv: readonly string[], what: string): Error {
-  const who = isScript(argv) ? commandLine(argv) : `"${commandLine(argv)}"`
-  return new Error(`cannot parse the output of ${who}: ${what.replace(/[\x00-\x1f]+/g, ' ')}`)
+export function unexpectedOutputError(argv: readonly string[], problem: string): Error {
+  const command = isScript(argv) ? commandLine(argv) : `"${commandLine(argv)}"`
+  return new Error(`cannot parse the output of ${command}: ${problem.replace(/[\x00-\x1f]+/g, ' ')}`)
 }
 
 /** A field as text, number, object or list; what a list holds besides objects (or texts) is left out. */
@@ -76,7 +78,7 @@ export function getObjects(item: JsonObject, field: string): JsonObject[] {
 
 export function getStrings(item: JsonObject, field: string): string[] {
   const value = item[field]
-  return Array.isArray(value) ? value.filter((one) => typeof one === 'string') : []
+  return Array.isArray(value) ? value.filter((entry) => typeof entry === 'string') : []
 }
 
 export function isJsonObject(value: unknown): value is JsonObject {

@@ -8,38 +8,38 @@
  * if the text is something else.
  */
 export function parseLenientJson(text: string): unknown {
-  const reader = new Reader(text)
-  const value = reader.value(0)
-  reader.end()
+  const reader = new LenientJsonReader(text)
+  const value = reader.readValue(0)
+  reader.expectEnd()
   return value
 }
 
 /** Deeper than any program's output; what is deeper is not worth the stack. */
-const DEEPEST = 64
+const MAX_DEPTH = 64
 /**
  * A text, a word or number, or a sign. What lies between, white space and control characters, is passed over.
  */
 const TOKEN = /"((?:[^"\\]|\\[\s\S])*)"|[^\s\0-\x1f"[\]{}:,]+|[[\]{}:,]/y
-const GAP = /[\s\0-\x1f]*/y
+const WHITESPACE = /[\s\0-\x1f]*/y
 
-class Reader {
+class LenientJsonReader {
   private readonly text: string
-  private at = 0
+  private offset = 0
 
   constructor(text: string) {
     this.text = text
   }
 
-  end(): void {
+  expectEnd(): void {
     if (this.peek() !== undefined) throw new Error('unexpected data after the JSON value')
   }
 
-  value(depth: number): unknown {
-    if (depth > DEEPEST) throw new Error('JSON nesting is too deep')
+  readValue(depth: number): unknown {
+    if (depth > MAX_DEPTH) throw new Error('JSON nesting is too deep')
     const token = this.take()
     if (token === '{') return this.object(depth)
-    if (token === '[') return this.list(depth)
-    return scalarOf(token)
+    if (token === '[') return this.readArray(depth)
+    return parseScalar(token)
   }
 
   private object(depth: number): unknown {
@@ -48,33 +48,34 @@ class Reader {
     for (let token = this.take(); token !== '}'; token = this.take()) {
       if (token === ',') continue
       if (!token.startsWith('"')) throw new Error('expected an object key')
-      const [key, value] = this.peek() === ':' ? [stringIn(token), this.member(depth)] : ['', stringIn(token)]
-      const own = key in object ? `${key}#2` : key
-      if (!(own in object)) object[own] = value
+      const [key, value] =
+        this.peek() === ':' ? [parseString(token), this.readMember(depth)] : ['', parseString(token)]
+      const uniqueKey = key in object ? `${key}#2` : key
+      if (!(uniqueKey in object)) object[uniqueKey] = value
     }
     return object
   }
 
-  private member(depth: number): unknown {
+  private readMember(depth: number): unknown {
     this.take()
     const missing = this.peek() === ',' || this.peek() === '}'
-    return missing ? null : this.value(depth + 1)
+    return missing ? null : this.readValue(depth + 1)
   }
 
-  private list(depth: number): unknown[] {
+  private readArray(depth: number): unknown[] {
     const list: unknown[] = []
     for (let next = this.peek(); next !== ']'; next = this.peek()) {
       if (next === ',') this.take()
-      else list.push(this.value(depth + 1))
+      else list.push(this.readValue(depth + 1))
     }
     this.take()
     return list
   }
 
   private peek(): string | undefined {
-    const { at } = this
+    const { offset } = this
     const token = this.next()
-    this.at = at
+    this.offset = offset
     return token
   }
 
@@ -85,18 +86,18 @@ class Reader {
   }
 
   private next(): string | undefined {
-    GAP.lastIndex = this.at
-    GAP.test(this.text)
-    TOKEN.lastIndex = GAP.lastIndex
+    WHITESPACE.lastIndex = this.offset
+    WHITESPACE.test(this.text)
+    TOKEN.lastIndex = WHITESPACE.lastIndex
     const token = TOKEN.exec(this.text)?.[0]
-    if (token !== undefined) this.at = TOKEN.lastIndex
-    else if (GAP.lastIndex < this.text.length) throw new Error('unexpected end of JSON input')
+    if (token !== undefined) this.offset = TOKEN.lastIndex
+    else if (WHITESPACE.lastIndex < this.text.length) throw new Error('unexpected end of JSON input')
     return token
   }
 }
 
-function scalarOf(token: string): unknown {
-  if (token.startsWith('"')) return stringIn(token)
+function parseScalar(token: string): unknown {
+  if (token.startsWith('"')) return parseString(token)
   if (/^[:,\]}]$/.test(token)) throw new Error(`unexpected token "${token}"`)
   try {
     return JSON.parse(token)
@@ -106,7 +107,7 @@ function scalarOf(token: string): unknown {
   }
 }
 
-function stringIn(token: string): string {
+function parseString(token: string): string {
   const escaped = token.replace(
     /[\0-\x1f]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,

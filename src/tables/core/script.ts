@@ -8,8 +8,8 @@ export const EVERY_SECOND_POLL = { pollEvery: 2 }
  * prints. It exits with 127 where what it reads of is not installed.
  * @param name what it reads, for the log and the screens: `sh` gets it as its own name
  */
-export function scriptSource(name: string, text: string, more: Partial<TableSource> = {}): TableSource {
-  return { argv: ['sh', '-c', text, name], triggers: [], ...more }
+export function scriptSource(name: string, text: string, options: Partial<TableSource> = {}): TableSource {
+  return { argv: ['sh', '-c', text, name], triggers: [], ...options }
 }
 
 export const isScript = (argv: readonly string[]) => argv[0] === 'sh' && argv[3] !== undefined
@@ -28,9 +28,9 @@ const SOCKET = 'http+unix'
 /** A source that is what a daemon answers, for which no program is started; nothing while it is stopped. */
 export function socketSource(
   { name, path, socket, pidFile }: SocketEndpoint,
-  more: Partial<TableSource> = {},
+  options: Partial<TableSource> = {},
 ): TableSource {
-  return { argv: [SOCKET, name, path, socket, pidFile], triggers: [], ...more }
+  return { argv: [SOCKET, name, path, socket, pidFile], triggers: [], ...options }
 }
 
 /** Whom such a source asks, and for what; undefined: it is a program. */
@@ -41,13 +41,13 @@ export function socketIn(argv: readonly string[]): SocketEndpoint | undefined {
 
 /** Whom it is to be asked what is new, and how; undefined: nobody says that by himself. */
 export function newsSocketOf({ argv, eventsPath }: TableSource): SocketEndpoint | undefined {
-  const asked = socketIn(argv)
-  return asked && eventsPath !== undefined ? { ...asked, path: eventsPath } : undefined
+  const endpoint = socketIn(argv)
+  return endpoint && eventsPath !== undefined ? { ...endpoint, path: eventsPath } : undefined
 }
 
 /** A source as an operator would type it; a script is called by the name that it was given. */
 export function commandLine(argv: readonly string[]): string {
-  const asked = socketIn(argv)
-  if (asked) return `${asked.name} ${asked.path}`
+  const endpoint = socketIn(argv)
+  if (endpoint) return `${endpoint.name} ${endpoint.path}`
   return isScript(argv) ? `the script "${argv[3]}"` : argv.join(' ')
 }

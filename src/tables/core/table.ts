@@ -63,15 +63,15 @@ export interface IncrementalSpec {
    * What there is under a name after the news; undefined where that does not follow from what there was: the
    * table is then read again.
    */
-  applyEvent(items: readonly JsonObject[], news: KernelEvent): readonly JsonObject[] | undefined
+  applyEvent(items: readonly JsonObject[], event: KernelEvent): readonly JsonObject[] | undefined
   /**
    * What makes the rows of all objects of a name.
    * @param outputs of the table's sources in their places; those of objects are not there
-   * @param listed all objects, where they are at hand
+   * @param allObjects all objects, where they are at hand
    */
   createRowBuilder(
     outputs: readonly (string | undefined)[],
-    listed: readonly JsonObject[],
+    allObjects: readonly JsonObject[],
   ): (name: string, items: readonly JsonObject[]) => Row[]
 }
 
@@ -185,16 +185,16 @@ export interface TableQuerySpec extends QuerySpec {
    */
   readonly derived?: {
     readonly fields: readonly string[]
-    compute(everyone: readonly StoredRow[]): (stored: StoredRow) => Row
+    compute(allRows: readonly StoredRow[]): (stored: StoredRow) => Row
   }
   /** Other columns of the same rows, by the word of the usage line that asks for them. */
   readonly views?: Readonly<Record<string, Pick<TableQuerySpec, 'columns' | 'joins'>>>
 }
 
 /** A show with the columns that were asked for. */
-export function selectView(show: TableQuerySpec, args: QueryArguments): TableQuerySpec {
-  const word = Object.keys(show.views ?? {}).find((one) => args[one] === true)
-  return word === undefined ? show : { ...show, ...show.views![word] }
+export function selectView(spec: TableQuerySpec, args: QueryArguments): TableQuerySpec {
+  const keyword = Object.keys(spec.views ?? {}).find((name) => args[name] === true)
+  return keyword === undefined ? spec : { ...spec, ...spec.views![keyword] }
 }
 
 /** A row before and after a change; a row that is new or gone lacks one of them. */

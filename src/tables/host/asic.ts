@@ -7,10 +7,10 @@ export interface Asic {
   readonly modelId?: string
 }
 
-const BROADCOM = '0x14e4'
+const BROADCOM_VENDOR_ID = '0x14e4'
 
 /** Families of Broadcom's BCM56xxx, by the digits that are common to them. */
-const broadcom: Readonly<Record<string, string>> = {
+const BROADCOM_FAMILIES: Readonly<Record<string, string>> = {
   '5684': 'Trident',
   '5685': 'Trident2',
   '5686': 'Trident2+',
@@ -23,7 +23,7 @@ const broadcom: Readonly<Record<string, string>> = {
 }
 
 /** By the ids of the kernel's driver (mlxsw). */
-const mellanox: Readonly<Record<string, string>> = {
+const MELLANOX_MODELS: Readonly<Record<string, string>> = {
   '0xcb84': 'Spectrum',
   '0xcf6c': 'Spectrum-2',
   '0xcf70': 'Spectrum-3',
@@ -39,12 +39,15 @@ export function detectAsic(devices: readonly string[]): Asic | undefined {
   for (const line of devices) {
     const [vendor, device = ''] = line.split(' ')
     // The BCM56960 is 0xb960.
-    const digits = vendor === BROADCOM ? /^0xb(\d{3})$/.exec(device)?.[1] : undefined
+    const digits = vendor === BROADCOM_VENDOR_ID ? /^0xb(\d{3})$/.exec(device)?.[1] : undefined
     if (digits !== undefined) {
-      const model = broadcom[`56${digits.slice(0, 2)}`]
+      const model = BROADCOM_FAMILIES[`56${digits.slice(0, 2)}`]
       return { vendor: 'Broadcom', ...(model === undefined ? {} : { model }), modelId: `BCM56${digits}` }
     }
-    const model = vendor === BROADCOM || !Object.hasOwn(mellanox, device) ? undefined : mellanox[device]
+    const model =
+      vendor === BROADCOM_VENDOR_ID || !Object.hasOwn(MELLANOX_MODELS, device)
+        ? undefined
+        : MELLANOX_MODELS[device]
     if (model !== undefined) return { vendor: 'Mellanox', model }
   }
   return undefined
@@ -56,23 +59,23 @@ export function detectAsic(devices: readonly string[]): Asic | undefined {
  * @param lines `1=100G`, `2=4x25G`, `3=40G/4` (one of four that are one of 40G), `4=disabled`
  */
 export function summarizePorts(lines: readonly string[]): string | undefined {
-  const kinds = new Map<string, number>()
+  const counts = new Map<string, number>()
   for (const line of lines) {
-    const kind = portIn(line)
+    const kind = parsePortSpeed(line)
     if (kind === undefined) return undefined
-    kinds.set(kind, (kinds.get(kind) ?? 0) + 1)
+    counts.set(kind, (counts.get(kind) ?? 0) + 1)
   }
-  const named = [...kinds].sort(([a], [b]) => naturalCompare(a, b))
-  return named.length === 0
+  const sorted = [...counts].sort(([a], [b]) => naturalCompare(a, b))
+  return sorted.length === 0
     ? undefined
-    : named
+    : sorted
         .map(([kind, count]) => (kind === 'disabled' ? `${count} disabled` : `${count} x ${kind}`))
         .join(' & ')
 }
 
-function portIn(line: string): string | undefined {
+function parsePortSpeed(line: string): string | undefined {
   const setting = /^\d+\s*=\s*([^\s#]+)/.exec(line)?.[1]
   if (setting === 'disabled') return setting
-  const [, lanes = '1', speed, together = '1'] = /^(?:(\d+)x)?(\d+)G(?:\/(\d+))?$/.exec(setting ?? '') ?? []
-  return speed === undefined ? undefined : `${(Number(lanes) * Number(speed)) / Number(together)}G`
+  const [, lanes = '1', speed, gangSize = '1'] = /^(?:(\d+)x)?(\d+)G(?:\/(\d+))?$/.exec(setting ?? '') ?? []
+  return speed === undefined ? undefined : `${(Number(lanes) * Number(speed)) / Number(gangSize)}G`
 }

@@ -43,7 +43,7 @@ export const containerdTable: Table = {
       output
         .split(/^(?=# )/m)
         .filter(Boolean)
-        .flatMap(rowsIn),
+        .flatMap(parseNamespace),
     ),
   shows: [
     {
@@ -59,23 +59,23 @@ export const containerdTable: Table = {
         lastChangedColumn,
       ],
       filter(args) {
-        const asked = ['name', 'image', 'namespace'].map(
+        const filters = ['name', 'image', 'namespace'].map(
           (field) => [field, createNameFilter(args, field)] as const,
         )
-        return ({ row }) => asked.every(([field, fits]) => fits(row[field]))
+        return ({ row }) => filters.every(([field, matches]) => matches(row[field]))
       },
     },
   ],
 }
 
 /** Of one namespace: its name, the list of its containers, and that of their tasks. */
-function rowsIn(text: string): Row[] {
+function parseNamespace(text: string): Row[] {
   const [, namespace, containers = '', tasks = ''] =
     /^# (\S+)\n(CONTAINER .*?\n)(TASK +PID .*)$/s.exec(text) ?? []
   if (namespace === undefined)
     throw unexpectedOutputError(source.argv, `expected a container list, got "${text.slice(0, 60)}"`)
-  const states = new Map(listed(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
-  return listed(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
+  const states = new Map(parseCtrList(tasks).map(({ TASK, STATUS }) => [TASK, STATUS?.toLowerCase() ?? null]))
+  return parseCtrList(containers).map(({ CONTAINER: name = '', IMAGE = '-', RUNTIME = null }) => ({
     namespace,
     name,
     state: states.has(name) ? states.get(name)! : 'stopped',
@@ -85,8 +85,8 @@ function rowsIn(text: string): Row[] {
 }
 
 /** The lines of a list by the heads of its columns, so that a newer `ctr` may have more of them. */
-function listed(text: string): Record<string, string | undefined>[] {
+function parseCtrList(text: string): Record<string, string | undefined>[] {
   const lines = text.split('\n').filter((line) => line.trim() !== '')
-  const [heads = [], ...rows] = lines.map((line) => line.trim().split(/\s+/))
-  return rows.map((cells) => Object.fromEntries(heads.map((head, i) => [head, cells[i]])))
+  const [headers = [], ...rows] = lines.map((line) => line.trim().split(/\s+/))
+  return rows.map((cells) => Object.fromEntries(headers.map((header, i) => [header, cells[i]])))
 }

@@ -16,38 +16,38 @@ import { EVERY_SECOND_POLL, socketSource } from '../core/script.ts'
 import type { QueryArguments, StoredRow, Table } from '../core/table.ts'
 
 /** Without those of programs that are run in a container: a health check is one each few seconds. */
-const EVENTS = {
+const EVENT_FILTERS = {
   type: ['container', 'network', 'service'],
   event: [
     ...['create', 'start', 'die', 'destroy', 'remove', 'rename', 'update'],
     ...['pause', 'unpause', 'connect', 'disconnect'],
   ],
 }
-const newsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENTS))}`
+const eventsPath = `/events?filters=${encodeURIComponent(JSON.stringify(EVENT_FILTERS))}`
 
-const from = (path: string) =>
+const dockerSource = (path: string) =>
   socketSource(
     { name: 'docker', path, socket: '/run/docker.sock', pidFile: '/run/docker.pid' },
-    { ...EVERY_SECOND_POLL, eventsPath: newsPath },
+    { ...EVERY_SECOND_POLL, eventsPath: eventsPath },
   )
-const containerSource = from('/containers/json?all=1')
-const networkSource = from('/networks')
-const serviceSource = from('/services?status=true')
-const infoSource = from('/info')
+const containerSource = dockerSource('/containers/json?all=1')
+const networkSource = dockerSource('/networks')
+const serviceSource = dockerSource('/services?status=true')
+const infoSource = dockerSource('/info')
 
 /** The objects of a list; a Docker that is stopped or not installed has none. */
-function listOf(
+function parseList(
   output: string | undefined,
   argv: readonly string[],
-  needed: readonly string[],
+  requiredFields: readonly string[],
 ): JsonObject[] {
-  return output ? parseJsonObjects(output, argv, needed) : []
+  return output ? parseJsonObjects(output, argv, requiredFields) : []
 }
 
-const networksOf = (output: string | undefined) => listOf(output, networkSource.argv, ['Name'])
+const parseNetworks = (output: string | undefined) => parseList(output, networkSource.argv, ['Name'])
 
 /** Whether what leaves a network has its host's address: that of a bridge has, unless it is told not to. */
-function masquerades(network: JsonObject | undefined): boolean {
+function isMasqueraded(network: JsonObject | undefined): boolean {
   if (!network || getString(network, 'Driver') !== 'bridge' || network.Internal === true) return false
   return (
     getString(getObject(network, 'Options'), 'com.docker.network.bridge.enable_ip_masquerade') !== 'false'
@@ -55,7 +55,7 @@ function masquerades(network: JsonObject | undefined): boolean {
 }
 
 /** The networks that a container is in, with what it has there. */
-function attachments(container: JsonObject): [string, JsonObject][] {
+function getAttachments(container: JsonObject): [string, JsonObject][] {
   const networks = getObject(getObject(container, 'NetworkSettings'), 'Networks')
   return Object.keys(networks).map((name) => [name, getObject(networks, name)])
 }
@@ -71,20 +71,20 @@ const container: Table = {
   types: { boolean: ['ipMasq'], list: ['ip', 'network', 'ports'] },
   keys: ['name'],
   parse([containers, networks]) {
-    const byName = new Map(networksOf(networks).map((one) => [getString(one, 'Name')!, one]))
-    const rows = listOf(containers, containerSource.argv, ['Id']).map((item) => {
-      const inside = attachments(item)
+    const byName = new Map(parseNetworks(networks).map((entry) => [getString(entry, 'Name')!, entry]))
+    const rows = parseList(containers, containerSource.argv, ['Id']).map((item) => {
+      const attached = getAttachments(item)
       // `/app/db` is what another container calls it, by --link.
-      const first = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
+      const primaryName = getStrings(item, 'Names').find((name) => name.lastIndexOf('/') <= 0)
       return {
-        name: first?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
+        name: primaryName?.replace(/^\//, '') || getString(item, 'Id')!.slice(0, 12),
         state: getString(item, 'State') ?? null,
-        ip: inside.flatMap(([, one]) => addressesIn(one)).sort(),
-        ipMasq: inside.some(([name]) => masquerades(byName.get(name))),
-        network: inside.map(([name]) => name).sort(),
+        ip: attached.flatMap(([, entry]) => formatAddresses(entry)).sort(),
+        ipMasq: attached.some(([name]) => isMasqueraded(byName.get(name))),
+        network: attached.map(([name]) => name).sort(),
         serviceName: getString(getObject(item, 'Labels'), 'com.docker.swarm.service.name') ?? null,
         image: getString(item, 'Image') ?? null,
-        ports: [...new Set(getObjects(item, 'Ports').flatMap(portIn))].sort(),
+        ports: [...new Set(getObjects(item, 'Ports').flatMap(formatPort))].sort(),
       }
     })
     return uniqueRows(['name'], rows)
@@ -119,7 +119,7 @@ const container: Table = {
   ],
 }
 
-function addressesIn(attachment: JsonObject): string[] {
+function formatAddresses(attachment: JsonObject): string[] {
   return (
     [
       ['IPAddress', 'IPPrefixLen'],
@@ -132,10 +132,12 @@ function addressesIn(attachment: JsonObject): string[] {
 }
 
 /** `5432->5432/tcp`, as `docker ps` has it; one that is not published has its own number alone. */
-function portIn(port: JsonObject): string[] {
-  const [inside, outside] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
-  if (inside === undefined) return []
-  return [`${outside === undefined ? '' : `${outside}->`}${inside}/${getString(port, 'Type') ?? 'tcp'}`]
+function formatPort(port: JsonObject): string[] {
+  const [privatePort, publicPort] = [getNumber(port, 'PrivatePort'), getNumber(port, 'PublicPort')]
+  if (privatePort === undefined) return []
+  return [
+    `${publicPort === undefined ? '' : `${publicPort}->`}${privatePort}/${getString(port, 'Type') ?? 'tcp'}`,
+  ]
 }
 
 const network: Table = {
@@ -145,17 +147,19 @@ const network: Table = {
   types: { integer: ['containers'], boolean: ['ipMasq'], list: ['subnets'] },
   keys: ['name'],
   parse([networks, containers]) {
-    const running = listOf(containers, containerSource.argv, ['Id']).filter(
-      (one) => getString(one, 'State') === 'running',
+    const running = parseList(containers, containerSource.argv, ['Id']).filter(
+      (entry) => getString(entry, 'State') === 'running',
     )
-    const inside = running.flatMap((one) => attachments(one).map(([name]) => name))
-    const rows = networksOf(networks).map((item) => ({
+    const attachedNetworks = running.flatMap((entry) => getAttachments(entry).map(([name]) => name))
+    const rows = parseNetworks(networks).map((item) => ({
       name: getString(item, 'Name')!,
       driver: getString(item, 'Driver') ?? null,
       scope: getString(item, 'Scope') ?? null,
-      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap((one) => getString(one, 'Subnet') ?? []),
-      ipMasq: masquerades(item),
-      containers: inside.filter((name) => name === getString(item, 'Name')).length,
+      subnets: getObjects(getObject(item, 'IPAM'), 'Config').flatMap(
+        (entry) => getString(entry, 'Subnet') ?? [],
+      ),
+      ipMasq: isMasqueraded(item),
+      containers: attachedNetworks.filter((name) => name === getString(item, 'Name')).length,
     }))
     return uniqueRows(['name'], rows)
   },
@@ -174,35 +178,35 @@ const network: Table = {
         fieldColumn('Containers', 'containers', '0'),
         lastChangedColumn,
       ],
-      filter: named,
+      filter: buildNameFilter,
     },
   ],
 }
 
-function named(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildNameFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'name')
   return ({ row }) => name(row.name)
 }
 
 /** Services of a swarm, as its managers know them; `running` is null where an older Docker does not tell. */
-const service: Table = {
+const dockerServiceTable: Table = {
   name: 'docker-service',
   sources: [serviceSource],
   fields: ['name', 'mode', 'running', 'wanted', 'image', 'ports'],
   types: { integer: ['running', 'wanted'], list: ['ports'] },
   keys: ['name'],
   parse([services]) {
-    if (!services || isNoManager(services)) return []
+    if (!services || isNotManagerResponse(services)) return []
     const rows = parseJsonObjects(services, serviceSource.argv, ['ID']).map((item) => {
       const spec = getObject(item, 'Spec')
       const status = getObject(item, 'ServiceStatus')
       const [mode = null] = Object.keys(getObject(spec, 'Mode'))
       const replicas = getNumber(getObject(getObject(spec, 'Mode'), 'Replicated'), 'Replicas')
       const ports = getObjects(getObject(item, 'Endpoint'), 'Ports').flatMap((port) => {
-        const [inside, outside] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
-        return inside === undefined
+        const [targetPort, publicPort] = [getNumber(port, 'TargetPort'), getNumber(port, 'PublishedPort')]
+        return targetPort === undefined
           ? []
-          : [`${outside ?? ''}->${inside}/${getString(port, 'Protocol') ?? 'tcp'}`]
+          : [`${publicPort ?? ''}->${targetPort}/${getString(port, 'Protocol') ?? 'tcp'}`]
       })
       return {
         name: getString(spec, 'Name') ?? getString(item, 'ID')!,
@@ -231,19 +235,20 @@ const service: Table = {
         fieldColumn('Ports', 'ports', '-'),
         lastChangedColumn,
       ],
-      filter: named,
+      filter: buildNameFilter,
     },
   ],
 }
 
 /** A Docker that manages no swarm says that in a sentence. */
-function isNoManager(output: string): boolean {
-  const answer = parseJsonOutput(output, serviceSource.argv)
-  const message = typeof answer === 'object' && answer !== null && 'message' in answer && answer.message
+function isNotManagerResponse(output: string): boolean {
+  const response = parseJsonOutput(output, serviceSource.argv)
+  const message =
+    typeof response === 'object' && response !== null && 'message' in response && response.message
   return typeof message === 'string' && message.includes('swarm manager')
 }
 
-const summary: Table = {
+const dockerSummaryTable: Table = {
   name: 'docker-summary',
   sources: [infoSource],
   fields: ['version', 'installed', 'running', 'images', 'swarm'],
@@ -286,4 +291,4 @@ const summary: Table = {
 }
 
 /** What Docker runs on the hosts, as it says on its socket. */
-export const dockerTables: readonly Table[] = [summary, container, network, service]
+export const dockerTables: readonly Table[] = [dockerSummaryTable, container, network, dockerServiceTable]

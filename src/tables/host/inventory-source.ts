@@ -48,8 +48,8 @@ sed -n 's/^MemTotal:/total &/p' /proc/meminfo
  * The lines of a source, without their first word, by that. Throws an Error with one sentence if a line is
  * about something else; a source that printed nothing at all has no lines.
  */
-export function parseSections(output: string, known: readonly string[]): (name: string) => string[] {
-  const byName = new Map(known.map((name) => [name, [] as string[]]))
+export function parseSections(output: string, sectionNames: readonly string[]): (name: string) => string[] {
+  const byName = new Map(sectionNames.map((name) => [name, [] as string[]]))
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const [, name = '', rest = ''] = /^(\S+) ?(.*)$/.exec(line) ?? []
     const lines = byName.get(name)

@@ -13,7 +13,7 @@ import {
 } from './inventory-source.ts'
 
 /** The lines about one thing. */
-type Lines = (name: string) => readonly string[]
+type SectionLines = (name: string) => readonly string[]
 
 /** A part of the inventory: a table of its own, so that each part has its own time of the last change. */
 interface Part {
@@ -23,7 +23,7 @@ interface Part {
   readonly fields: readonly string[]
   readonly sources?: readonly TableSource[]
   /** Rows that may lack fields: those are not known. */
-  rows(lines: Lines): Record<string, string | null | undefined>[]
+  rows(lines: SectionLines): Record<string, string | null | undefined>[]
   /** What may narrow it, in the usage line. */
   readonly narrowed?: string
   readonly summary: string
@@ -34,8 +34,8 @@ const software = [inventorySource]
 const hardware = [hardwareSource]
 
 function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part): Table {
-  const known = [...new Set(sources)].flatMap((one) =>
-    one === inventorySource ? INVENTORY_SECTIONS : HARDWARE_SECTIONS,
+  const known = [...new Set(sources)].flatMap((entry) =>
+    entry === inventorySource ? INVENTORY_SECTIONS : HARDWARE_SECTIONS,
   )
   return {
     name,
@@ -45,7 +45,9 @@ function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part
     keys,
     parse(outputs) {
       const found = rows(parseSections(outputs.map((output) => output ?? '').join('\n'), known))
-      const whole = found.map((row): Row => Object.fromEntries(fields.map((one) => [one, row[one] ?? null])))
+      const whole = found.map(
+        (row): Row => Object.fromEntries(fields.map((entry) => [entry, row[entry] ?? null])),
+      )
       return uniqueRows(keys, whole)
     },
     shows: [
@@ -54,16 +56,16 @@ function tableOf({ name, keys, fields, sources = software, rows, ...show }: Part
         usage: `show inventory ${name === 'inventory' ? 'brief' : name}${show.narrowed ? ` [${show.narrowed}]` : ''} ${TIME_ARGS_USAGE} [count] [json]`,
         summary: show.summary,
         columns: [hostnameColumn, ...show.columns],
-        filter: asked,
+        filter: buildFilter,
       },
     ],
   }
 }
 
-const orDash = (head: string, field: string) => fieldColumn(head, field, '-')
+const dashColumn = (header: string, field: string) => fieldColumn(header, field, '-')
 
 /** What may be asked for, as the screen has it, in capitals or not; and the field that it is. */
-const ARGUMENTS: Readonly<Record<string, string>> = {
+const FIELD_BY_ARGUMENT: Readonly<Record<string, string>> = {
   vendor: 'vendor',
   model: 'model',
   'model-id': 'modelId',
@@ -74,25 +76,25 @@ const ARGUMENTS: Readonly<Record<string, string>> = {
   arch: 'arch',
 }
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
-  const wanted = Object.entries(ARGUMENTS).flatMap(([argument, field]) => {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
+  const wanted = Object.entries(FIELD_BY_ARGUMENT).flatMap(([argument, field]) => {
     const text = stringArgument(args, argument)?.toLowerCase()
     if (text === undefined) return []
     // 3.6.1 is all of 3.6.1.x and their builds, and not 3.6.10.
-    const fits = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
-    return [{ field, text, fits }]
+    const matchers = [text, ...(argument === 'version' ? [`${text}[.~+-]*`] : [])].map(compileGlob)
+    return [{ field, text, fits: matchers }]
   })
-  const state = LICENSE_STATES.find((one) => args[one])
+  const state = LICENSE_STATES.find((entry) => args[entry])
   return ({ row }) =>
     matchesFilter(state, row.state) &&
-    wanted.every(({ field, text, fits }) => {
+    wanted.every(({ field, text, fits: matchers }) => {
       const value = String(row[field] ?? '').toLowerCase()
-      return value === text || fits.some((one) => one(value))
+      return value === text || matchers.some((entry) => entry(value))
     })
 }
 
 /** `NAME="Cumulus Linux"` and the like, as values by their names. */
-function settings(lines: readonly string[], separator = '='): (name: string) => string | undefined {
+function parseKeyValues(lines: readonly string[], separator = '='): (name: string) => string | undefined {
   const values = new Map(
     lines.flatMap((line) => {
       const at = line.indexOf(separator)
@@ -100,58 +102,59 @@ function settings(lines: readonly string[], separator = '='): (name: string) => 
       return at < 0 ? [] : [[line.slice(0, at).trim(), value.replace(/^(["'])(.*)\1$/, '$2')] as const]
     }),
   )
-  return (name) => told(values.get(name))
+  return (name) => dropPlaceholder(values.get(name))
 }
 
 /** What makers of boards and memory write where they have nothing to say. */
-const NOTHING =
+const PLACEHOLDER_VALUE =
   /^(to be filled .*|default string|not (specified|provided|available|applicable)|unknown|none|n\/a|system (manufacturer|product name|version|serial number|sku)|[0x.\s-]*)$/i
 
 /** A text that says something. */
-function told(text: string | undefined): string | undefined {
+function dropPlaceholder(text: string | undefined): string | undefined {
   const trimmed = text?.trim()
-  return trimmed === undefined || NOTHING.test(trimmed) ? undefined : trimmed
+  return trimmed === undefined || PLACEHOLDER_VALUE.test(trimmed) ? undefined : trimmed
 }
 
 export const osTable = tableOf({
   name: 'os',
   keys: ['name'],
   fields: ['name', 'version'],
-  rows: (lines) => [systemOf(lines)].filter(({ name }) => name !== undefined),
+  rows: (lines) => [parseOs(lines)].filter(({ name }) => name !== undefined),
   narrowed: 'version <version>|name <name>',
   summary: 'operating system name and version',
-  columns: [orDash('Name', 'name'), orDash('Version', 'version'), lastChangedColumn],
+  columns: [dashColumn('Name', 'name'), dashColumn('Version', 'version'), lastChangedColumn],
 })
 
 /** SONiC calls itself the Debian that it is made of; Debian leaves the point release to a file of its own. */
-function systemOf(lines: Lines): { name?: string | undefined; version?: string | undefined } {
+function parseOs(lines: SectionLines): { name?: string | undefined; version?: string | undefined } {
   const [sonic] = lines('sonic')
-  if (sonic !== undefined) return { name: 'SONiC', version: told(sonic.replace(/^['"]|['"]$/g, '')) }
-  const setting = settings(lines('os'))
+  if (sonic !== undefined)
+    return { name: 'SONiC', version: dropPlaceholder(sonic.replace(/^['"]|['"]$/g, '')) }
+  const setting = parseKeyValues(lines('os'))
   const version = setting('VERSION_ID')
   const [debian = ''] = lines('debian')
-  const exact = setting('ID') === 'debian' && debian.startsWith(`${version}.`)
-  return { name: setting('NAME'), version: exact ? debian : (version ?? setting('VERSION')) }
+  const hasPointRelease = setting('ID') === 'debian' && debian.startsWith(`${version}.`)
+  return { name: setting('NAME'), version: hasPointRelease ? debian : (version ?? setting('VERSION')) }
 }
 
 const cpu = tableOf({
   name: 'cpu',
   keys: ['arch'],
   fields: ['arch', 'model', 'freq', 'cores'],
-  rows: (lines) => lines('arch').map((arch) => ({ arch, ...processorOf(lines('cpu')) })),
+  rows: (lines) => lines('arch').map((arch) => ({ arch, ...parseCpu(lines('cpu')) })),
   narrowed: 'arch <arch>',
   summary: 'CPU architecture, model, frequency and core count',
   columns: [
-    orDash('Arch', 'arch'),
-    orDash('Model', 'model'),
-    orDash('Freq', 'freq'),
-    orDash('Cores', 'cores'),
+    dashColumn('Arch', 'arch'),
+    dashColumn('Model', 'model'),
+    dashColumn('Freq', 'freq'),
+    dashColumn('Cores', 'cores'),
   ],
 })
 
 /** The highest frequency, not that of the moment, as lscpu has it or as it is part of the model's name. */
-function processorOf(lines: readonly string[]) {
-  const value = settings(lines, ':')
+function parseCpu(lines: readonly string[]) {
+  const value = parseKeyValues(lines, ':')
   const model = value('Model name')
   const megahertz = Number(value('CPU max MHz'))
   const cores = Number(value('Core(s) per socket')) * Number(value('Socket(s)'))
@@ -162,31 +165,31 @@ function processorOf(lines: readonly string[]) {
   }
 }
 
-const disk = tableOf({
+const diskTable = tableOf({
   name: 'disk',
   keys: ['name'],
   fields: ['name', 'type', 'transport', 'size', 'vendor', 'model'],
   rows: (lines) =>
     lines('disk')
-      .map(diskIn)
+      .map(parseDisk)
       .filter(({ name, type, size }) => isDisk(name, type, size)),
   narrowed: 'name <name>|transport <transport>|vendor <vendor>',
   summary: 'disks with their size, transport and vendor',
   columns: [
-    orDash('Name', 'name'),
-    orDash('Type', 'type'),
-    orDash('Transport', 'transport'),
-    orDash('Size', 'size'),
-    orDash('Vendor', 'vendor'),
-    orDash('Model', 'model'),
+    dashColumn('Name', 'name'),
+    dashColumn('Type', 'type'),
+    dashColumn('Transport', 'transport'),
+    dashColumn('Size', 'size'),
+    dashColumn('Vendor', 'vendor'),
+    dashColumn('Model', 'model'),
   ],
 })
 
-function diskIn(line: string) {
+function parseDisk(line: string) {
   const value = (name: string) => {
     const text = new RegExp(`\\b${name}="([^"]*)"`).exec(line)?.[1]
     // What could not stand between quotes is written as \x20.
-    return told(
+    return dropPlaceholder(
       text?.replace(/\\x([\da-f]{2})/g, (_, code: string) => String.fromCharCode(parseInt(code, 16))),
     )
   }
@@ -207,52 +210,52 @@ function isDisk(name?: string, type?: string, size?: string): boolean {
   )
 }
 
-const memory = tableOf({
+const memoryTable = tableOf({
   name: 'memory',
   sources: hardware,
   keys: ['name'],
   fields: ['name', 'type', 'size', 'speed', 'vendor', 'serialNo'],
   rows: (lines) => {
-    const modules = modulesIn(lines('memory'))
+    const modules = parseMemoryModules(lines('memory'))
     return modules.length > 0
       ? modules
-      : lines('total').map((line) => ({ name: 'all', size: inMegabytes(line) }))
+      : lines('total').map((line) => ({ name: 'all', size: formatMemTotal(line) }))
   },
   narrowed: 'type <memory-type>|vendor <vendor>',
   summary: 'memory modules, or total memory if the host does not report modules',
   columns: [
-    orDash('Name', 'name'),
-    orDash('Type', 'type'),
-    orDash('Size', 'size'),
-    orDash('Speed', 'speed'),
-    orDash('Vendor', 'vendor'),
-    orDash('Serial No', 'serialNo'),
+    dashColumn('Name', 'name'),
+    dashColumn('Type', 'type'),
+    dashColumn('Size', 'size'),
+    dashColumn('Speed', 'speed'),
+    dashColumn('Vendor', 'vendor'),
+    dashColumn('Serial No', 'serialNo'),
   ],
 })
 
 /** @param line `MemTotal:        8192000 kB` */
-function inMegabytes(line: string): string | undefined {
+function formatMemTotal(line: string): string | undefined {
   const kilobytes = Number(/(\d+) kB/.exec(line)?.[1])
   return kilobytes > 0 ? `${Math.round(kilobytes / 1024)} MB` : undefined
 }
 
 /** Modules of `dmidecode -t 17`; a slot without one has no size. */
-function modulesIn(lines: readonly string[]) {
-  const used = new Map<string, number>()
+function parseMemoryModules(lines: readonly string[]) {
+  const slotCounts = new Map<string, number>()
   return lines
     .join('\n')
     .split(/^Memory Device$/m)
     .slice(1)
     .flatMap((text) => {
-      const value = settings(text.split('\n'), ':')
+      const value = parseKeyValues(text.split('\n'), ':')
       const size = value('Size')
       if (!/^\d/.test(size ?? '')) return []
-      const place = [value('Locator'), value('Bank Locator')].filter((one) => one !== undefined).join(' ')
-      const count = (used.get(place) ?? 0) + 1
-      used.set(place, count)
+      const slot = [value('Locator'), value('Bank Locator')].filter((entry) => entry !== undefined).join(' ')
+      const count = (slotCounts.get(slot) ?? 0) + 1
+      slotCounts.set(slot, count)
       return {
         // Some boards call every slot alike.
-        name: `${place || 'DIMM'}${count > 1 ? ` #${count}` : ''}`,
+        name: `${slot || 'DIMM'}${count > 1 ? ` #${count}` : ''}`,
         type: value('Type'),
         size,
         speed: value('Speed'),
@@ -262,38 +265,38 @@ function modulesIn(lines: readonly string[]) {
     })
 }
 
-const board = tableOf({
+const boardTable = tableOf({
   name: 'board',
   sources: hardware,
   keys: ['vendor', 'model'],
   fields: ['vendor', 'model', 'baseMac', 'serialNo', 'partNo', 'rev', 'mfgDate'],
   rows: (lines) =>
-    [boardOf(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
+    [parseBoard(lines)].filter(({ vendor, model }) => vendor !== undefined || model !== undefined),
   narrowed: 'vendor <vendor>|model <model>',
   summary: 'board vendor, model and serial number',
   columns: [
-    orDash('Vendor', 'vendor'),
-    orDash('Model', 'model'),
-    orDash('Base MAC', 'baseMac'),
-    orDash('Serial No', 'serialNo'),
-    orDash('Part No', 'partNo'),
-    orDash('Rev', 'rev'),
-    orDash('Mfg Date', 'mfgDate'),
+    dashColumn('Vendor', 'vendor'),
+    dashColumn('Model', 'model'),
+    dashColumn('Base MAC', 'baseMac'),
+    dashColumn('Serial No', 'serialNo'),
+    dashColumn('Part No', 'partNo'),
+    dashColumn('Rev', 'rev'),
+    dashColumn('Mfg Date', 'mfgDate'),
   ],
 })
 
 /** A switch's EEPROM, which has it in ONIE's form, is right where the BIOS has what its maker left in it. */
-function boardOf(lines: Lines) {
+function parseBoard(lines: SectionLines) {
   const eeprom = new Map(
     lines('eeprom').flatMap((line) => {
       const [, code = '', text = ''] = /\s(0x2[\da-f])\s+\d+\s+(.*)$/i.exec(line) ?? []
-      return [[code.toLowerCase(), told(text)] as const]
+      return [[code.toLowerCase(), dropPlaceholder(text)] as const]
     }),
   )
-  const dmi = settings(lines('dmi'), ':')
+  const dmi = parseKeyValues(lines('dmi'), ':')
   return {
     vendor: eeprom.get('0x2d') ?? eeprom.get('0x2b') ?? dmi('sys_vendor'),
-    model: eeprom.get('0x21') ?? dmi('product_name') ?? told(lines('model')[0]),
+    model: eeprom.get('0x21') ?? dmi('product_name') ?? dropPlaceholder(lines('model')[0]),
     baseMac: eeprom.get('0x24'),
     serialNo: eeprom.get('0x23') ?? dmi('product_serial'),
     partNo: eeprom.get('0x22') ?? dmi('product_sku'),
@@ -302,7 +305,7 @@ function boardOf(lines: Lines) {
   }
 }
 
-const asic = tableOf({
+const asicTable = tableOf({
   name: 'asic',
   keys: ['vendor', 'modelId'],
   fields: ['vendor', 'model', 'modelId', 'ports'],
@@ -313,10 +316,10 @@ const asic = tableOf({
   narrowed: 'vendor <vendor>|model <model>|model-id <model-id>',
   summary: 'switch ASICs (Broadcom and Mellanox)',
   columns: [
-    orDash('Vendor', 'vendor'),
-    orDash('Model', 'model'),
-    orDash('Model ID', 'modelId'),
-    orDash('Ports', 'ports'),
+    dashColumn('Vendor', 'vendor'),
+    dashColumn('Model', 'model'),
+    dashColumn('Model ID', 'modelId'),
+    dashColumn('Ports', 'ports'),
   ],
 })
 
@@ -335,7 +338,7 @@ export const licenseTable = tableOf({
     }),
   narrowed: `status (${LICENSE_STATES.join('|')})`,
   summary: 'license status of switches that require a license',
-  columns: [orDash('Name', 'name'), orDash('State', 'state'), lastChangedColumn],
+  columns: [dashColumn('Name', 'name'), dashColumn('State', 'state'), lastChangedColumn],
 })
 
 export const inventoryBriefTable = tableOf({
@@ -347,8 +350,8 @@ export const inventoryBriefTable = tableOf({
     const found = detectAsic(lines('pci'))
     const isSwitch = found !== undefined || lines('eeprom').length > 0
     return lines('arch').map((cpu) => ({
-      switch: isSwitch ? boardOf(lines).model : undefined,
-      os: systemOf(lines).name,
+      switch: isSwitch ? parseBoard(lines).model : undefined,
+      os: parseOs(lines).name,
       cpu,
       asic: found?.model ?? found?.modelId,
       ports: summarizePorts(lines('port')),
@@ -356,22 +359,22 @@ export const inventoryBriefTable = tableOf({
   },
   summary: 'switch model, OS, CPU and ASIC of each host',
   columns: [
-    orDash('Switch', 'switch'),
-    orDash('OS', 'os'),
-    orDash('CPU', 'cpu'),
-    orDash('ASIC', 'asic'),
-    orDash('Ports', 'ports'),
+    dashColumn('Switch', 'switch'),
+    dashColumn('OS', 'os'),
+    dashColumn('CPU', 'cpu'),
+    dashColumn('ASIC', 'asic'),
+    dashColumn('Ports', 'ports'),
   ],
 })
 
 /** What the hosts are made of, in the order of the help. */
 export const inventoryTables: readonly Table[] = [
   inventoryBriefTable,
-  asic,
-  board,
+  asicTable,
+  boardTable,
   cpu,
-  disk,
+  diskTable,
   licenseTable,
-  memory,
+  memoryTable,
   osTable,
 ]

@@ -34,7 +34,7 @@ has chronyc && answer chrony ''
 has ntpq && answer ntp ''
 echo none`
 const source = scriptSource('ntp', script, EVERY_SECOND_POLL)
-const named = ['the', 'time', 'daemon']
+const LABEL = ['the', 'time', 'daemon']
 
 /** Whether the host's clock follows a server: one row a host, none where no time daemon is installed. */
 export const ntpTable: Table = {
@@ -43,7 +43,7 @@ export const ntpTable: Table = {
   fields: ['ntpApp', 'ntpSync', 'currentServer', 'stratum'],
   types: { integer: ['stratum'] },
   keys: ['ntpApp'],
-  parse: ([output]) => (output === undefined ? [] : ntpRows(output)),
+  parse: ([output]) => (output === undefined ? [] : parseNtpStatus(output)),
   shows: [
     {
       name: 'ntp',
@@ -57,36 +57,36 @@ export const ntpTable: Table = {
         fieldColumn('NTP App', 'ntpApp'),
       ],
       filter: (args) => {
-        const asked = args['in-sync'] ? 'yes' : args['out-of-sync'] ? 'no' : undefined
-        return ({ row }) => asked === undefined || row.ntpSync === asked
+        const wanted = args['in-sync'] ? 'yes' : args['out-of-sync'] ? 'no' : undefined
+        return ({ row }) => wanted === undefined || row.ntpSync === wanted
       },
     },
   ],
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
-function ntpRows(output: string): Row[] {
+function parseNtpStatus(output: string): Row[] {
   const [app = '', ...lines] = output.trim().split('\n')
   const text = lines.join('\n')
   if (app === 'none') return []
-  if (app === 'chrony') return [rowOf(app, chrony(text))]
-  if (app === 'ntp') return [rowOf(app, ntpq(text))]
-  if (app === 'timesyncd') return [rowOf(app, timesyncd(text))]
-  throw unexpectedOutputError(named, `unknown time daemon "${app.slice(0, 40)}"`)
+  if (app === 'chrony') return [toRow(app, parseChronyTracking(text))]
+  if (app === 'ntp') return [toRow(app, parseNtpqPeers(text))]
+  if (app === 'timesyncd') return [toRow(app, parseTimesyncd(text))]
+  throw unexpectedOutputError(LABEL, `unknown time daemon "${app.slice(0, 40)}"`)
 }
 
 /** What the clock follows; undefined: nothing. */
-interface Followed {
+interface SyncSource {
   readonly server: string
   readonly stratum: number | null
 }
 
-function rowOf(ntpApp: string, followed: Followed | undefined): Row {
+function toRow(ntpApp: string, syncSource: SyncSource | undefined): Row {
   return {
     ntpApp,
-    ntpSync: followed ? 'yes' : 'no',
-    currentServer: followed?.server ?? null,
-    stratum: followed?.stratum ?? null,
+    ntpSync: syncSource ? 'yes' : 'no',
+    currentServer: syncSource?.server ?? null,
+    stratum: syncSource?.stratum ?? null,
   }
 }
 
@@ -94,16 +94,16 @@ function rowOf(ntpApp: string, followed: Followed | undefined): Row {
  * What a clock was set by so long ago that as many polls were missed as NTP itself keeps in mind is not
  * followed.
  */
-const MISSED = 8
+const MAX_MISSED_POLLS = 8
 /** A clock that was set within the hour is fine, however often its daemon asks. */
-const HOUR = 3600
+const MIN_STALE_AGE_SECONDS = 3600
 
 function isStale(age: number, pollSeconds: number): boolean {
-  return age > Math.max(HOUR, MISSED * pollSeconds)
+  return age > Math.max(MIN_STALE_AGE_SECONDS, MAX_MISSED_POLLS * pollSeconds)
 }
 
 /** 16 is the stratum of what is not synchronised itself. */
-function isStratum(stratum: number): boolean {
+function isValidStratum(stratum: number): boolean {
   return Number.isInteger(stratum) && stratum < 16
 }
 
@@ -111,18 +111,19 @@ function isStratum(stratum: number): boolean {
  * `chronyc -c tracking`: reference, server, stratum, when the clock was last set ... interval of that, leap
  * status. Then `now` and the time. Nothing: chronyd does not run.
  */
-function chrony(text: string): Followed | undefined {
+function parseChronyTracking(text: string): SyncSource | undefined {
   if (text === '') return undefined
   const [tracking = '', now] = text.split('\n')
   const fields = tracking.split(',')
   const [, server = '', stratum, setAt] = fields
   if (fields.length < 14 || !Number.isInteger(Number(stratum)))
-    throw unexpectedOutputError(named, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(LABEL, `expected chrony tracking data, got "${text.slice(0, 60)}"`)
   // A clock that follows itself (`local`, 127.127.1.1) is synchronised with nothing.
-  const itself = server === '' || server.startsWith('127.127.')
+  const isLocalClock = server === '' || server.startsWith('127.127.')
   const age = Number(now?.replace('now ', '')) - Number(setAt)
-  if (fields.at(-1) === 'Not synchronised' || itself || isStale(age, Number(fields[12]))) return undefined
-  return isStratum(Number(stratum)) ? { server, stratum: Number(stratum) } : undefined
+  if (fields.at(-1) === 'Not synchronised' || isLocalClock || isStale(age, Number(fields[12])))
+    return undefined
+  return isValidStratum(Number(stratum)) ? { server, stratum: Number(stratum) } : undefined
 }
 
 /**
@@ -130,22 +131,22 @@ function chrony(text: string): Followed | undefined {
  * long address has a line of its own, before the others of its columns; reach, in octal, says which of the
  * last 8 polls were answered.
  */
-function ntpq(text: string): Followed | undefined {
+function parseNtpqPeers(text: string): SyncSource | undefined {
   if (text !== '' && !/^\s*remote\s+refid\s+st\s/m.test(text))
-    throw unexpectedOutputError(named, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
+    throw unexpectedOutputError(LABEL, `expected the ntpd peer list, got "${text.slice(0, 60)}"`)
   const peer = /^[*o](\S+)\s+(\S+)\s+(\d+)\s+\S+\s+\S+\s+\S+\s+(\d+)\s/m.exec(text)
   if (!peer) return undefined
   const [, server = '', refid = '', stratum, reach] = peer
-  const itself = server.startsWith('127.127.1.') || /^\.LOCL\.$/.test(refid)
+  const isLocalClock = server.startsWith('127.127.1.') || /^\.LOCL\.$/.test(refid)
   // The stratum of this host is one below that of its server, as chrony counts.
-  const own = Number(stratum) + 1
-  return itself || Number(reach) === 0 || !isStratum(own)
+  const hostStratum = Number(stratum) + 1
+  return isLocalClock || Number(reach) === 0 || !isValidStratum(hostStratum)
     ? undefined
-    : { server: whole(server), stratum: own }
+    : { server: markTruncated(server), stratum: hostStratum }
 }
 
 /** An old ntpq cuts addresses after 15 characters, which this tells where what is left is none. */
-function whole(server: string): string {
+function markTruncated(server: string): string {
   return server.length === 15 && server.includes(':') && isIP(server) === 0 ? `${server}...` : server
 }
 
@@ -153,36 +154,36 @@ function whole(server: string): string {
  * `Age`: how many seconds ago the clock was set. It is polled once in 34 minutes unless it was configured
  * otherwise.
  */
-function timesyncd(text: string): Followed | undefined {
+function parseTimesyncd(text: string): SyncSource | undefined {
   const server = /\bServerAddress=(\S+)/.exec(text)?.[1]
   const stratum = /\bStratum=(\d+)/.exec(text)?.[1]
   const age = Number(/^Age=(-?\d+)$/m.exec(text)?.[1] ?? 0)
-  const poll = secondsOf(/^PollIntervalMaxUSec=(.*)$/m.exec(text)?.[1] ?? '') || 2048
+  const poll = parseTimeSpan(/^PollIntervalMaxUSec=(.*)$/m.exec(text)?.[1] ?? '') || 2048
   if (!text.startsWith('Synchronized ') || isStale(age, poll)) return undefined
   return { server: server ?? 'unknown', stratum: stratum === undefined ? null : Number(stratum) + 1 }
 }
 
 /** `34min 8s`, as systemd writes spans. */
-function secondsOf(span: string): number {
+function parseTimeSpan(span: string): number {
   const units: Readonly<Record<string, number>> = { d: 86_400, h: 3600, min: 60, s: 1 }
-  const parts = [...span.matchAll(/(\d+)(d|h|min|s)\b/g)]
-  return parts.reduce((sum, [, count, unit]) => sum + Number(count) * units[unit!]!, 0)
+  const matches = [...span.matchAll(/(\d+)(d|h|min|s)\b/g)]
+  return matches.reduce((sum, [, count, unit]) => sum + Number(count) * units[unit!]!, 0)
 }
 
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const sync = fieldChange(change, 'ntpSync')
   if (!sync) return undefined
   const app = fieldText(change.after, 'ntpApp') ?? 'unknown time daemon'
-  const lost = fieldText(change.before, 'currentServer')
+  const previousServer = fieldText(change.before, 'currentServer')
   const server = fieldText(change.after, 'currentServer')
-  const tell = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
+  const event = createEventBuilder('NTP', `NTP: ${truncatePrintable(change.hostname)}`, 'clock')
   if (sync.to === 'yes') {
-    const by = server ? ` with ${server}` : ''
-    return tell('INFO', `sync state changed from out of sync to in sync${by} (${app})`, true)
+    const serverSuffix = server ? ` with ${server}` : ''
+    return event('INFO', `sync state changed from out of sync to in sync${serverSuffix} (${app})`, true)
   }
-  return tell(
+  return event(
     'ERROR',
-    `sync state changed from in sync${lost ? ` with ${lost}` : ''} to out of sync (${app}): the clock will drift, ` +
+    `sync state changed from in sync${previousServer ? ` with ${previousServer}` : ''} to out of sync (${app}): the clock will drift, ` +
       'which skews the timestamps this host reports',
   )
 }

@@ -2,8 +2,8 @@ import { createEventBuilder, fieldChange, fieldText, truncatePrintable } from '.
 import type { EventDraft, EventType, TableChange } from '../core/table.ts'
 
 /** The filter's names of the types of sensors. */
-const types: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }
-const severities: Readonly<Record<string, EventDraft['severity']>> = {
+const EVENT_TYPE_BY_SENSOR: Readonly<Record<string, EventType>> = { temp: 'Temp', fan: 'Fan', psu: 'PSU' }
+const SEVERITY_BY_STATE: Readonly<Record<string, EventDraft['severity']>> = {
   ok: 'INFO',
   high: 'WARNING',
   crit: 'CRITICAL',
@@ -17,25 +17,30 @@ const severities: Readonly<Record<string, EventDraft['severity']>> = {
  */
 export function toSensorEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
-  const [kind, name, was] = [
+  const [kind, name, previous] = [
     fieldText(row, 'type'),
     fieldText(row, 'name'),
     fieldText(change.before, 'state'),
   ]
-  const type = kind === undefined || !Object.hasOwn(types, kind) ? undefined : types[kind]
-  if (type === undefined || name === undefined || was === undefined) return undefined
+  const type =
+    kind === undefined || !Object.hasOwn(EVENT_TYPE_BY_SENSOR, kind) ? undefined : EVENT_TYPE_BY_SENSOR[kind]
+  if (type === undefined || name === undefined || previous === undefined) return undefined
   const description = fieldText(row, 'description')
-  const tell = createEventBuilder(
+  const event = createEventBuilder(
     type,
     `SENSORS: ${truncatePrintable(change.hostname)} ${kind} ${name}${description ? ` (${description})` : ''}`,
     name,
   )
   if (!change.after)
-    return tell(was === 'ok' ? 'WARNING' : 'INFO', `is gone; its state was ${was}`, was !== 'ok')
+    return event(
+      previous === 'ok' ? 'WARNING' : 'INFO',
+      `is gone; its state was ${previous}`,
+      previous !== 'ok',
+    )
   const state = fieldChange(change, 'state')
   if (!state) return undefined
   const message = fieldText(change.after, 'message')
-  const what = `state changed from ${state.from} to ${state.to}${message ? ` (${message})` : ''}`
-  const severity = Object.hasOwn(severities, state.to) ? severities[state.to]! : 'ERROR'
-  return tell(severity, what, state.to === 'ok')
+  const text = `state changed from ${state.from} to ${state.to}${message ? ` (${message})` : ''}`
+  const severity = Object.hasOwn(SEVERITY_BY_STATE, state.to) ? SEVERITY_BY_STATE[state.to]! : 'ERROR'
+  return event(severity, text, state.to === 'ok')
 }

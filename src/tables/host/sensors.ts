@@ -30,7 +30,7 @@ export const sensorsTable: Table = {
   sources: [source],
   fields: [...keys, 'description', 'state', 'message'],
   keys,
-  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, sensorRows(output))),
+  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, parseSensors(output))),
   shows: [
     {
       name: 'sensors',
@@ -44,52 +44,55 @@ export const sensorsTable: Table = {
         fieldColumn('Message', 'message', '-'),
         lastChangedColumn,
       ],
-      filter: asked,
+      filter: buildFilter,
     },
   ],
   toEvent: toSensorEvent,
 }
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
-  const type = ['psu', 'temp', 'fan'].find((one) => args[one])
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
+  const type = ['psu', 'temp', 'fan'].find((keyword) => args[keyword])
   const name = createNameFilter(args, 'name')
   return ({ row }) => matchesFilter(type, row.type) && name(row.name)
 }
 
 /** The values of one chip or supply, by the name of their file: `temp1_input` ... */
-type Values = ReadonlyMap<string, string>
+type SysfsValues = ReadonlyMap<string, string>
 
-function sensorRows(output: string): Row[] {
+function parseSensors(output: string): Row[] {
   const devices = new Map<string, Map<string, string>>()
   for (const line of output.split('\n').filter((text) => text !== '')) {
-    const parts = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
-    if (!parts)
+    const match = /^((?:hwmon|power_supply)\/[^/]+)\/(\w+):(.*)$/.exec(line)
+    if (!match)
       throw unexpectedOutputError(['the sensors'], `expected a sensor value, got "${line.slice(0, 60)}"`)
-    const values = devices.get(parts[1]!) ?? new Map<string, string>()
-    devices.set(parts[1]!, values.set(parts[2]!, parts[3]!.trim()))
+    const values = devices.get(match[1]!) ?? new Map<string, string>()
+    devices.set(match[1]!, values.set(match[2]!, match[3]!.trim()))
   }
-  const used = new Map<string, number>()
+  const chipCounts = new Map<string, number>()
   return [...devices]
     .sort(([a], [b]) => a.length - b.length || compareStrings(a, b))
     .flatMap(([path, values]) => {
-      if (path.startsWith('power_supply/')) return supplyRow(path.slice('power_supply/'.length), values)
+      if (path.startsWith('power_supply/'))
+        return toPowerSupplyRows(path.slice('power_supply/'.length), values)
       const chip = (values.get('name') ?? path.slice('hwmon/'.length)).replace(/\s+/g, '_')
       // The kernel's numbers may be others after a restart; of chips of one name nothing else tells them
       // apart.
-      const number = (used.get(chip) ?? 0) + 1
-      used.set(chip, number)
-      return chipRows(number === 1 ? chip : `${chip}.${number}`, values)
+      const number = (chipCounts.get(chip) ?? 0) + 1
+      chipCounts.set(chip, number)
+      return toChipRows(number === 1 ? chip : `${chip}.${number}`, values)
     })
 }
 
-function chipRows(chip: string, values: Values): Row[] {
+function toChipRows(chip: string, values: SysfsValues): Row[] {
   const sensorsTable = [...values.keys()].map((file) => /^((?:temp|fan)\d+)_/.exec(file)?.[1])
   // One that was switched off is not there.
-  const used = sensorsTable.filter((sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0')
-  const rows = [...new Set(used as string[])].map((sensor): Row => {
-    const number = (what: string) => numberIn(values, `${sensor}_${what}`)
+  const enabled = sensorsTable.filter(
+    (sensor) => sensor !== undefined && values.get(`${sensor}_enable`) !== '0',
+  )
+  const rows = [...new Set(enabled as string[])].map((sensor): Row => {
+    const number = (attribute: string) => getInteger(values, `${sensor}_${attribute}`)
     const type = sensor.startsWith('fan') ? 'fan' : 'temp'
-    const { state, message } = type === 'fan' ? fan(number) : temperature(number)
+    const { state, message } = type === 'fan' ? evaluateFan(number) : evaluateTemperature(number)
     return {
       type,
       name: `${chip}-${sensor}`,
@@ -99,43 +102,43 @@ function chipRows(chip: string, values: Values): Row[] {
     }
   })
   // Supplies on a switch's management bus (pmbus) call the voltage that comes in `vin`.
-  if (values.get('in1_label') === 'vin') rows.push(busSupply(chip, values))
+  if (values.get('in1_label') === 'vin') rows.push(toPmbusSupplyRow(chip, values))
   return rows
 }
 
-type Reading = (what: string) => number | undefined
+type AttributeReader = (attribute: string) => number | undefined
 
-interface Judgement {
+interface SensorState {
   readonly state: string
   readonly message: string | null
 }
 
-function temperature(number: Reading): Judgement {
-  const input = number('input')
-  const [max, crit] = ['max', 'crit'].map((name) => limitOf(number(name)))
-  const emergency = limitOf(number('emergency'))
-  const isOn = (...alarms: string[]) => alarms.some((alarm) => number(alarm) === 1)
+function evaluateTemperature(attribute: AttributeReader): SensorState {
+  const input = attribute('input')
+  const [max, crit] = ['max', 'crit'].map((name) => toLimit(attribute(name)))
+  const emergency = toLimit(attribute('emergency'))
+  const isOn = (...alarms: string[]) => alarms.some((alarm) => attribute(alarm) === 1)
   const limits = [
     ...(max === undefined ? [] : [`max ${max / 1000} C`]),
     ...(crit === undefined ? [] : [`crit ${crit / 1000} C`]),
   ].join(', ')
   const message = limits || null
-  if (number('fault') === 1) return { state: 'bad', message: 'the sensor reports a fault' }
+  if (attribute('fault') === 1) return { state: 'bad', message: 'the sensor reports a fault' }
   if (input === undefined) return { state: 'absent', message: 'the sensor cannot be read' }
   if (isOn('crit_alarm', 'emergency_alarm') || isOver(input, crit) || isOver(input, emergency))
     return { state: 'crit', message }
   if (isOn('max_alarm') || isOver(input, max)) return { state: 'high', message }
   if (isOn('min_alarm', 'lcrit_alarm')) return { state: 'bad', message: 'it is too cold' }
-  if (isOn('alarm')) return { state: 'bad', message: alongWith('the sensor reports an alarm', message) }
+  if (isOn('alarm')) return { state: 'bad', message: appendLimits('the sensor reports an alarm', message) }
   return { state: 'ok', message }
 }
 
-function alongWith(what: string, limits: string | null): string {
-  return limits ? `${what} (${limits})` : what
+function appendLimits(attribute: string, limits: string | null): string {
+  return limits ? `${attribute} (${limits})` : attribute
 }
 
 /** Limits that nobody set are 0 in many drivers. */
-function limitOf(value: number | undefined): number | undefined {
+function toLimit(value: number | undefined): number | undefined {
   return value !== undefined && value > 0 ? value : undefined
 }
 
@@ -143,19 +146,19 @@ function isOver(input: number, limit: number | undefined): boolean {
   return limit !== undefined && input >= limit
 }
 
-function fan(number: Reading): Judgement {
-  const [input, min] = ['input', 'min'].map(number)
+function evaluateFan(attribute: AttributeReader): SensorState {
+  const [input, min] = ['input', 'min'].map(attribute)
   const message = min === undefined ? null : `min ${min} RPM`
-  if (number('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }
+  if (attribute('fault') === 1) return { state: 'bad', message: 'the fan reports a fault' }
   if (input === undefined) return { state: 'absent', message: 'the fan cannot be read' }
   // A fan that stands without a lower limit may be meant to: many stop when it is cool.
-  const alarm = ['alarm', 'min_alarm', 'max_alarm'].some((name) => number(name) === 1)
+  const alarm = ['alarm', 'min_alarm', 'max_alarm'].some((name) => attribute(name) === 1)
   if (alarm || (min !== undefined && input < min)) return { state: 'bad', message }
   return { state: 'ok', message }
 }
 
-function busSupply(chip: string, values: Values): Row {
-  const input = numberIn(values, 'in1_input')
+function toPmbusSupplyRow(chip: string, values: SysfsValues): Row {
+  const input = getInteger(values, 'in1_input')
   const alarms = [...values].filter(
     ([file, on]) => /^(in|curr|power)\d+_(\w+_)?alarm$/.test(file) && on === '1',
   )
@@ -174,7 +177,7 @@ function busSupply(chip: string, values: Values): Row {
 /**
  * Of the kernel's supplies only those of the mains: a battery or a USB port without a charger is no trouble.
  */
-function supplyRow(name: string, values: Values): Row[] {
+function toPowerSupplyRows(name: string, values: SysfsValues): Row[] {
   if (values.get('type') !== 'Mains') return []
   const health = values.get('health') ?? 'Good'
   const [state, message] =
@@ -188,7 +191,7 @@ function supplyRow(name: string, values: Values): Row[] {
   return [{ type: 'psu', name, description: null, state: state!, message: message ?? null }]
 }
 
-function numberIn(values: Values, file: string): number | undefined {
+function getInteger(values: SysfsValues, file: string): number | undefined {
   const text = values.get(file)
   return text !== undefined && /^-?\d+$/.test(text) ? Number(text) : undefined
 }

@@ -8,7 +8,7 @@ import {
 import type { EventDraft, TableChange } from '../core/table.ts'
 
 /** What a status means to whoever is woken by it. */
-const meanings: Readonly<Record<string, string>> = {
+const STATUS_EXPLANATIONS: Readonly<Record<string, string>> = {
   warning: 'the service is starting or stopping',
   error: 'the service should be running but is not',
   fail: 'the service crashed and was not restarted',
@@ -17,23 +17,26 @@ const meanings: Readonly<Record<string, string>> = {
 /** Services that stop or begin to be as they were configured, and those that were restarted. */
 export function toServiceEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after ?? change.before, 'service')
-  const was = fieldText(change.before, 'status')
-  if (name === undefined || was === undefined) return undefined
+  const previous = fieldText(change.before, 'status')
+  if (name === undefined || previous === undefined) return undefined
   const vrf = fieldText(change.after ?? change.before, 'vrf') ?? 'default'
-  const tell = createEventBuilder(
+  const event = createEventBuilder(
     'Services',
     `SERVICES: ${truncatePrintable(change.hostname)} ${name}${formatVrfSuffix(vrf)}`,
     `${vrf} ${name}`,
   )
-  if (!change.after) return tell('INFO', `is not there any more; its status was ${was}`, was !== 'ok')
+  if (!change.after)
+    return event('INFO', `is not there any more; its status was ${previous}`, previous !== 'ok')
   const status = fieldChange(change, 'status')
   if (status) {
-    const meaning = meanings[status.to]
-    const what = `status changed from ${status.from} to ${status.to}${meaning ? `: ${meaning}` : ''}`
-    if (status.to === 'ok') return tell('INFO', what, true)
-    return tell(status.to === 'warning' ? 'WARNING' : 'ERROR', what)
+    const explanation = STATUS_EXPLANATIONS[status.to]
+    const text = `status changed from ${status.from} to ${status.to}${explanation ? `: ${explanation}` : ''}`
+    if (status.to === 'ok') return event('INFO', text, true)
+    return event(status.to === 'warning' ? 'WARNING' : 'ERROR', text)
   }
   // It may have died and been started again between two readings: without this nobody would learn of it.
   const pid = fieldChange(change, 'pid')
-  return pid && was === 'ok' ? tell('INFO', `was restarted (PID ${pid.from}, now ${pid.to})`) : undefined
+  return pid && previous === 'ok'
+    ? event('INFO', `was restarted (PID ${pid.from}, now ${pid.to})`)
+    : undefined
 }

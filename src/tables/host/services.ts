@@ -15,14 +15,14 @@ import type { QueryArguments, Row, StoredRow, Table } from '../core/table.ts'
 import { toServiceEvent } from './service-events.ts'
 
 /** What a network's operator watches on switches and hosts; those that a host does not have are left out. */
-const units = [
+const WATCHED_UNITS = [
   ...['chrony', 'clagd', 'containerd', 'docker', 'frr', 'hsflowd', 'ledmgrd', 'lldpd', 'mstpd', 'neighmgrd'],
   ...['netq-agent', 'ntp', 'ntpsec', 'poed', 'ptmd', 'pwmd', 'rsyslog', 'smond', 'snmpd', 'ssh', 'switchd'],
   ...['systemd-timesyncd', 'vxrd', 'vxsnd'],
   // As RHEL calls them. Where they are other names of those above, systemd answers with the first.
   ...['chronyd', 'ntpd', 'sshd'],
 ]
-const properties = [
+const UNIT_PROPERTIES = [
   ...['Id', 'LoadState', 'UnitFileState', 'ActiveState', 'SubState', 'MainPID', 'Restart', 'Type', 'Result'],
   ...[
     'ConditionResult',
@@ -36,7 +36,7 @@ const properties = [
  * What was started before the clock was set has a time from before the boot: this tells, and what to count
  * from then.
  */
-const bootTime = `sed -n 's/^btime /BootTime=/p' /proc/stat 2>/dev/null; echo`
+const PRINT_BOOT_TIME = `sed -n 's/^btime /BootTime=/p' /proc/stat 2>/dev/null; echo`
 
 /**
  * Only units of which there is a file are asked for: systemd looks on the disk for every other one, each time
@@ -47,7 +47,7 @@ const systemdSource = scriptSource(
   'services',
   `[ -d /run/systemd/system ] || exit 0
 export TZ=UTC
-for name in ${units.join(' ')}; do
+for name in ${WATCHED_UNITS.join(' ')}; do
   for folder in /etc/systemd/system /usr/lib/systemd/system /lib/systemd/system; do
     [ -e "$folder/$name.service" ] && set -- "$@" "$name.service" && break
   done
@@ -56,8 +56,8 @@ for name in ${units.join(' ')}; do
   done
 done
 [ $# = 0 ] && exit
-${bootTime}
-exec systemctl show --no-pager -p ${properties} "$@"`,
+${PRINT_BOOT_TIME}
+exec systemctl show --no-pager -p ${UNIT_PROPERTIES} "$@"`,
   {
     ...EVERY_SECOND_POLL,
     // What systemd itself logs of these units. Instances of templates cannot be named before they are there.
@@ -65,7 +65,7 @@ exec systemctl show --no-pager -p ${properties} "$@"`,
       argv: [
         // Without --merge it follows this boot only, which has another id in the sandbox of a container.
         ...['journalctl', '--follow', '--merge', '--lines=0', '--output=cat', '_PID=1'],
-        ...units.map((name) => `UNIT=${name}.service`),
+        ...WATCHED_UNITS.map((name) => `UNIT=${name}.service`),
       ],
       socket: '/run/systemd/journal/socket',
     },
@@ -92,7 +92,7 @@ for file in /run/frr/*.pid /run/frr/*/*.pid; do
   fi
   set -- "$@" "$file"
 done
-[ $# = 0 ] || { ${bootTime}; stat -c 'since %n %Y' "$@"; }
+[ $# = 0 ] || { ${PRINT_BOOT_TIME}; stat -c 'since %n %Y' "$@"; }
 for file in /etc/frr/daemons /etc/frr/*/daemons; do
   [ -r "$file" ] || continue
   space=\${file#/etc/frr/} space=\${space%daemons}
@@ -124,7 +124,11 @@ export const servicesTable: Table = {
   types: { integer: ['pid', 'since'], boolean: ['enabled', 'active', 'monitored'] },
   keys,
   parse: ([systemd, frr, commands]) =>
-    uniqueRows(keys, [...unitRows(systemd ?? ''), ...frrRows(frr ?? ''), ...commandRows(commands ?? '')]),
+    uniqueRows(keys, [
+      ...parseSystemdUnits(systemd ?? ''),
+      ...parseFrrDaemons(frr ?? ''),
+      ...parseUserCommands(commands ?? ''),
+    ]),
   shows: [
     {
       name: 'services',
@@ -145,16 +149,16 @@ export const servicesTable: Table = {
         },
         lastChangedColumn,
       ],
-      filter: asked,
+      filter: buildFilter,
     },
   ],
   toEvent: toServiceEvent,
 }
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'name')
   const vrf = createNameFilter(args, 'vrf')
-  const status = args.status ? ['ok', 'warning', 'error', 'fail'].find((one) => args[one]) : undefined
+  const status = args.status ? ['ok', 'warning', 'error', 'fail'].find((entry) => args[entry]) : undefined
   return ({ row }) =>
     (name(row.service) || name(String(row.service).split(':')[0])) &&
     vrf(row.vrf) &&
@@ -164,11 +168,11 @@ function asked(args: QueryArguments): (stored: StoredRow) => boolean {
 }
 
 /** Those that have run, and are meant to run now. */
-function commandRows(output: string): Row[] {
+function parseUserCommands(output: string): Row[] {
   if (output === '') return []
-  const answer = { file: parseJsonOutput(output, commandSource.argv) }
-  return getObjects(getObject(answer, 'file'), 'commands').flatMap((one) => {
-    const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(one, field))
+  const response = { file: parseJsonOutput(output, commandSource.argv) }
+  return getObjects(getObject(response, 'file'), 'commands').flatMap((entry) => {
+    const [service, key, status] = ['service', 'key', 'status'].map((field) => getString(entry, field))
     if (!service || !key || !status) return []
     const succeeds = status === 'ok'
     return [
@@ -180,13 +184,13 @@ function commandRows(output: string): Row[] {
         active: succeeds,
         monitored: false,
         status: succeeds ? 'ok' : 'error',
-        since: succeeds ? (getNumber(one, 'since') ?? null) : null,
+        since: succeeds ? (getNumber(entry, 'since') ?? null) : null,
       },
     ]
   })
 }
 
-function unitRows(output: string): Row[] {
+function parseSystemdUnits(output: string): Row[] {
   const blocks = output.split(/\n{2,}/).filter((block) => block.trim() !== '')
   const boot = Number(/^BootTime=(\d+)$/m.exec(output)?.[1] ?? 0)
   return blocks.flatMap((block) => {
@@ -194,50 +198,50 @@ function unitRows(output: string): Row[] {
       block.split('\n').map((line) => [line.split('=')[0], line.slice(line.indexOf('=') + 1)]),
     )
     if (values.has('BootTime')) return []
-    const value = (name: string) => values.get(name)?.trim() ?? ''
-    const id = /^([^@]+)(?:@(.*))?\.service$/.exec(value('Id'))
-    if (!id || value('ActiveState') === '')
+    const property = (name: string) => values.get(name)?.trim() ?? ''
+    const id = /^([^@]+)(?:@(.*))?\.service$/.exec(property('Id'))
+    if (!id || property('ActiveState') === '')
       throw unexpectedOutputError(
         ['systemctl', 'show'],
         `expected a systemd unit, got "${block.trim().slice(0, 60)}"`,
       )
-    if (value('LoadState') !== 'loaded') return []
-    const active = value('ActiveState') === 'active'
+    if (property('LoadState') !== 'loaded') return []
+    const active = property('ActiveState') === 'active'
     const instance = id[2] !== undefined
     const enabled =
-      instance || /^(enabled|static|generated|alias|indirect|linked)/.test(value('UnitFileState'))
+      instance || /^(enabled|static|generated|alias|indirect|linked)/.test(property('UnitFileState'))
     return [
       {
         service: id[1]!,
         // The instance of a template is, on switches, the VRF that it runs in.
         vrf: id[2] || 'default',
-        pid: Number(value('MainPID')) || null,
+        pid: Number(property('MainPID')) || null,
         enabled,
         active,
-        monitored: value('Restart') !== '' && value('Restart') !== 'no',
-        status: statusOf(value, enabled && (instance || !startedByOthers(value))),
-        since: active ? sinceOf(value, boot) : null,
+        monitored: property('Restart') !== '' && property('Restart') !== 'no',
+        status: getUnitStatus(property, enabled && (instance || !isStartedOnDemand(property))),
+        since: active ? getStartTime(property, boot) : null,
       },
     ]
   })
 }
 
 /** By its name, a property of a unit; '' where it has none. */
-type Value = (name: string) => string
+type UnitProperty = (name: string) => string
 
-function statusOf(value: Value, shouldRun: boolean): string {
-  const state = value('ActiveState')
+function getUnitStatus(property: UnitProperty, shouldRun: boolean): string {
+  const state = property('ActiveState')
   if (state === 'failed') return 'fail'
   if (state === 'active') return 'ok'
   // It died and waits to be started again, and may do so for ever.
-  if (value('SubState') === 'auto-restart') return 'error'
+  if (property('SubState') === 'auto-restart') return 'error'
   if (state !== 'inactive') return 'warning'
-  return shouldRun && !wasLeftOut(value) && !hasDone(value) ? 'error' : 'ok'
+  return shouldRun && !isSkippedByCondition(property) && !isFinishedOneshot(property) ? 'error' : 'ok'
 }
 
 /** It is enabled in so far as it cannot be: others start it when they need it. */
-function startedByOthers(value: Value): boolean {
-  return /^(static|indirect|linked)/.test(value('UnitFileState'))
+function isStartedOnDemand(property: UnitProperty): boolean {
+  return /^(static|indirect|linked)/.test(property('UnitFileState'))
 }
 
 /**
@@ -245,40 +249,40 @@ function startedByOthers(value: Value): boolean {
  * configured, such as timesyncd where chrony is installed. Of one that it was never to start the result is
  * `no` as well, without a time.
  */
-function wasLeftOut(value: Value): boolean {
-  return value('ConditionResult') === 'no' && value('ConditionTimestampMonotonic') !== '0'
+function isSkippedByCondition(property: UnitProperty): boolean {
+  return property('ConditionResult') === 'no' && property('ConditionTimestampMonotonic') !== '0'
 }
 
 /** One that does its work and ends. */
-function hasDone(value: Value): boolean {
-  return value('Type') === 'oneshot' && value('Result') === 'success'
+function isFinishedOneshot(property: UnitProperty): boolean {
+  return property('Type') === 'oneshot' && property('Result') === 'success'
 }
 
 /** @param boot when the system was started, seconds since the epoch by the clock of now; 0: not known */
-function sinceOf(value: Value, boot: number): number | null {
-  const told = startSeconds(value('ActiveEnterTimestamp'))
-  const afterBoot = Number(value('ActiveEnterTimestampMonotonic')) / 1_000_000
-  return told !== null && isBefore(told, boot) ? boot + Math.floor(afterBoot) : told
+function getStartTime(property: UnitProperty, boot: number): number | null {
+  const reported = parseSystemdTimestamp(property('ActiveEnterTimestamp'))
+  const afterBoot = Number(property('ActiveEnterTimestampMonotonic')) / 1_000_000
+  return reported !== null && isBeforeBoot(reported, boot) ? boot + Math.floor(afterBoot) : reported
 }
 
 /**
  * The clock was wrong when this time was noted. Boot times are rounded, and clocks corrected a little all the
  * time.
  */
-function isBefore(seconds: number, boot: number): boolean {
+function isBeforeBoot(seconds: number, boot: number): boolean {
   return seconds < boot - 60
 }
 
 /** `Mon 2026-11-23 18:33:07 UTC` in seconds since the epoch. */
-function startSeconds(text: string): number | null {
-  const parts = /(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/.exec(text)
-  return parts ? Date.parse(`${parts[1]}T${parts[2]}Z`) / 1000 : null
+function parseSystemdTimestamp(text: string): number | null {
+  const match = /(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/.exec(text)
+  return match ? Date.parse(`${match[1]}T${match[2]}Z`) / 1000 : null
 }
 
 /** The kernel counts the starts of processes in hundredths of a second, on every machine that FRR runs on. */
-const TICKS = 100
+const CLOCK_TICKS_PER_SECOND = 100
 
-function frrRows(output: string): Row[] {
+function parseFrrDaemons(output: string): Row[] {
   const pids = new Map<string, number>()
   const starts = new Map<string, number>()
   const files = new Map<string, number>()
@@ -288,11 +292,11 @@ function frrRows(output: string): Row[] {
   for (const line of output.split('\n').filter((text) => text !== '')) {
     const number = /^(pid|start) (\S+) (\d+)$/.exec(line)
     const file = /^since \/\S*?\bfrr\/(\S+)\.pid (\d+)$/.exec(line)
-    const several = /^([\w/.-]+)_instances=(\S*)/.exec(line)
+    const instanceList = /^([\w/.-]+)_instances=(\S*)/.exec(line)
     const daemon = /^([\w/.-]+)=(\S*)/.exec(line)
     if (number) (number[1] === 'pid' ? pids : starts).set(number[2]!, Number(number[3]))
     else if (file) files.set(file[1]!, Number(file[2]))
-    else if (several) instances.set(several[1]!, several[2]!.match(/\d+/g) ?? [])
+    else if (instanceList) instances.set(instanceList[1]!, instanceList[2]!.match(/\d+/g) ?? [])
     else if (daemon?.[1] === 'BootTime') boot = Number(daemon[2])
     else if (daemon) configured.set(daemon[1]!, /^"?yes/.test(daemon[2]!))
     else
@@ -301,38 +305,43 @@ function frrRows(output: string): Row[] {
         `expected a daemon entry, got "${line.slice(0, 60)}"`,
       )
   }
-  const numbered = new Set([...files.keys()].map(withoutNumber))
-  const wanted = [...configured].flatMap(([name, yes]) => {
-    if (!yes) return []
+  const multiInstance = new Set([...files.keys()].map(stripInstance))
+  const wanted = [...configured].flatMap(([name, isEnabled]) => {
+    if (!isEnabled) return []
     const numbers = instances.get(name) ?? []
     if (numbers.length > 0) return numbers.map((number) => `${name}-${number}`)
     // Where its configuration is not read as a whole, its files tell that it runs several times.
-    return numbered.has(name) && !files.has(name) ? [] : [name]
+    return multiInstance.has(name) && !files.has(name) ? [] : [name]
   })
   // zebra, staticd and watchfrr always belong to it, so its configuration does not name them.
   return [...new Set([...files.keys(), ...wanted])].map((name) => {
-    const [service, space] = name.split('/').reverse() as [string, string?]
+    const [service, pathspace] = name.split('/').reverse() as [string, string?]
     const pid = pids.get(name)
     const since = files.get(name)
     const start = starts.get(name)
-    const enabled = configured.get(name) ?? configured.get(withoutNumber(name)) ?? true
-    const stopped = files.has(name) ? 'fail' : enabled ? 'error' : 'ok'
-    const stepped = since !== undefined && start !== undefined && isBefore(since, boot)
+    const enabled = configured.get(name) ?? configured.get(stripInstance(name)) ?? true
+    const stoppedStatus = files.has(name) ? 'fail' : enabled ? 'error' : 'ok'
+    const isClockStepped = since !== undefined && start !== undefined && isBeforeBoot(since, boot)
     return {
       service,
-      vrf: space ?? 'default',
+      vrf: pathspace ?? 'default',
       pid: pid ?? null,
       enabled,
       active: pid !== undefined,
-      monitored: pids.has(space ? `${space}/watchfrr` : 'watchfrr') && service !== 'watchfrr',
+      monitored: pids.has(pathspace ? `${pathspace}/watchfrr` : 'watchfrr') && service !== 'watchfrr',
       // A daemon that ends takes its pid file with it; one that died leaves it.
-      status: pid === undefined ? stopped : 'ok',
-      since: pid === undefined ? null : stepped ? boot + Math.floor(start / TICKS) : (since ?? null),
+      status: pid === undefined ? stoppedStatus : 'ok',
+      since:
+        pid === undefined
+          ? null
+          : isClockStepped
+            ? boot + Math.floor(start / CLOCK_TICKS_PER_SECOND)
+            : (since ?? null),
     }
   })
 }
 
 /** `ospfd` of its instance `ospfd-1` */
-function withoutNumber(name: string): string {
+function stripInstance(name: string): string {
   return name.replace(/-\d+$/, '')
 }

@@ -35,16 +35,19 @@ lldpcli -f keyvalue show neighbors 2>/dev/null | grep '\\.chassis\\.name='
 :`,
 )
 /** The lines after the JSON. */
-const MEMBERS = /^\/sys\/class\/net\/([^/]+)\/bonding\/slaves:(.*)$/
-const HEARD = /^lldp\.(.+)\.chassis\.name=(.*)$/
+const BOND_MEMBERS_LINE = /^\/sys\/class\/net\/([^/]+)\/bonding\/slaves:(.*)$/
+const LLDP_NEIGHBOR_LINE = /^lldp\.(.+)\.chassis\.name=(.*)$/
 
 /** A name, with `(P)` behind that of the primary. */
-const marked = (name: unknown, role: unknown) => `${name}${role === 'primary' ? '(P)' : ''}`
-const own: Column = {
+const markPrimary = (name: unknown, role: unknown) => `${name}${role === 'primary' ? '(P)' : ''}`
+const localColumn: Column = {
   header: hostnameColumn.header,
-  cell: (stored) => marked(stored.hostname, stored.row.role),
+  cell: (stored) => markPrimary(stored.hostname, stored.row.role),
 }
-const peer: Column = { header: 'Peer', cell: ({ row }) => (row.peer ? marked(row.peer, row.peerRole) : '-') }
+const peer: Column = {
+  header: 'Peer',
+  cell: ({ row }) => (row.peer ? markPrimary(row.peer, row.peerRole) : '-'),
+}
 
 /**
  * Switches that are one to those behind them (MLAG). `dual` has the bonds and VNIs that both switches have,
@@ -60,70 +63,74 @@ export const clagTable: Table = {
   ],
   types: { list: ['dual', 'single', 'down'] },
   keys: ['sysMac'],
-  parse: ([output]) => (output === undefined ? [] : clagRows(output)),
-  shows: [showOf('clag'), showOf('mlag')],
-  toEvent: happening,
+  parse: ([output]) => (output === undefined ? [] : parseClagStatus(output)),
+  shows: [createQuerySpec('clag'), createQuerySpec('mlag')],
+  toEvent: toEvent,
 }
 
 /** Operators know them by both names. */
-function showOf(name: string): TableQuerySpec {
+function createQuerySpec(name: string): TableQuerySpec {
   return {
     name,
     usage: `show ${name} ${TIME_ARGS_USAGE} [count] [json]`,
     summary: 'MLAG pairs with their peer state and dual-connected bonds',
     columns: [
-      own,
+      localColumn,
       peer,
       fieldColumn('SysMac', 'sysMac'),
       fieldColumn('State', 'state'),
       fieldColumn('Backup', 'backup', 'n/a'),
-      { header: '#Bonds', cell: ({ row }) => String(['dual', 'single', 'down'].flatMap(listIn(row)).length) },
-      { header: '#Dual', cell: ({ row }) => String(listIn(row)('dual').length) },
+      {
+        header: '#Bonds',
+        cell: ({ row }) => String(['dual', 'single', 'down'].flatMap(listGetter(row)).length),
+      },
+      { header: '#Dual', cell: ({ row }) => String(listGetter(row)('dual').length) },
       lastChangedColumn,
     ],
   }
 }
 
-const listIn = (row: Row | undefined) => (field: string) => {
+const listGetter = (row: Row | undefined) => (field: string) => {
   const value = row?.[field]
   return Array.isArray(value) ? (value as readonly string[]) : []
 }
 
-function clagRows(output: string): Row[] {
+function parseClagStatus(output: string): Row[] {
   const lines = output.split('\n')
-  const isNote = (line: string) => MEMBERS.test(line) || HEARD.test(line)
-  const answer = parseJsonOutput(lines.filter((line) => !isNote(line)).join('\n'), source.argv)
-  if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
+  const isExtraLine = (line: string) => BOND_MEMBERS_LINE.test(line) || LLDP_NEIGHBOR_LINE.test(line)
+  const response = parseJsonOutput(lines.filter((line) => !isExtraLine(line)).join('\n'), source.argv)
+  if (typeof response !== 'object' || response === null || Array.isArray(response))
     throw unexpectedOutputError(source.argv, 'expected a JSON object')
-  const status = getObject(answer as JsonObject, 'status')
+  const status = getObject(response as JsonObject, 'status')
   const sysMac = getString(status, 'sysMac')
   if (sysMac === undefined) {
-    if (Object.keys(answer).length === 0) return []
+    if (Object.keys(response).length === 0) return []
     throw unexpectedOutputError(source.argv, 'missing "sysMac" in the status')
   }
-  const ports = Object.entries(getObject(answer as JsonObject, 'clagIntfs'))
+  const ports = Object.entries(getObject(response as JsonObject, 'clagIntfs'))
     .map(([name, port]) => ({
       name,
       state: getString({ port: undefined, ...(port as JsonObject) }, 'status'),
     }))
     .sort((a, b) => naturalCompare(a.name, b.name))
-  const named = (fits: (state: string | undefined) => boolean) => ports.filter(({ state }) => fits(state))
+  const portsWhere = (matches: (state: string | undefined) => boolean) =>
+    ports.filter(({ state }) => matches(state))
   const peerInterface = getString(status, 'peerIf') ?? null
   return [
     {
       sysMac,
       role: getString(status, 'ourRole') ?? null,
       state: status.peerAlive === true ? 'up' : 'down',
-      peer: heardOn(peerInterface?.split('.')[0], lines) ?? getString(status, 'peerIp') ?? null,
+      peer: findLldpPeer(peerInterface?.split('.')[0], lines) ?? getString(status, 'peerIp') ?? null,
       peerRole: getString(status, 'peerRole') ?? null,
       peerInterface,
       peerIp: getString(status, 'peerIp') ?? null,
       backup: getString(status, 'backupIp') ? (status.backupActive === true ? 'up' : 'down') : null,
       backupIp: getString(status, 'backupIp') || null,
       anycastIp: getString(status, 'vxlanAnycast') ?? null,
-      dual: named((state) => state === 'dual').map(({ name }) => name),
-      single: named((state) => state === 'single').map(({ name }) => name),
-      down: named((state) => state !== 'dual' && state !== 'single').map(({ name, state }) =>
+      dual: portsWhere((state) => state === 'dual').map(({ name }) => name),
+      single: portsWhere((state) => state === 'single').map(({ name }) => name),
+      down: portsWhere((state) => state !== 'dual' && state !== 'single').map(({ name, state }) =>
         state === undefined ? name : `${name} ${state}`,
       ),
     },
@@ -131,54 +138,58 @@ function clagRows(output: string): Row[] {
 }
 
 /** Who is heard on a bond's members, or on a port. */
-function heardOn(port: string | undefined, lines: readonly string[]): string | undefined {
+function findLldpPeer(port: string | undefined, lines: readonly string[]): string | undefined {
   const members = lines.flatMap((line) => {
-    const [, bond, names = ''] = MEMBERS.exec(line) ?? []
+    const [, bond, names = ''] = BOND_MEMBERS_LINE.exec(line) ?? []
     return bond !== undefined && bond === port ? names.split(' ') : []
   })
-  const heard = lines.flatMap((line) => {
-    const [, on = '', name = ''] = HEARD.exec(line) ?? []
+  const peers = lines.flatMap((line) => {
+    const [, on = '', name = ''] = LLDP_NEIGHBOR_LINE.exec(line) ?? []
     return on !== '' && (members.includes(on) || on === port) ? [name] : []
   })
-  return heard[0] || undefined
+  return peers[0] || undefined
 }
 
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const host = truncatePrintable(change.hostname)
-  const tell = (about: string) => createEventBuilder('ClagSession', `CLAG: ${host}`, about)
-  const was = fieldText(change.before, 'state')
-  if (was === undefined) return undefined
+  const event = (about: string) => createEventBuilder('ClagSession', `CLAG: ${host}`, about)
+  const previous = fieldText(change.before, 'state')
+  if (previous === undefined) return undefined
   if (!change.after)
-    return tell('peer')('WARNING', `is no part of a pair any more: clagd does not run; its state was ${was}`)
+    return event('peer')(
+      'WARNING',
+      `is no part of a pair any more: clagd does not run; its state was ${previous}`,
+    )
   const state = fieldChange(change, 'state')
-  const other = fieldText(change.after, 'peer') ?? fieldText(change.before, 'peer') ?? 'the peer'
-  if (state?.to === 'up') return tell('peer')('INFO', `${other} is there again`, true)
+  const peerName = fieldText(change.after, 'peer') ?? fieldText(change.before, 'peer') ?? 'the peer'
+  if (state?.to === 'up') return event('peer')('INFO', `${peerName} is there again`, true)
   if (state)
-    return tell('peer')(
+    return event('peer')(
       'ERROR',
-      `${other} is lost: no response on the peer link${
+      `${peerName} is lost: no response on the peer link${
         fieldText(change.after, 'backup') === 'up' ? ', but its backup IP is reachable' : ''
       }`,
     )
-  return bondHappening(change, other, tell('bonds'))
+  return toBondEvent(change, peerName, event('bonds'))
 }
 
 /** Bonds that lose their links to one of the two, or have them back. */
-function bondHappening(
+function toBondEvent(
   { before, after }: TableChange,
   peer: string,
-  tell: EventBuilder,
+  event: EventBuilder,
 ): EventDraft | undefined {
-  const [dual, now] = [listIn(before)('dual'), listIn(after)]
-  const single = new Set(now('single'))
-  const lost = subtractList(dual, now('dual')).filter((name) => single.has(name))
+  const [previousDual, currentList] = [listGetter(before)('dual'), listGetter(after)]
+  const single = new Set(currentList('single'))
+  const lost = subtractList(previousDual, currentList('dual')).filter((name) => single.has(name))
   if (lost.length > 0)
-    return tell(
+    return event(
       'WARNING',
       `${truncatePrintable(lost.join(' '))} is connected to this switch alone, and not to ${peer}`,
     )
-  const alone = (row: Row | undefined) => [...listIn(row)('single'), ...listIn(row)('down')].length
-  return alone(before) > 0 && alone(after) === 0
-    ? tell('INFO', `every bond is connected to ${peer}, too`, true)
+  const countNotDual = (row: Row | undefined) =>
+    [...listGetter(row)('single'), ...listGetter(row)('down')].length
+  return countNotDual(before) > 0 && countNotDual(after) === 0
+    ? event('INFO', `every bond is connected to ${peer}, too`, true)
     : undefined
 }

@@ -35,23 +35,25 @@ const sources: readonly TableSource[] = [source, interfaceSource, vlanTunnelSour
 // two.
 const keys = ['macAddress', 'vlan', 'bridge']
 
-const followed: IncrementalSpec = {
+const incremental: IncrementalSpec = {
   dependsOn: 'link',
   groupKey: (item) => {
     const address = getString(item, 'mac')!
-    return isMacAddress(address) && isUnicast(address) && leadsSomewhere(item) ? address : undefined
+    return isMacAddress(address) && isUnicast(address) && hasDestination(item) ? address : undefined
   },
   applyEvent: (items, { op, item }) => {
-    const others = items.filter((one) => placeOf(one) !== placeOf(item))
+    const others = items.filter((entry) => getEntryKey(entry) !== getEntryKey(item))
     return op === 'gone' ? others : [...others, item]
   },
   createRowBuilder: (outputs) => {
     const interfaces = parseInterfaces(outputs[1] ?? '[]')
-    const aware = createVlanAwareLookup(interfaces)
-    const vlanOf = createVlanByVniLookup(outputs[2], aware)
-    const vxlans = new Map(interfaces.filter(({ kind }) => kind === 'vxlan').map((one) => [one.name, one]))
+    const isVlanAware = createVlanAwareLookup(interfaces)
+    const vlanByVni = createVlanByVniLookup(outputs[2], isVlanAware)
+    const vxlans = new Map(
+      interfaces.filter(({ kind }) => kind === 'vxlan').map((entry) => [entry.name, entry]),
+    )
     const nexthops = indexNexthopObjects([], outputs[3])
-    return (_, items) => macRows(items, { aware, vlanOf, vxlans, nexthops })
+    return (_, items) => toMacRows(items, { isVlanAware, vlanByVni, vxlans, nexthops })
   },
 }
 
@@ -60,21 +62,21 @@ const followed: IncrementalSpec = {
  * table is a filter of a network card. And kernels such as 6.1 tell of an entry of a VXLAN device twice, the
  * second time without its VTEP: that is no news.
  */
-function leadsSomewhere(item: JsonObject): boolean {
-  return ['master', 'dst', 'nhid'].some((way) => item[way] !== undefined)
+function hasDestination(item: JsonObject): boolean {
+  return ['master', 'dst', 'nhid'].some((field) => item[field] !== undefined)
 }
 
 /**
  * Where the kernel has an address once: in each VLAN of a bridge, whatever the port, as it may move there
  * without a word of the old one; and in an interface's own table once a VNI.
  */
-function placeOf(item: JsonObject): string {
+function getEntryKey(item: JsonObject): string {
   const master = getString(item, 'master')
   if (master !== undefined) return `${master} ${getNumber(item, 'vlan')}`
   return `${getString(item, 'ifname')} self ${getNumber(item, 'src_vni')}`
 }
 
-const egressPort: Column = {
+const egressPortColumn: Column = {
   header: 'Egress Port',
   cell: ({ row }) => (row.vtep === null ? String(row.egressPort) : `${row.egressPort}:${row.vtep}`),
 }
@@ -90,8 +92,8 @@ export const macTable: Table = {
   fields: ['macAddress', 'vlan', 'bridge', 'origin', 'egressPort', 'vtep', 'remote'],
   types: { integer: ['vlan'], boolean: ['origin', 'remote'] },
   keys,
-  parse: createFullParser(followed, { sources, keys, needs: 1 }),
-  incremental: followed,
+  parse: createFullParser(incremental, { sources, keys, requiredSource: 1 }),
+  incremental: incremental,
   shows: [
     {
       name: 'macs',
@@ -102,7 +104,7 @@ export const macTable: Table = {
         fieldColumn('MAC Address', 'macAddress'),
         fieldColumn('VLAN', 'vlan', '-'),
         hostnameColumn,
-        egressPort,
+        egressPortColumn,
         fieldColumn('Remote', 'remote'),
         lastChangedColumn,
       ],
@@ -120,46 +122,49 @@ export const macTable: Table = {
   ],
 }
 
-interface Entry {
+interface FdbEntry {
   readonly macAddress: string
   readonly port: string
   readonly vlan: number | null
   readonly item: JsonObject
 }
 
-interface Bridges {
-  readonly aware: (port: string) => boolean
-  readonly vlanOf: VlanByVniLookup
+interface BridgeContext {
+  readonly isVlanAware: (port: string) => boolean
+  readonly vlanByVni: VlanByVniLookup
   readonly vxlans: ReadonlyMap<string, LinuxInterface>
   readonly nexthops: NexthopObjects
 }
 
 /** The rows of an address from all entries of it. */
-function macRows(items: readonly JsonObject[], { aware, vlanOf, vxlans, nexthops }: Bridges): Row[] {
-  const entries = items.map((item): Entry => {
+function toMacRows(
+  items: readonly JsonObject[],
+  { isVlanAware, vlanByVni, vxlans, nexthops }: BridgeContext,
+): Row[] {
+  const entries = items.map((item): FdbEntry => {
     const port = getString(item, 'ifname')!
-    const vlan = aware(port) ? (getNumber(item, 'vlan') ?? null) : null
+    const vlan = isVlanAware(port) ? (getNumber(item, 'vlan') ?? null) : null
     return { macAddress: getString(item, 'mac')!, port, vlan, item }
   })
   const bridged = entries.filter(({ item }) => getString(item, 'master') !== undefined)
-  const vlans = Map.groupBy(bridged, identity)
-  const own = entries.filter(
+  const vlans = Map.groupBy(bridged, getPortKey)
+  const vxlanEntries = entries.filter(
     ({ port, item }) => vxlans.has(port) && getStrings(item, 'flags').includes('self'),
   )
-  const tunnelled = [...Map.groupBy(own, identity)].flatMap(([key, same]) =>
-    inTheirVlans(same, vlans.get(key) ?? [], vlanOf),
+  const tunneled = [...Map.groupBy(vxlanEntries, getPortKey)].flatMap(([key, group]) =>
+    assignVlans(group, vlans.get(key) ?? [], vlanByVni),
   )
-  const vteps = vtepsOf(tunnelled, nexthops)
-  const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(identity))
-  const inBridge = new Set(bridged.map(identityInVlan))
+  const vteps = indexVteps(tunneled, nexthops)
+  const inVlans = new Set(bridged.filter(({ vlan }) => vlan !== null).map(getPortKey))
+  const inBridge = new Set(bridged.map(getPortVlanKey))
   // An address that has moved may still be in the table of a VXLAN device: the bridge decides.
   return uniqueRows(keys, [
     ...bridged
       // In a bridge with VLANs, a port's own address is listed once more without a VLAN.
-      .filter((entry) => entry.vlan !== null || !inVlans.has(identity(entry)))
-      .map((entry) => bridgedRow(entry, vxlans, vteps)),
-    ...tunnelled
-      .filter((entry) => !inBridge.has(identityInVlan(entry)))
+      .filter((entry) => entry.vlan !== null || !inVlans.has(getPortKey(entry)))
+      .map((entry) => toBridgedRow(entry, vxlans, vteps)),
+    ...tunneled
+      .filter((entry) => !inBridge.has(getPortVlanKey(entry)))
       .map((entry) => ({
         macAddress: entry.macAddress,
         vlan: entry.vlan,
@@ -167,29 +172,30 @@ function macRows(items: readonly JsonObject[], { aware, vlanOf, vxlans, nexthops
         bridge: vxlans.get(entry.port)?.master ?? entry.port,
         origin: false,
         egressPort: entry.port,
-        vtep: vteps.get(identityInVlan(entry)) ?? null,
+        vtep: vteps.get(getPortVlanKey(entry)) ?? null,
         remote: true,
       })),
   ])
 }
 
-function bridgedRow(
-  entry: Entry,
+function toBridgedRow(
+  entry: FdbEntry,
   vxlans: ReadonlyMap<string, LinuxInterface>,
   vteps: ReadonlyMap<string, string>,
 ): Row {
   const { macAddress, port, vlan, item } = entry
-  const own = getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
-  const vtep = vteps.get(identityInVlan(entry)) ?? null
+  const isLocal =
+    getString(item, 'state') === 'permanent' && !getStrings(item, 'flags').includes('extern_learn')
+  const vtep = vteps.get(getPortVlanKey(entry)) ?? null
   return {
     macAddress,
     vlan,
     bridge: getString(item, 'master') ?? null,
-    origin: own && vtep === null,
+    origin: isLocal && vtep === null,
     egressPort: port,
     vtep,
     // The one address of a VXLAN interface that is not behind another VTEP is its own.
-    remote: vtep !== null || (vxlans.has(port) && !own),
+    remote: vtep !== null || (vxlans.has(port) && !isLocal),
   }
 }
 
@@ -202,52 +208,58 @@ function bridgedRow(
  * number them: the VNI ends in the VLAN's number. That is said only if it leaves one possible VLAN for every
  * VNI of the address, and another one for each: otherwise the VLAN is not known.
  */
-function inTheirVlans(same: readonly Entry[], bridged: readonly Entry[], vlanOf: VlanByVniLookup): Entry[] {
-  const vnis = new Set(same.map(({ item }) => getNumber(item, 'src_vni')).filter((vni) => vni !== undefined))
-  const inferred = inferredVlans([...vnis], bridged)
-  return same.flatMap((entry) => {
+function assignVlans(
+  group: readonly FdbEntry[],
+  bridged: readonly FdbEntry[],
+  vlanByVni: VlanByVniLookup,
+): FdbEntry[] {
+  const vnis = new Set(group.map(({ item }) => getNumber(item, 'src_vni')).filter((vni) => vni !== undefined))
+  const inferred = inferVlans([...vnis], bridged)
+  return group.flatMap((entry) => {
     const vni = getNumber(entry.item, 'src_vni')
     if (vni === undefined)
       return bridged.length === 0 ? [entry] : bridged.map(({ vlan }) => ({ ...entry, vlan }))
-    const said = vlanOf(entry.port, vni)
-    return [{ ...entry, vlan: said === undefined ? (inferred.get(vni) ?? null) : said }]
+    const reported = vlanByVni(entry.port, vni)
+    return [{ ...entry, vlan: reported === undefined ? (inferred.get(vni) ?? null) : reported }]
   })
 }
 
 /** The one VLAN of each of these VNIs, if there is no doubt about any; else nothing. */
-function inferredVlans(vnis: readonly number[], bridged: readonly Entry[]): Map<number, number> {
-  const all = new Map<number, number>()
+function inferVlans(vnis: readonly number[], bridged: readonly FdbEntry[]): Map<number, number> {
+  const vlanByVni = new Map<number, number>()
   for (const vni of vnis) {
-    const named = bridged.filter(({ vlan }) => vlan !== null && String(vni).endsWith(String(vlan)))
-    if (named.length === 1) all.set(vni, named[0]!.vlan!)
+    const candidates = bridged.filter(({ vlan }) => vlan !== null && String(vni).endsWith(String(vlan)))
+    if (candidates.length === 1) vlanByVni.set(vni, candidates[0]!.vlan!)
   }
-  return all.size === vnis.length && new Set(all.values()).size === all.size ? all : new Map()
+  return vlanByVni.size === vnis.length && new Set(vlanByVni.values()).size === vlanByVni.size
+    ? vlanByVni
+    : new Map()
 }
 
 /**
  * The bridge says through which VXLAN interface an address is reached; the interface's own table, behind
  * which VTEP.
  */
-function vtepsOf(tunnelled: readonly Entry[], nexthops: NexthopObjects): Map<string, string> {
-  const byEntry = Map.groupBy(tunnelled, identityInVlan)
-  const vteps = [...byEntry].map(([key, same]): [string, string] => {
-    const addresses = same.flatMap(({ item }) => {
+function indexVteps(tunneled: readonly FdbEntry[], nexthops: NexthopObjects): Map<string, string> {
+  const byEntry = Map.groupBy(tunneled, getPortVlanKey)
+  const vteps = [...byEntry].map(([key, group]): [string, string] => {
+    const addresses = group.flatMap(({ item }) => {
       const id = getNumber(item, 'nhid')
-      const several =
+      const groupGateways =
         id === undefined ? [] : expandNexthopGroup(id, nexthops).map((hop) => getString(hop, 'gateway'))
-      return [getString(item, 'dst'), ...several].filter((address) => address !== undefined)
+      return [getString(item, 'dst'), ...groupGateways].filter((address) => address !== undefined)
     })
     return [key, [...new Set(addresses)].sort().join(' ')]
   })
   return new Map(vteps.filter(([, addresses]) => addresses !== ''))
 }
 
-function identity({ macAddress, port }: Entry): string {
+function getPortKey({ macAddress, port }: FdbEntry): string {
   return `${macAddress} ${port}`
 }
 
-function identityInVlan(entry: Entry): string {
-  return `${identity(entry)} ${entry.vlan}`
+function getPortVlanKey(entry: FdbEntry): string {
+  return `${getPortKey(entry)} ${entry.vlan}`
 }
 
 /**

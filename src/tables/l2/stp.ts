@@ -22,7 +22,7 @@ mstpctl -f json showbridge $left || [ -z "$left" ]`,
 )
 const keys = ['bridge']
 
-const root: Column = {
+const rootColumn: Column = {
   header: 'Root',
   cell: ({ row }) =>
     row.rootId !== null && row.rootId === row.bridgeId ? 'this bridge' : String(row.rootId ?? '-'),
@@ -42,7 +42,7 @@ export const stpTable: Table = {
   types: { integer: ['rootCost', 'topologyChanges'], list: ['forwarding', 'blocked'] },
   keys,
   parse: ([interfaces, mstp]) =>
-    interfaces === undefined ? [] : uniqueRows(keys, stpRows(parseInterfaces(interfaces), mstp ?? '')),
+    interfaces === undefined ? [] : uniqueRows(keys, toStpRows(parseInterfaces(interfaces), mstp ?? '')),
   shows: [
     {
       name: 'stp-topology',
@@ -52,7 +52,7 @@ export const stpTable: Table = {
         hostnameColumn,
         fieldColumn('Bridge', 'bridge'),
         fieldColumn('Protocol', 'protocol', '-'),
-        root,
+        rootColumn,
         fieldColumn('Root Port', 'rootPort', '-'),
         fieldColumn('Forwarding', 'forwarding', '-'),
         fieldColumn('Blocked', 'blocked', '-'),
@@ -60,31 +60,31 @@ export const stpTable: Table = {
       ],
     },
   ],
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
-function stpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
+function toStpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
   const trees = new Map(
-    (output.trim() ? parseJsonObjects(output, mstpSource.argv, ['bridge']) : []).map((one) => [
-      one.bridge,
-      one,
+    (output.trim() ? parseJsonObjects(output, mstpSource.argv, ['bridge']) : []).map((entry) => [
+      entry.bridge,
+      entry,
     ]),
   )
   return interfaces
     .filter(({ kind, data }) => kind === 'bridge' && (getNumber(data, 'stp_state') ?? 0) !== 0)
     .map(({ name, data }) => {
-      const ports = interfaces.filter((one) => one.master === name && one.masterKind !== 'vrf')
-      const namesOf = (fits: (state: string | undefined) => boolean) =>
+      const ports = interfaces.filter((entry) => entry.master === name && entry.masterKind !== 'vrf')
+      const portsWhere = (matches: (state: string | undefined) => boolean) =>
         ports
-          .filter(({ port }) => fits(getString(port, 'state')))
-          .map((one) => one.name)
+          .filter(({ port }) => matches(getString(port, 'state')))
+          .map((entry) => entry.name)
           .sort(naturalCompare)
       return {
         bridge: name,
-        ...(getNumber(data, 'stp_state') === 1 ? treeOfKernel(data, ports) : treeOfMstpd(trees.get(name))),
-        forwarding: namesOf((state) => state === 'forwarding'),
-        blocked: namesOf((state) => state !== undefined && state !== 'forwarding' && state !== 'disabled'),
-        topologyChanges: countIn(trees.get(name), 'topology-change-count'),
+        ...(getNumber(data, 'stp_state') === 1 ? getKernelTree(data, ports) : getMstpdTree(trees.get(name))),
+        forwarding: portsWhere((state) => state === 'forwarding'),
+        blocked: portsWhere((state) => state !== undefined && state !== 'forwarding' && state !== 'disabled'),
+        topologyChanges: getMstpdNumber(trees.get(name), 'topology-change-count'),
       }
     })
 }
@@ -93,32 +93,34 @@ function stpRows(interfaces: readonly LinuxInterface[], output: string): Row[] {
  * The root is what the port towards it says: iproute2 before 6.6 prints a bridge's own identity as that of
  * the root.
  */
-function treeOfKernel(data: JsonObject, ports: readonly LinuxInterface[]): Row {
-  const number = getNumber(data, 'root_port') ?? 0
-  const port = ports.find((one) => number !== 0 && Number(getString(one.port, 'no')) === number)
-  const own = identityOf(getString(data, 'bridge_id'))
+function getKernelTree(data: JsonObject, ports: readonly LinuxInterface[]): Row {
+  const rootPortNumber = getNumber(data, 'root_port') ?? 0
+  const port = ports.find(
+    (entry) => rootPortNumber !== 0 && Number(getString(entry.port, 'no')) === rootPortNumber,
+  )
+  const bridgeId = normalizeBridgeId(getString(data, 'bridge_id'))
   return {
     protocol: 'stp',
-    bridgeId: own,
-    rootId: number === 0 ? own : identityOf(port && getString(port.port, 'root_id')),
+    bridgeId: bridgeId,
+    rootId: rootPortNumber === 0 ? bridgeId : normalizeBridgeId(port && getString(port.port, 'root_id')),
     rootPort: port?.name ?? null,
     rootCost: getNumber(data, 'root_path_cost') ?? null,
   }
 }
 
-function treeOfMstpd(tree: JsonObject = {}): Row {
+function getMstpdTree(tree: JsonObject = {}): Row {
   return {
     protocol: getString(tree, 'force-protocol-version') ?? null,
-    bridgeId: identityOf(getString(tree, 'bridge-id')),
-    rootId: identityOf(getString(tree, 'designated-root')),
+    bridgeId: normalizeBridgeId(getString(tree, 'bridge-id')),
+    rootId: normalizeBridgeId(getString(tree, 'designated-root')),
     // `swp1 (#1)`
     rootPort: getString(tree, 'root-port')?.split(' ')[0] || null,
-    rootCost: countIn(tree, 'path-cost'),
+    rootCost: getMstpdNumber(tree, 'path-cost'),
   }
 }
 
 /** mstpd puts its numbers between quotes. */
-function countIn(tree: JsonObject = {}, field: string): number | null {
+function getMstpdNumber(tree: JsonObject = {}, field: string): number | null {
   const text = getString(tree, field)
   return text !== undefined && /^\d+$/.test(text) ? Number(text) : (getNumber(tree, field) ?? null)
 }
@@ -127,28 +129,33 @@ function countIn(tree: JsonObject = {}, field: string): number | null {
  * A bridge's identity as `bridge` writes it, `8000.02:00:00:00:00:01`, from the kernel's `8000.2:0:0:0:0:1`
  * or mstpd's `8.000.02:00:00:00:00:01`.
  */
-function identityOf(text: string | undefined): string | null {
-  const parts = /^([\da-f])\.?([\da-f]{3})\.([\da-f:]+)$/i.exec(text ?? '')
-  if (!parts) return null
-  const address = parts[3]!.split(':').map((byte) => byte.padStart(2, '0'))
-  return `${parts[1]}${parts[2]}.${address.join(':')}`.toLowerCase()
+function normalizeBridgeId(text: string | undefined): string | null {
+  const match = /^([\da-f])\.?([\da-f]{3})\.([\da-f:]+)$/i.exec(text ?? '')
+  if (!match) return null
+  const address = match[3]!.split(':').map((byte) => byte.padStart(2, '0'))
+  return `${match[1]}${match[2]}.${address.join(':')}`.toLowerCase()
 }
 
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const bridge = fieldText(change.after, 'bridge')
   if (bridge === undefined) return undefined
-  const tell = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
-  const [to, port, way] = [
+  const event = createEventBuilder('STP', `STP: ${truncatePrintable(change.hostname)} ${bridge}`, bridge)
+  const [rootChange, port, portChange] = [
     fieldChange(change, 'rootId'),
     fieldText(change.after, 'rootPort'),
     fieldChange(change, 'rootPort'),
   ]
-  if (to) {
-    const now =
-      fieldText(change.after, 'bridgeId') === to.to ? 'this bridge' : `${to.to}${port ? ` by ${port}` : ''}`
-    return tell('WARNING', `the root of the spanning tree changed from ${to.from} to ${now}`)
+  if (rootChange) {
+    const newRoot =
+      fieldText(change.after, 'bridgeId') === rootChange.to
+        ? 'this bridge'
+        : `${rootChange.to}${port ? ` by ${port}` : ''}`
+    return event('WARNING', `the root of the spanning tree changed from ${rootChange.from} to ${newRoot}`)
   }
-  if (way)
-    return tell('WARNING', `the way to the root of the spanning tree changed from ${way.from} to ${way.to}`)
-  return fieldChange(change, 'topologyChanges') && tell('INFO', 'the topology of the spanning tree changed')
+  if (portChange)
+    return event(
+      'WARNING',
+      `the way to the root of the spanning tree changed from ${portChange.from} to ${portChange.to}`,
+    )
+  return fieldChange(change, 'topologyChanges') && event('INFO', 'the topology of the spanning tree changed')
 }

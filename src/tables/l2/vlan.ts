@@ -30,7 +30,7 @@ export const vlanTable: Table = {
       ? []
       : uniqueRows(
           keys,
-          vlanRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
+          toVlanRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
         ),
   shows: [
     {
@@ -58,37 +58,41 @@ export const vlanTable: Table = {
         lastChangedColumn,
       ],
       filter: (args) => {
-        const number = parseVlanArgument(args)!
-        return ({ row }) => isInRanges(row.vlans as readonly string[], number)
+        const vlanId = parseVlanArgument(args)!
+        return ({ row }) => isInRanges(row.vlans as readonly string[], vlanId)
       },
-      project: (args) => (stored) => only(parseVlanArgument(args)!, stored),
+      project: (args) => (stored) => projectToVlan(parseVlanArgument(args)!, stored),
     },
   ],
 }
 
-function vlanRows(interfaces: readonly LinuxInterface[], known: ReadonlyMap<string, PortVlans>): Row[] {
-  const aware = createVlanAwareLookup(interfaces)
+function toVlanRows(interfaces: readonly LinuxInterface[], portVlans: ReadonlyMap<string, PortVlans>): Row[] {
+  const isVlanAware = createVlanAwareLookup(interfaces)
   const parents = Map.groupBy(
     interfaces.filter(({ kind }) => kind === 'vlan'),
     ({ parent }) => parent,
   )
   return interfaces.flatMap(({ name, kind }) => {
     const isBridge = kind === 'bridge'
-    const ports = interfaces.filter(({ master }) => isBridge && master === name && aware(name))
+    const ports = interfaces.filter(({ master }) => isBridge && master === name && isVlanAware(name))
     const tagged = ports.flatMap((port) => {
-      const vlans = known.get(port.name)?.vlans ?? []
+      const vlans = portVlans.get(port.name)?.vlans ?? []
       return vlans.length > 0 ? [{ port: port.name, vlans }] : []
     })
-    const own = (parents.get(name) ?? []).flatMap(({ data }) => getNumber(data, 'id') ?? [])
-    const above = mergeVlanRanges(own.map(String))
-    const inBridge = isBridge && aware(name) ? (known.get(name)?.vlans ?? []) : []
-    const vlans = mergeVlanRanges([...above, ...inBridge, ...tagged.flatMap((port) => port.vlans)])
+    const subinterfaceIds = (parents.get(name) ?? []).flatMap(({ data }) => getNumber(data, 'id') ?? [])
+    const subinterfaceVlans = mergeVlanRanges(subinterfaceIds.map(String))
+    const inBridge = isBridge && isVlanAware(name) ? (portVlans.get(name)?.vlans ?? []) : []
+    const vlans = mergeVlanRanges([
+      ...subinterfaceVlans,
+      ...inBridge,
+      ...tagged.flatMap((port) => port.vlans),
+    ])
     if (vlans.length === 0) return []
     return [
       {
         interface: name,
         vlans,
-        svis: isBridge ? above : [],
+        svis: isBridge ? subinterfaceVlans : [],
         ports: isBridge ? tagged.map((port) => `${port.port} ${port.vlans.join(' ')}`) : [],
       },
     ]
@@ -96,12 +100,12 @@ function vlanRows(interfaces: readonly LinuxInterface[], known: ReadonlyMap<stri
 }
 
 /** What a row has of one VLAN. */
-function only(number: number, stored: StoredRow): StoredRow {
+function projectToVlan(vlanId: number, stored: StoredRow): StoredRow {
   const { row } = stored
   const ports = (row.ports as readonly string[]).flatMap((text) => {
     const [port = '', ...vlans] = text.split(' ')
-    return isInRanges(vlans, number) ? [port] : []
+    return isInRanges(vlans, vlanId) ? [port] : []
   })
-  const svis = isInRanges(row.svis as readonly string[], number) ? [String(number)] : []
-  return { ...stored, row: { ...row, vlans: [String(number)], svis, ports } }
+  const svis = isInRanges(row.svis as readonly string[], vlanId) ? [String(vlanId)] : []
+  return { ...stored, row: { ...row, vlans: [String(vlanId)], svis, ports } }
 }

@@ -41,14 +41,14 @@ export type VlanByVniLookup = (port: string, vni: number) => number | null | und
 /** From the output of `tunnelSource`. VLANs of a bridge that knows none are none. */
 export function createVlanByVniLookup(
   output: string | undefined,
-  aware: (port: string) => boolean,
+  isVlanAware: (port: string) => boolean,
 ): VlanByVniLookup {
   const ranges = parseVlanVniRanges(output)
   return (port, vni) => {
-    if (!aware(port)) return null
-    const known = ranges.filter((range) => range.port === port)
-    const range = known.find((one) => one.vni <= vni && vni <= one.last)
+    if (!isVlanAware(port)) return null
+    const portRanges = ranges.filter((range) => range.port === port)
+    const range = portRanges.find((entry) => entry.vni <= vni && vni <= entry.last)
     if (range) return range.vlan + vni - range.vni
-    return known.length === 0 ? undefined : null
+    return portRanges.length === 0 ? undefined : null
   }
 }

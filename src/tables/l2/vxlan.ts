@@ -43,7 +43,7 @@ export const vxlanTable: Table = {
   parse: ([interfaces, vlans, tunnels, flooding]) =>
     interfaces === undefined
       ? []
-      : uniqueRows(keys, vxlanRows(parseInterfaces(interfaces), { vlans, tunnels, flooding })),
+      : uniqueRows(keys, toVxlanRows(parseInterfaces(interfaces), { vlans, tunnels, flooding })),
   shows: [
     {
       name: 'vxlan',
@@ -66,66 +66,74 @@ export const vxlanTable: Table = {
   ],
 }
 
-type Outputs = Readonly<Record<'vlans' | 'tunnels' | 'flooding', string | undefined>>
+type VxlanOutputs = Readonly<Record<'vlans' | 'tunnels' | 'flooding', string | undefined>>
 
-function vxlanRows(interfaces: readonly LinuxInterface[], { vlans, tunnels, flooding }: Outputs): Row[] {
-  const aware = createVlanAwareLookup(interfaces)
+function toVxlanRows(
+  interfaces: readonly LinuxInterface[],
+  { vlans, tunnels, flooding }: VxlanOutputs,
+): Row[] {
+  const isVlanAware = createVlanAwareLookup(interfaces)
   const ports = vlans === undefined ? new Map() : parsePortVlans(vlans)
   const ranges = parseVlanVniRanges(tunnels)
-  const { lists, vnis } = floodingOf(flooding ?? '')
+  const { lists, vnis } = parseFloodLists(flooding ?? '')
   return interfaces
     .filter(({ kind }) => kind === 'vxlan')
-    .flatMap((one) => {
-      const { name, data } = one
-      const listed = (vni: number) => [...(lists.get(name) ?? []), ...(lists.get(`${name} ${vni}`) ?? [])]
+    .flatMap((device) => {
+      const { name, data } = device
+      const floodTargets = (vni: number) => [
+        ...(lists.get(name) ?? []),
+        ...(lists.get(`${name} ${vni}`) ?? []),
+      ]
       const row = (vni: number, vlan: number | null): Row => ({
         vni,
         interface: name,
-        protocol: protocolOf(one),
+        protocol: getProtocol(device),
         vtepIp: getString(data, 'local') ?? getString(data, 'local6') ?? null,
         vlan,
-        replicationList: [...new Set([...remotesOf(one), ...listed(vni)])].sort(naturalCompare),
+        replicationList: [...new Set([...getStaticRemotes(device), ...floodTargets(vni)])].sort(
+          naturalCompare,
+        ),
       })
       const id = getNumber(data, 'id')
       if (data.external !== true)
-        return id === undefined ? [] : [row(id, aware(name) ? (ports.get(name)?.pvid ?? null) : null)]
-      const mapped = ranges.filter(({ port }) => port === name).flatMap(oneByOne)
-      const others = vnis.filter(({ port }) => port === name).flatMap(oneByOne)
-      return [...mapped, ...others].map(({ vni, vlan }) => row(vni, vlan))
+        return id === undefined ? [] : [row(id, isVlanAware(name) ? (ports.get(name)?.pvid ?? null) : null)]
+      const mapped = ranges.filter(({ port }) => port === name).flatMap(expandRange)
+      const unmapped = vnis.filter(({ port }) => port === name).flatMap(expandRange)
+      return [...mapped, ...unmapped].map(({ vni, vlan }) => row(vni, vlan))
     })
 }
 
 /** More VNIs than there are VLANs are no range that somebody made. */
-const MOST = 4096
+const MAX_VNIS_PER_RANGE = 4096
 
-function oneByOne({ vni, last, vlan }: { vni: number; last: number; vlan: number | null }) {
-  const length = Math.min(Math.max(last - vni + 1, 0), MOST)
+function expandRange({ vni, last, vlan }: { vni: number; last: number; vlan: number | null }) {
+  const length = Math.min(Math.max(last - vni + 1, 0), MAX_VNIS_PER_RANGE)
   return Array.from({ length }, (_, i) => ({ vni: vni + i, vlan: vlan === null ? null : vlan + i }))
 }
 
 /** One other end, or a group, that an interface was made with. */
-function remotesOf({ data }: LinuxInterface): string[] {
+function getStaticRemotes({ data }: LinuxInterface): string[] {
   return ['remote', 'remote6', 'group', 'group6'].flatMap((field) => getString(data, field) ?? [])
 }
 
-function protocolOf({ data, port, masterKind }: LinuxInterface): string {
+function getProtocol({ data, port, masterKind }: LinuxInterface): string {
   if ('group' in data || 'group6' in data) return 'multicast'
   // iproute2 5 says no more of a single device than that it is `external`.
   return (data.learning ?? port.learning) === false && masterKind === 'bridge' ? 'EVPN' : 'static'
 }
 
-interface Flooding {
+interface FloodLists {
   /** Addresses by the interface, or by the interface and the VNI. */
   readonly lists: ReadonlyMap<string, readonly string[]>
   readonly vnis: readonly { port: string; vni: number; last: number; vlan: null }[]
 }
 
 /** From the output of `floodSource`. */
-function floodingOf(output: string): Flooding {
+function parseFloodLists(output: string): FloodLists {
   const lists = new Map<string, string[]>()
   const lines = output.split('\n').filter((line) => line.trim() !== '')
-  const json = lines.findIndex((line) => line.startsWith('['))
-  for (const line of json < 0 ? lines : lines.slice(0, json)) {
+  const jsonStart = lines.findIndex((line) => line.startsWith('['))
+  for (const line of jsonStart < 0 ? lines : lines.slice(0, jsonStart)) {
     const port = /^00:00:00:00:00:00 dev (\S+) /.exec(line)?.[1]
     if (port === undefined)
       throw unexpectedOutputError(floodSource.argv, `expected a flood list entry, got "${line.slice(0, 60)}"`)
@@ -134,7 +142,8 @@ function floodingOf(output: string): Flooding {
     const key = vni === undefined ? port : `${port} ${vni}`
     if (to !== undefined) lists.set(key, [...(lists.get(key) ?? []), to])
   }
-  const ports = json < 0 ? [] : parseJsonObjects(lines.slice(json).join('\n'), floodSource.argv, ['ifname'])
+  const ports =
+    jsonStart < 0 ? [] : parseJsonObjects(lines.slice(jsonStart).join('\n'), floodSource.argv, ['ifname'])
   const vnis = ports.flatMap((port) =>
     getObjects(port, 'vnis').flatMap((range) => {
       const vni = getNumber(range, 'vni')

@@ -19,11 +19,11 @@ export const addressTable: Table = {
   sources: [interfaceSource],
   fields: ['address', 'interface', 'vrf'],
   keys,
-  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, addressRows(output))),
-  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, parseAddresses(output))),
+  shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
-function addressRows(output: string): Row[] {
+function parseAddresses(output: string): Row[] {
   const interfaces = parseInterfaces(output)
   const vrf = createInterfaceVrfLookup(interfaces)
   return interfaces.flatMap(({ name, addresses }) =>
@@ -37,7 +37,7 @@ function addressRows(output: string): Row[] {
   )
 }
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
+function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-addresses`,
     usage: `show ${family} addresses [<remote-interface>] [<ip>|<ip/prefixlen>] [vrf <vrf>] ${TIME_ARGS_USAGE} [count] [json]`,
@@ -49,11 +49,11 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
       fieldColumn('VRF', 'vrf'),
       lastChangedColumn,
     ],
-    filter: (args) => asked(args, version),
+    filter: (args) => buildFilter(args, version),
   }
 }
 
-function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
   const prefix = parsePrefixArgument(args, version)
   const name = createNameFilter(args, 'remote-interface')
   const vrf = createNameFilter(args, 'vrf')
@@ -62,10 +62,10 @@ function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boo
     String(row.address).includes(separator) &&
     name(row.interface) &&
     vrf(row.vrf) &&
-    addressFits(prefix, String(row.address))
+    matchesPrefix(prefix, String(row.address))
 }
 
-function addressFits(prefix: IpPrefix | undefined, text: string): boolean {
+function matchesPrefix(prefix: IpPrefix | undefined, text: string): boolean {
   const parsed = prefix && parsePrefix(text)
   return !prefix || (parsed !== undefined && matchesAddressFilter(prefix, parsed))
 }

@@ -31,13 +31,13 @@ const source: TableSource = {
 const sources: readonly TableSource[] = [source, interfaceSource]
 const keys = ['ipAddress', 'interface']
 
-const followed: IncrementalSpec = {
+const incremental: IncrementalSpec = {
   dependsOn: 'link',
   groupKey: (item) => `${getString(item, 'dst')} ${getString(item, 'dev')}`,
   applyEvent: (_, { op, item }) => (op === 'gone' ? [] : [item]),
   createRowBuilder: (outputs) => {
     const vrf = createInterfaceVrfLookup(parseInterfaces(outputs[1] ?? '[]'))
-    return (_, items) => items.flatMap((item) => neighborRows(item, vrf))
+    return (_, items) => items.flatMap((item) => toNeighborRows(item, vrf))
   },
 }
 
@@ -51,12 +51,12 @@ export const neighborTable: Table = {
   fields: ['ipAddress', 'interface', 'macAddress', 'vrf', 'remote'],
   types: { boolean: ['remote'] },
   keys,
-  parse: createFullParser(followed, { sources, keys, needs: 1 }),
-  incremental: followed,
-  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+  parse: createFullParser(incremental, { sources, keys, requiredSource: 1 }),
+  incremental: incremental,
+  shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
-function neighborRows(item: JsonObject, vrf: (name: string) => string): Row[] {
+function toNeighborRows(item: JsonObject, vrf: (name: string) => string): Row[] {
   const ipAddress = getString(item, 'dst')!
   const dev = getString(item, 'dev')!
   const macAddress = getString(item, 'lladdr')
@@ -64,15 +64,15 @@ function neighborRows(item: JsonObject, vrf: (name: string) => string): Row[] {
   const remote = 'extern_learn' in item
   // FAILED and INCOMPLETE may still carry an old address. Multicast and loopback entries are NOARP,
   // nobody's doing. On a tunnel (NHRP) the address below is an IP address.
-  const known =
+  const isResolved =
     macAddress !== undefined &&
     isMacAddress(macAddress) &&
     !states.some((state) => state === 'FAILED' || state === 'INCOMPLETE')
-  if (!known || (states.includes('NOARP') && !remote)) return []
+  if (!isResolved || (states.includes('NOARP') && !remote)) return []
   return [{ ipAddress, interface: dev, macAddress, vrf: vrf(dev), remote }]
 }
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
+function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-neighbors`,
     usage: `show ${family} neighbors [<remote-interface>] [<ip>] [vrf <vrf>] [<mac>] ${TIME_ARGS_USAGE} [count] [json]`,
@@ -86,11 +86,11 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
       fieldColumn('Remote', 'remote'),
       lastChangedColumn,
     ],
-    filter: (args) => asked(args, version),
+    filter: (args) => buildFilter(args, version),
   }
 }
 
-function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
   const ip = parsePrefixArgument(args, version)
   const mac = parseMacArgument(args)
   const name = createNameFilter(args, 'remote-interface')

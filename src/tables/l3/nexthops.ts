@@ -38,8 +38,8 @@ export function expandNexthopGroup(id: number, objects: NexthopObjects): JsonObj
   const group = getObjects(object, 'group')
   if (group.length === 0) return [object]
   return group.map((member) => {
-    const [one, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]
-    const known = one === undefined ? undefined : objects.get(one)
-    return { ...(known ?? { id: one }), ...(weight === undefined ? {} : { weight }) }
+    const [memberId, weight] = [getNumber(member, 'id'), getNumber(member, 'weight')]
+    const resolved = memberId === undefined ? undefined : objects.get(memberId)
+    return { ...(resolved ?? { id: memberId }), ...(weight === undefined ? {} : { weight }) }
   })
 }

@@ -23,19 +23,19 @@ import { expandNexthopGroup, indexNexthopObjects, type NexthopObjects, nexthopSo
 // Each family by itself: without one, `table all` also lists what is no unicast IP route, such as MPLS
 // labels. The kernel says nothing of the IPv4 routes that go with an interface or an address, so that those
 // events make them be read again.
-const listing = (version: 4 | 6): TableSource => ({
+const routeSource = (version: 4 | 6): TableSource => ({
   argv: ['ip', `-${version}`, '-d', '-j', 'route', 'show', 'table', 'all'],
   triggers: ['link', 'address'],
   lists: { kind: `ipv${version}-route`, needed: ['dst'] },
 })
-const sources: readonly TableSource[] = [listing(4), listing(6), interfaceSource, nexthopSource]
+const sources: readonly TableSource[] = [routeSource(4), routeSource(6), interfaceSource, nexthopSource]
 const keys = ['vrf', 'prefix', 'type', 'metric']
 
 /** Types of entries that are no routes of the operator's: the kernel makes them for every address. */
-const noise = new Set(['broadcast', 'multicast', 'anycast'])
+const IGNORED_TYPES = new Set(['broadcast', 'multicast', 'anycast'])
 
 /** What the nexthops column says of a route that leads nowhere. */
-const dead: Readonly<Record<string, string>> = {
+const DISCARD_LABELS: Readonly<Record<string, string>> = {
   blackhole: 'Blackhole',
   unreachable: 'Unreachable',
   prohibit: 'Prohibited',
@@ -43,35 +43,36 @@ const dead: Readonly<Record<string, string>> = {
 }
 
 /** What a route has that was given no metric, in IPv4 and IPv6. */
-const usualMetrics: readonly unknown[] = [0, 1024]
+const DEFAULT_METRICS: readonly unknown[] = [0, 1024]
 /** What the kernel gives to connected IPv6 networks, and FRR to every route. */
-const givenMetrics: readonly unknown[] = [256, 20]
+const AUTOMATIC_METRICS: readonly unknown[] = [256, 20]
 
 const nexthops: Column = {
   header: 'Nexthops',
   cell: ({ row }) => {
-    const nowhere = dead[String(row.type)]
-    const to = nowhere ?? (row.nexthops as readonly string[]).join(', ')
-    const isUsual = usualMetrics.includes(row.metric) || (!nowhere && givenMetrics.includes(row.metric))
+    const discardLabel = DISCARD_LABELS[String(row.type)]
+    const to = discardLabel ?? (row.nexthops as readonly string[]).join(', ')
+    const isDefaultMetric =
+      DEFAULT_METRICS.includes(row.metric) || (!discardLabel && AUTOMATIC_METRICS.includes(row.metric))
     // A route of last resort stands beside the one that is used: the metric tells them apart.
-    return isUsual ? to : `${to} (metric ${row.metric})`
+    return isDefaultMetric ? to : `${to} (metric ${row.metric})`
   },
 }
 
-const followed: IncrementalSpec = {
+const incremental: IncrementalSpec = {
   dependsOn: 'link',
   groupKey: (item, kind) => {
     const dst = getString(item, 'dst')!
-    if (noise.has(typeOf(item)) || isEverywhere(dst)) return undefined
+    if (IGNORED_TYPES.has(getRouteType(item)) || isLoopbackOrLinkLocal(dst)) return undefined
     const from = getString(item, 'from')
-    return from === undefined ? prefixOf(dst, kind) : `${prefixOf(dst, kind)} from ${from}`
+    return from === undefined ? toPrefix(dst, kind) : `${toPrefix(dst, kind)} from ${from}`
   },
   isEssential: (item) => getString(item, 'protocol') === 'kernel' || getString(item, 'dst') === 'default',
-  applyEvent: after,
-  createRowBuilder: ([, , interfaces, nexthops], listed) => {
+  applyEvent: applyRouteEvent,
+  createRowBuilder: ([, , interfaces, nexthops], allRoutes) => {
     const vrf = createRouteTableVrfLookup(parseInterfaces(interfaces ?? '[]'))
-    const objects = indexNexthopObjects(listed, nexthops)
-    return (prefix, items) => merged(items.map((item) => routeRow(item, { prefix, vrf, objects })))
+    const objects = indexNexthopObjects(allRoutes, nexthops)
+    return (prefix, items) => mergeRows(items.map((item) => toRouteRow(item, { prefix, vrf, objects })))
   },
 }
 
@@ -87,9 +88,9 @@ export const routeTable: Table = {
   fields: ['vrf', 'prefix', 'type', 'metric', 'origin', 'protocol', 'nexthops'],
   types: { integer: ['metric'], boolean: ['origin'], list: ['nexthops'] },
   keys,
-  parse: createFullParser(followed, { sources, keys, needs: 2 }),
-  incremental: followed,
-  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+  parse: createFullParser(incremental, { sources, keys, requiredSource: 2 }),
+  incremental: incremental,
+  shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
   displayName: (row) => `${row.prefix}${formatVrfSuffix(String(row.vrf))}`,
 }
 
@@ -100,15 +101,15 @@ export function parseRouteKeyPrefix(key: string): string {
   return key.slice(begin, end < 0 ? undefined : end)
 }
 
-interface Around {
+interface RouteContext {
   readonly prefix: string
   readonly vrf: (table: string) => string
   readonly objects: NexthopObjects
 }
 
-function routeRow(item: JsonObject, { prefix, vrf, objects }: Around): Row {
-  const hops = hopsOf(item, objects)
-  const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : typeOf(item)
+function toRouteRow(item: JsonObject, { prefix, vrf, objects }: RouteContext): Row {
+  const hops = getHops(item, objects)
+  const type = hops.some((hop) => 'blackhole' in hop) ? 'blackhole' : getRouteType(item)
   const protocol = getString(item, 'protocol') ?? ''
   const tos = getString(item, 'tos')
   return {
@@ -116,22 +117,22 @@ function routeRow(item: JsonObject, { prefix, vrf, objects }: Around): Row {
     prefix,
     type,
     metric: getNumber(item, 'metric') ?? 0,
-    origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(isVia)),
+    origin: type === 'local' || (type === 'unicast' && protocol === 'kernel' && !hops.some(hasGateway)),
     protocol,
-    nexthops: dead[type] ? [] : hops.map((hop) => hopText(hop, tos)).sort(naturalCompare),
+    nexthops: DISCARD_LABELS[type] ? [] : hops.map((hop) => formatHop(hop, tos)).sort(naturalCompare),
   }
 }
 
 /** Before iproute2 5.0 the type stood without its key. */
-function typeOf(item: JsonObject): string {
+function getRouteType(item: JsonObject): string {
   return getString(item, 'type') ?? getString(item, '') ?? 'unicast'
 }
 
-function isEverywhere(dst: string): boolean {
+function isLoopbackOrLinkLocal(dst: string): boolean {
   return dst.startsWith('127.') || dst === '::1' || /^fe[89ab][\da-f]:/i.test(dst)
 }
 
-function prefixOf(dst: string, kind: KernelObjectKind): string {
+function toPrefix(dst: string, kind: KernelObjectKind): string {
   if (dst === 'default') return kind === 'ipv4-route' ? '0.0.0.0/0' : '::/0'
   return dst.includes('/') ? dst : `${dst}/${kind === 'ipv4-route' ? 32 : 128}`
 }
@@ -141,61 +142,62 @@ function prefixOf(dst: string, kind: KernelObjectKind): string {
  * same route, unless it was told to have them side by side. Of IPv6 it then says only what was added or taken
  * away, or all that is left: that is read again. What is not there any more was listed after it went.
  */
-function after(
+function applyRouteEvent(
   items: readonly JsonObject[],
   { kind, op, item }: KernelEvent,
 ): readonly JsonObject[] | undefined {
-  const same = items.filter((one) => identity(one) === identity(item))
-  const equal = same.find((one) => pathOf(one).join() === pathOf(item).join())
-  const others = items.filter((one) => one !== equal)
+  const group = items.filter((entry) => getRouteIdentity(entry) === getRouteIdentity(item))
+  const equal = group.find((entry) => getPaths(entry).join() === getPaths(item).join())
+  const others = items.filter((entry) => entry !== equal)
   if (op === 'gone') {
-    const ways = new Set(pathOf(item))
-    const isPart = kind === 'ipv6-route' && same.some((one) => pathOf(one).some((way) => ways.has(way)))
+    const paths = new Set(getPaths(item))
+    const isPart =
+      kind === 'ipv6-route' && group.some((entry) => getPaths(entry).some((path) => paths.has(path)))
     return equal || !isPart ? others : undefined
   }
   // Which of several was replaced is not said.
   if (op === 'replaced')
-    return same.length > 1 ? undefined : [...items.filter((one) => !same.includes(one)), item]
-  if (equal || same.length === 0) return [...others, item]
+    return group.length > 1 ? undefined : [...items.filter((entry) => !group.includes(entry)), item]
+  if (equal || group.length === 0) return [...others, item]
   return kind === 'ipv4-route' ? [...items, item] : undefined
 }
 
-function identity(item: JsonObject): string {
+function getRouteIdentity(item: JsonObject): string {
   return ['table', 'tos', 'metric', 'from'].map((field) => String(item[field])).join(' ')
 }
 
 /** The ways that a route leads, without what is so only at the moment. */
-function pathOf(item: JsonObject): string[] {
-  const what = `${typeOf(item)} ${getString(item, 'protocol')}`
-  return hopsOf(item, new Map())
-    .map((hop) => `${what} ${hopText({ ...hop, flags: [] }, undefined)}`)
+function getPaths(item: JsonObject): string[] {
+  const routeKind = `${getRouteType(item)} ${getString(item, 'protocol')}`
+  return getHops(item, new Map())
+    .map((hop) => `${routeKind} ${formatHop({ ...hop, flags: [] }, undefined)}`)
     .sort()
 }
 
-function isVia(hop: JsonObject): boolean {
+function hasGateway(hop: JsonObject): boolean {
   return 'gateway' in hop || 'via' in hop
 }
 
 /** The next hops of a route: its own, or those that the object whose number it has stands for. */
-function hopsOf(item: JsonObject, objects: NexthopObjects): JsonObject[] {
-  const several = getObjects(item, 'nexthops')
-  if (several.length > 0) return several
+function getHops(item: JsonObject, objects: NexthopObjects): JsonObject[] {
+  const multipath = getObjects(item, 'nexthops')
+  if (multipath.length > 0) return multipath
   const id = getNumber(item, 'nhid')
-  if (id === undefined || 'dev' in item || isVia(item)) return [item]
+  if (id === undefined || 'dev' in item || hasGateway(item)) return [item]
   return expandNexthopGroup(id, objects.has(id) ? objects : indexNexthopObjects([item], undefined))
 }
 
 /** `10.9.2.2: swp2` or `swp2`, with what is unusual about it: `10.9.2.2: swp2 (linkdown)`. */
-function hopText(hop: JsonObject, tos: string | undefined): string {
+function formatHop(hop: JsonObject, tos: string | undefined): string {
   const gateway = getString(hop, 'gateway') ?? getString(getObject(hop, 'via'), 'host')
   const weight = getNumber(hop, 'weight') ?? 1
   const notes: string[] = getStrings(hop, 'flags').filter((flag) => flag === 'dead' || flag === 'linkdown')
   if (weight !== 1) notes.push(`weight ${weight}`)
-  notes.push(...encapOf(hop))
+  notes.push(...formatEncap(hop))
   if (tos) notes.push(`tos ${tos}`)
-  const known = [gateway, getString(hop, 'dev')].filter((part) => part !== undefined).join(': ')
+  const target = [gateway, getString(hop, 'dev')].filter((part) => part !== undefined).join(': ')
   const id = getNumber(hop, 'id')
-  const to = known || (id === undefined ? '' : `nexthop ${id}`)
+  const to = target || (id === undefined ? '' : `nexthop ${id}`)
   return notes.length > 0 ? `${to} (${notes.join(', ')})` : to
 }
 
@@ -216,13 +218,13 @@ export interface Nexthop {
 export function parseNexthop(text: string): Nexthop | undefined {
   const [, gateway, name, notes] = /^(?:(\S+): )?(\S+)(?: \((.+)\))?$/.exec(text) ?? []
   if (name === undefined) return undefined
-  const all = notes?.split(', ') ?? []
-  const encap = all.find((note) => note.startsWith('encap '))
+  const attributes = notes?.split(', ') ?? []
+  const encap = attributes.find((note) => note.startsWith('encap '))
   return {
     ...(gateway ? { gateway } : {}),
     interface: name,
-    isDead: all.includes('dead'),
-    isForTos: all.some((note) => note.startsWith('tos ')),
+    isDead: attributes.includes('dead'),
+    isForTos: attributes.some((note) => note.startsWith('tos ')),
     ...(encap === undefined ? {} : { encap }),
   }
 }
@@ -231,31 +233,31 @@ export function parseNexthop(text: string): Nexthop | undefined {
  * What packets are wrapped in on this way: `encap mpls 100/200`, `encap ip id 4001 10.0.0.12`. An object of
  * its own since iproute2 6.3; before that its keys stand among those of the route or of the next hop.
  */
-function encapOf(hop: JsonObject): string[] {
-  const own = getObject(hop, 'encap')
-  const kind = getString(own, 'encap_type')
-  const former = getString(hop, 'encap')
-  const id = getNumber(own, 'id')
-  const to = kind ? getString(own, 'dst') : getString(hop, 'type' in hop ? 'dst#2' : 'dst')
-  if (kind === undefined && former === undefined) return []
-  return [['encap', kind ?? former, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
+function formatEncap(hop: JsonObject): string[] {
+  const encap = getObject(hop, 'encap')
+  const kind = getString(encap, 'encap_type')
+  const legacyKind = getString(hop, 'encap')
+  const id = getNumber(encap, 'id')
+  const to = kind ? getString(encap, 'dst') : getString(hop, 'type' in hop ? 'dst#2' : 'dst')
+  if (kind === undefined && legacyKind === undefined) return []
+  return [['encap', kind ?? legacyKind, id === undefined ? '' : `id ${id}`, to].filter(Boolean).join(' ')]
 }
 
 /**
  * The kernel may hold several routes to one prefix with one metric, such as the same IPv6 network connected
  * on two interfaces: one row with the nexthops of all of them.
  */
-function merged(rows: readonly Row[]): Row[] {
+function mergeRows(rows: readonly Row[]): Row[] {
   const byKey = Map.groupBy(rows, (row) => keys.map((field) => row[field]).join(' '))
-  return [...byKey.values()].map((same) => ({
-    ...same[0]!,
-    origin: same.some((row) => row.origin === true),
-    protocol: [...new Set(same.map((row) => String(row.protocol)))].sort().join(' '),
-    nexthops: [...new Set(same.flatMap((row) => row.nexthops as readonly string[]))].sort(naturalCompare),
+  return [...byKey.values()].map((group) => ({
+    ...group[0]!,
+    origin: group.some((row) => row.origin === true),
+    protocol: [...new Set(group.map((row) => String(row.protocol)))].sort().join(' '),
+    nexthops: [...new Set(group.flatMap((row) => row.nexthops as readonly string[]))].sort(naturalCompare),
   }))
 }
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
+function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-routes`,
     usage: `show ${family} routes [<ip>|<ip/prefixlen>] [vrf <vrf>] [origin] ${TIME_ARGS_USAGE} [count] [json]`,
@@ -268,16 +270,16 @@ function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
       nexthops,
       lastChangedColumn,
     ],
-    filter: (args) => asked(args, version),
+    filter: (args) => buildFilter(args, version),
   }
 }
 
-function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boolean {
   const prefix = parsePrefixArgument(args, version)
   const address = stringArgument(args, 'ip')
   const exact = address === undefined
   // The default route would cover it, and is never taken.
-  if (!exact && isEverywhere(normalizeIp(address)))
+  if (!exact && isLoopbackOrLinkLocal(normalizeIp(address)))
     throw new Error(`${address} is a loopback or link-local address, which is never routed`)
   const vrf = createNameFilter(args, 'vrf')
   const separator = version === 4 ? '.' : ':'
@@ -285,10 +287,10 @@ function asked(args: QueryArguments, version: 4 | 6): (stored: StoredRow) => boo
     String(row.prefix).includes(separator) &&
     vrf(row.vrf) &&
     (args.origin !== true || row.origin === true) &&
-    (!prefix || routeFits(prefix, exact, String(row.prefix)))
+    (!prefix || matchesRoute(prefix, exact, String(row.prefix)))
 }
 
-function routeFits(asked: IpPrefix, exact: boolean, text: string): boolean {
+function matchesRoute(wanted: IpPrefix, exact: boolean, text: string): boolean {
   const prefix = parsePrefix(text.split(' ')[0]!)
-  return prefix !== undefined && containsPrefix(prefix, asked) && (!exact || prefix.length === asked.length)
+  return prefix !== undefined && containsPrefix(prefix, wanted) && (!exact || prefix.length === wanted.length)
 }

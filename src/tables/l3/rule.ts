@@ -25,10 +25,12 @@ export const ruleTable: Table = {
       outputs.flatMap((output, i) =>
         output === undefined
           ? []
-          : parseJsonObjects(output, sources[i]!.argv, ['src']).map((item) => ruleRow(item, i === 0 ? 4 : 6)),
+          : parseJsonObjects(output, sources[i]!.argv, ['src']).map((item) =>
+              toRuleRow(item, i === 0 ? 4 : 6),
+            ),
       ),
     ),
-  shows: [showOf('ip', 4), showOf('ipv6', 6)],
+  shows: [createQuerySpec('ip', 4), createQuerySpec('ipv6', 6)],
 }
 
 /** Whether a rule is one of those that the kernel makes: all packets look into these tables. */
@@ -36,24 +38,24 @@ export function isDefaultRule({ packets, action }: Row): boolean {
   return packets === 'from all' && /^lookup (local|main|default|\[l3mdev-table\])$/.test(String(action))
 }
 
-function ruleRow(item: JsonObject, version: 4 | 6): Row {
+function toRuleRow(item: JsonObject, version: 4 | 6): Row {
   return {
     version,
     priority: getNumber(item, 'priority') ?? 0,
-    packets: packetsOf(item),
-    action: actionOf(item),
+    packets: formatSelector(item),
+    action: formatAction(item),
     protocol: getString(item, 'protocol') ?? null,
   }
 }
 
 /** What else a rule may ask for: its keys, by the words that `ip rule` has for them. */
-const CONDITIONS: Readonly<Record<string, string>> = {
+const SELECTOR_KEYWORDS: Readonly<Record<string, string>> = {
   ...{ tos: 'tos', dscp: 'dscp', fwmark: 'fwmark', iif: 'iif', oif: 'oif', ipproto: 'ipproto' },
   ...{ uid_start: 'uidrange', sport: 'sport', sport_start: 'sport', dport: 'dport', dport_start: 'dport' },
   ...{ tun_id: 'tun_id', flowlabel: 'flowlabel' },
 }
 /** What stands behind a value: the end of a range, or a mask. */
-const ENDS: Readonly<Record<string, readonly [sign: string, field: string]>> = {
+const SELECTOR_SUFFIXES: Readonly<Record<string, readonly [sign: string, field: string]>> = {
   uid_start: ['-', 'uid_end'],
   sport_start: ['-', 'sport_end'],
   dport_start: ['-', 'dport_end'],
@@ -64,7 +66,7 @@ const ENDS: Readonly<Record<string, readonly [sign: string, field: string]>> = {
   flowlabel: ['/', 'flowlabel_mask'],
 }
 /** Masks that leave nothing out: `ip` has them in JSON alone. */
-const WHOLE: Readonly<Record<string, number>> = {
+const FULL_MASKS: Readonly<Record<string, number>> = {
   sport: 0xffff,
   dport: 0xffff,
   dscp: 0x3f,
@@ -72,35 +74,36 @@ const WHOLE: Readonly<Record<string, number>> = {
 }
 
 /** `from 10.0.0.0/8 to 192.0.2.0/24 iif swp1`, as `ip rule` prints it. */
-function packetsOf(item: JsonObject): string {
+function formatSelector(item: JsonObject): string {
   const prefix = (field: 'src' | 'dst') => {
     const length = getNumber(item, `${field}len`)
     return `${getString(item, field)}${length === undefined ? '' : `/${length}`}`
   }
-  const others = Object.entries(CONDITIONS).flatMap(([field, word]) => {
-    const value = scalar(item[field])
-    const [sign = '', end = ''] = ENDS[field] ?? []
-    const last = Number(scalar(item[end])) === WHOLE[field] ? undefined : scalar(item[end])
-    return value === undefined ? [] : [`${word} ${value}${last === undefined ? '' : `${sign}${last}`}`]
+  const selectors = Object.entries(SELECTOR_KEYWORDS).flatMap(([field, keyword]) => {
+    const value = formatScalar(item[field])
+    const [sign = '', end = ''] = SELECTOR_SUFFIXES[field] ?? []
+    const last = Number(formatScalar(item[end])) === FULL_MASKS[field] ? undefined : formatScalar(item[end])
+    return value === undefined ? [] : [`${keyword} ${value}${last === undefined ? '' : `${sign}${last}`}`]
   })
   const from = `${'not' in item ? 'not ' : ''}from ${prefix('src')}`
-  return [from, ...(getString(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...others].join(' ')
+  return [from, ...(getString(item, 'dst') ? [`to ${prefix('dst')}`] : []), ...selectors].join(' ')
 }
 
-function actionOf(item: JsonObject): string {
+function formatAction(item: JsonObject): string {
   const table = getString(item, 'table')
-  const unless = (word: string, field = word) => (field in item ? ` ${word} ${scalar(item[field])}` : '')
+  const option = (keyword: string, field = keyword) =>
+    field in item ? ` ${keyword} ${formatScalar(item[field])}` : ''
   if (table !== undefined)
-    return `lookup ${table}${unless('suppress_prefixlength', 'suppress_prefixlen')}${unless('suppress_ifgroup')}`
+    return `lookup ${table}${option('suppress_prefixlength', 'suppress_prefixlen')}${option('suppress_ifgroup')}`
   if ('l3mdev' in item) return 'lookup [l3mdev-table]'
-  const to = scalar(item.goto)
+  const to = formatScalar(item.goto)
   return to === undefined ? (getString(item, 'action') ?? 'nop') : `goto ${to}`
 }
 
-const scalar = (value: unknown) =>
+const formatScalar = (value: unknown) =>
   typeof value === 'string' || typeof value === 'number' ? String(value) : undefined
 
-function showOf(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
+function createQuerySpec(family: 'ip' | 'ipv6', version: 4 | 6): TableQuerySpec {
   return {
     name: `${family}-rules`,
     usage: `show ${family} rules ${TIME_ARGS_USAGE} [count] [json]`,

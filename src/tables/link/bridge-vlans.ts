@@ -28,7 +28,7 @@ export interface PortVlans {
  * The VLANs of bridge ports by interface. Throws an Error with one sentence if the output is something else.
  */
 export function parsePortVlans(output: string): Map<string, PortVlans> {
-  const ports = portsOf(output).map((port): [string, PortVlans] => {
+  const ports = parsePorts(output).map((port): [string, PortVlans] => {
     const entries = getObjects(port, 'vlans')
       .map((entry) => ({
         first: getNumber(entry, 'vlan') ?? 0,
@@ -37,18 +37,21 @@ export function parsePortVlans(output: string): Map<string, PortVlans> {
       }))
       .sort((a, b) => a.first - b.first)
     const vlans = entries.map(({ first, last }) => (last === undefined ? `${first}` : `${first}-${last}`))
-    return [getString(port, 'ifname')!, { vlans, pvid: entries.find((one) => one.untagged)?.first ?? null }]
+    return [
+      getString(port, 'ifname')!,
+      { vlans, pvid: entries.find((entry) => entry.untagged)?.first ?? null },
+    ]
   })
   return new Map(ports)
 }
 
 /** Before iproute2 4.20 the ports were the keys of one object, and the VLANs their values. */
-function portsOf(output: string): JsonObject[] {
+function parsePorts(output: string): JsonObject[] {
   const { argv } = bridgeVlanSource
-  const answer = parseJsonOutput(output, argv)
-  if (typeof answer !== 'object' || answer === null || Array.isArray(answer))
+  const response = parseJsonOutput(output, argv)
+  if (typeof response !== 'object' || response === null || Array.isArray(response))
     return parseJsonObjects(output, argv, ['ifname'])
-  const ports = Object.entries(answer).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
+  const ports = Object.entries(response).map(([ifname, vlans]) => ({ ifname, vlans: vlans as unknown }))
   if (!ports.every(({ vlans }) => Array.isArray(vlans)))
     throw unexpectedOutputError(argv, 'expected a JSON array of objects')
   return ports
@@ -60,11 +63,11 @@ export function mergeVlanRanges(vlans: readonly string[]): string[] {
     .map((text) => text.split('-').map(Number))
     .map(([first = 0, last = first]) => ({ first, last }))
     .sort((a, b) => a.first - b.first)
-  const joined: { first: number; last: number }[] = []
+  const merged: { first: number; last: number }[] = []
   for (const { first, last } of ranges) {
-    const before = joined.at(-1)
-    if (before && first <= before.last + 1) before.last = Math.max(before.last, last)
-    else joined.push({ first, last })
+    const previous = merged.at(-1)
+    if (previous && first <= previous.last + 1) previous.last = Math.max(previous.last, last)
+    else merged.push({ first, last })
   }
-  return joined.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`))
+  return merged.map(({ first, last }) => (first === last ? `${first}` : `${first}-${last}`))
 }

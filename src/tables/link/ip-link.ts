@@ -71,7 +71,7 @@ export function parseInterfaces(output: string): LinuxInterface[] {
  * filter by them has VLAN 1 on each port all the same: that is not shown as if it did.
  */
 export function createVlanAwareLookup(interfaces: readonly LinuxInterface[]): (name: string) => boolean {
-  const byName = new Map(interfaces.map((one) => [one.name, one]))
+  const byName = new Map(interfaces.map((entry) => [entry.name, entry]))
   return (name) => {
     const bridge = byName.get(name)?.kind === 'bridge' ? name : byName.get(name)?.master
     return Boolean(bridge) && getNumber(byName.get(bridge!)?.data ?? {}, 'vlan_filtering') !== 0

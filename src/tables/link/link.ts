@@ -15,26 +15,26 @@ import {
 } from './ip-link.ts'
 import { isPhysicalPortName, toLinkEvent } from './link-events.ts'
 
-const types = [
+const LINK_TYPES = [
   ...['bond', 'bridge', 'dummy', 'eth', 'geneve', 'gre', 'loopback', 'macvlan', 'swp', 'veth', 'vlan'],
   ...['vrf', 'vxlan', 'wireguard'],
 ]
 /** What is never a port of a node that is itself a container or a virtual machine, whatever its name. */
-const built = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
+const NON_PORT_KINDS = new Set(['bond', 'bridge', 'macvlan', 'vlan', 'vrf', 'vxlan'])
 /** Kinds that have a VNI. */
-const overlays: readonly unknown[] = ['vxlan', 'geneve']
+const OVERLAY_KINDS: readonly unknown[] = ['vxlan', 'geneve']
 const keys = ['interface']
 /** What an interface's `state` can be. */
 export const LINK_STATES: readonly string[] = ['up', 'down', 'testing', 'dormant']
 
-const details: Column = { header: 'Details', cell: ({ row }) => detailsOf(row) }
+const detailsColumn: Column = { header: 'Details', cell: ({ row }) => formatDetails(row) }
 const columns: readonly Column[] = [
   hostnameColumn,
   fieldColumn('Interface', 'interface'),
   fieldColumn('Type', 'type'),
   fieldColumn('State', 'state'),
   fieldColumn('VRF', 'vrf'),
-  details,
+  detailsColumn,
   lastChangedColumn,
 ]
 
@@ -73,7 +73,7 @@ export const linkTable: Table = {
     if (interfaces === undefined) return []
     return uniqueRows(
       keys,
-      linkRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
+      toLinkRows(parseInterfaces(interfaces), vlans === undefined ? new Map() : parsePortVlans(vlans)),
     )
   },
   shows: [
@@ -82,67 +82,71 @@ export const linkTable: Table = {
       usage: `show interfaces [<remote-interface>] [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'interfaces with their type, state, VRF and settings',
       columns,
-      filter: asked,
+      filter: buildFilter,
     },
     {
       name: 'interfaces-type',
-      usage: `show interfaces type (${types.join('|')}|<kind>) [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
+      usage: `show interfaces type (${LINK_TYPES.join('|')}|<kind>) [state <state>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'interfaces of one type or Linux link kind',
       columns,
-      filter: asked,
+      filter: buildFilter,
     },
   ],
   toEvent: toLinkEvent,
 }
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
   const state = stringArgument(args, 'state')?.toLowerCase()
-  const type = types.find((one) => args[one] === true) ?? stringArgument(args, 'kind')
+  const type = LINK_TYPES.find((keyword) => args[keyword] === true) ?? stringArgument(args, 'kind')
   return ({ row }) =>
     name(row.interface) &&
     matchesFilter(state, row.state) &&
     (matchesFilter(type, row.type) || row.kind === type)
 }
 
-function linkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
+function toLinkRows(interfaces: readonly LinuxInterface[], ports: ReadonlyMap<string, PortVlans>): Row[] {
   const vrf = createInterfaceVrfLookup(interfaces)
-  const members = membersOf(interfaces)
-  const aware = createVlanAwareLookup(interfaces)
-  const byName = new Map(interfaces.map((one) => [one.name, one]))
-  return interfaces.map((one) => {
-    const port = aware(one.name) ? ports.get(one.name) : undefined
-    const own = members.get(one.name) ?? []
-    const id = getNumber(one.data, 'id')
+  const members = indexMembers(interfaces)
+  const isVlanAware = createVlanAwareLookup(interfaces)
+  const byName = new Map(interfaces.map((device) => [device.name, device]))
+  return interfaces.map((device) => {
+    const port = isVlanAware(device.name) ? ports.get(device.name) : undefined
+    const memberNames = members.get(device.name) ?? []
+    const id = getNumber(device.data, 'id')
     return {
-      interface: one.name,
-      type: typeOf(one),
-      state: stateOf(one),
-      adminState: one.flags.includes('UP') ? 'up' : 'down',
-      vrf: vrf(one.name),
-      mtu: one.mtu,
-      macAddress: one.macAddress,
-      master: one.master,
+      interface: device.name,
+      type: getLinkType(device),
+      state: getLinkState(device),
+      adminState: device.flags.includes('UP') ? 'up' : 'down',
+      vrf: vrf(device.name),
+      mtu: device.mtu,
+      macAddress: device.macAddress,
+      master: device.master,
       // What the kernel links a veth to is its other end.
-      parent: one.kind === undefined || one.kind === 'veth' ? null : one.parent,
-      members: own,
-      vlans: one.kind === 'vlan' && id !== undefined ? [`${id}`] : (port?.vlans ?? []),
+      parent: device.kind === undefined || device.kind === 'veth' ? null : device.parent,
+      members: memberNames,
+      vlans: device.kind === 'vlan' && id !== undefined ? [`${id}`] : (port?.vlans ?? []),
       pvid: port?.pvid ?? null,
-      vni: overlays.includes(one.kind) && one.data.external !== true ? (id ?? null) : null,
-      vtep: one.kind === 'vxlan' ? addressIn(one.data, 'local', 'local6') : null,
-      mode: getString(one.data, 'mode') ?? null,
-      tableId: one.kind === 'vrf' ? (getNumber(one.data, 'table') ?? null) : null,
-      kind: one.kind ?? null,
-      lacp: one.masterKind === 'bond' && one.master ? getLacpState(one, byName.get(one.master)) : null,
-      active: one.kind === 'bond' ? own.filter((name) => isActiveBondMember(byName.get(name)!)) : [],
-      local: one.kind === 'vxlan' ? null : addressIn(one.data, 'local', 'local6'),
-      remote: addressIn(one.data, 'remote', 'remote6', 'group', 'group6'),
-      learning: typeof one.data.learning === 'boolean' ? one.data.learning : null,
+      vni: OVERLAY_KINDS.includes(device.kind) && device.data.external !== true ? (id ?? null) : null,
+      vtep: device.kind === 'vxlan' ? getTunnelAddress(device.data, 'local', 'local6') : null,
+      mode: getString(device.data, 'mode') ?? null,
+      tableId: device.kind === 'vrf' ? (getNumber(device.data, 'table') ?? null) : null,
+      kind: device.kind ?? null,
+      lacp:
+        device.masterKind === 'bond' && device.master
+          ? getLacpState(device, byName.get(device.master))
+          : null,
+      active:
+        device.kind === 'bond' ? memberNames.filter((name) => isActiveBondMember(byName.get(name)!)) : [],
+      local: device.kind === 'vxlan' ? null : getTunnelAddress(device.data, 'local', 'local6'),
+      remote: getTunnelAddress(device.data, 'remote', 'remote6', 'group', 'group6'),
+      learning: typeof device.data.learning === 'boolean' ? device.data.learning : null,
     }
   })
 }
 
-function membersOf(interfaces: readonly LinuxInterface[]): Map<string, string[]> {
+function indexMembers(interfaces: readonly LinuxInterface[]): Map<string, string[]> {
   const members = new Map<string, string[]>()
   for (const { name, master } of interfaces) {
     if (master) members.set(master, [...(members.get(master) ?? []), name])
@@ -152,15 +156,15 @@ function membersOf(interfaces: readonly LinuxInterface[]): Map<string, string[]>
 }
 
 /** The address of a tunnel's end in one of these fields; null: any. */
-function addressIn(data: JsonObject, ...fields: readonly string[]): string | null {
+function getTunnelAddress(data: JsonObject, ...fields: readonly string[]): string | null {
   const address = fields.map((field) => getString(data, field)).find((text) => text !== undefined)
   return address === undefined || address === 'any' ? null : address
 }
 
 /** The kernel's own kind, but for ports: those of a node that is a container are virtual, too. */
-function typeOf({ name, kind, linkType }: LinuxInterface): string {
+function getLinkType({ name, kind, linkType }: LinuxInterface): string {
   if (linkType === 'loopback') return 'loopback'
-  if (kind !== undefined && (built.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
+  if (kind !== undefined && (NON_PORT_KINDS.has(kind) || linkType !== 'ether' || !isPhysicalPortName(name)))
     return kind
   return linkType === 'ether' ? (name.startsWith('swp') ? 'swp' : 'eth') : (linkType ?? 'unknown')
 }
@@ -168,22 +172,22 @@ function typeOf({ name, kind, linkType }: LinuxInterface): string {
 /**
  * Drivers without a carrier to report (loopback, VXLAN) say UNKNOWN; the flag tells whether traffic can pass.
  */
-function stateOf({ operstate, flags }: LinuxInterface): string {
+function getLinkState({ operstate, flags }: LinuxInterface): string {
   if (operstate === 'UP') return 'up'
   if (operstate === 'UNKNOWN') return flags.includes('LOWER_UP') ? 'up' : 'down'
   return operstate === 'TESTING' || operstate === 'DORMANT' ? operstate.toLowerCase() : 'down'
 }
 
-function detailsOf(row: Row): string {
+function formatDetails(row: Row): string {
   const vlans = row.vlans as readonly string[]
   const members = row.members as readonly string[]
   const active = (row.active ?? members) as readonly string[]
-  const plainAccess = vlans.length === 1 && vlans[0] === String(row.pvid)
-  const parts: [string, unknown][] = [
+  const isAccessPort = vlans.length === 1 && vlans[0] === String(row.pvid)
+  const details: [string, unknown][] = [
     ['Admin', row.adminState === 'down' ? 'down' : null],
     ['VNI', row.vni],
     ['Table', row.tableId],
-    ['VLANs', plainAccess ? '' : vlans.join(' ')],
+    ['VLANs', isAccessPort ? '' : vlans.join(' ')],
     ['PVID', row.pvid],
     ['Parent', row.parent],
     ['MAC', row.type === 'macvlan' ? row.macAddress : null],
@@ -197,7 +201,7 @@ function detailsOf(row: Row): string {
     ['Remote', row.remote],
     ['MTU', row.mtu],
   ]
-  return parts
+  return details
     .filter(([, value]) => value != null && value !== '')
     .map(([name, value]) => `${name}: ${value}`)
     .join(', ')

@@ -31,7 +31,7 @@ esac`,
     watch: { argv: ['lldpcli', '-f', 'keyvalue', 'watch'], socket: '/run/lldpd.socket' },
   },
 )
-const named = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
+const LABEL = ['lldpcli', '-f', 'json0', 'show', 'neighbors']
 const keys = ['interface', 'peerHostname', 'peerInterface']
 
 /** Who is at the other end of the cable, as lldpd heard it. */
@@ -40,7 +40,7 @@ export const lldpTable: Table = {
   sources: [source],
   fields: keys,
   keys,
-  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, lldpRows(output))),
+  parse: ([output]) => (output === undefined ? [] : uniqueRows(keys, parseLldpNeighbors(output))),
   shows: [
     {
       name: 'lldp',
@@ -61,29 +61,31 @@ export const lldpTable: Table = {
   ],
 }
 
-function lldpRows(output: string): Row[] {
-  const answer = parseJsonOutput(output, named)
-  if (typeof answer !== 'object' || answer === null || !('lldp' in answer))
-    throw unexpectedOutputError(named, 'missing the "lldp" key')
-  const interfaces = itemsIn(answer.lldp).flatMap((part) => namedIn(part.interface, 'port'))
-  const rows = interfaces.flatMap((heard) => {
-    const name = textIn(heard.name)
-    const chassis = namedIn(heard.chassis, 'id')[0] ?? {}
-    const peerName = peerHostname(chassis)
+function parseLldpNeighbors(output: string): Row[] {
+  const response = parseJsonOutput(output, LABEL)
+  if (typeof response !== 'object' || response === null || !('lldp' in response))
+    throw unexpectedOutputError(LABEL, 'missing the "lldp" key')
+  const interfaces = toObjects(response.lldp).flatMap((part) => toNamedObjects(part.interface, 'port'))
+  const rows = interfaces.flatMap((neighbor) => {
+    const name = toText(neighbor.name)
+    const chassis = toNamedObjects(neighbor.chassis, 'id')[0] ?? {}
+    const peerName = getPeerHostname(chassis)
     if (name === '' || peerName === '') return []
-    return [{ interface: name, peerHostname: peerName, peerInterface: peerInterface(objectIn(heard.port)) }]
+    return [
+      { interface: name, peerHostname: peerName, peerInterface: getPeerInterface(toObject(neighbor.port)) },
+    ]
   })
   if (rows.length === 0 && interfaces.length > 0)
     throw unexpectedOutputError(
-      named,
+      LABEL,
       `missing the interface name or chassis in ${JSON.stringify(interfaces[0]).slice(0, 60)}`,
     )
   return rows
 }
 
 /** A neighbour need not tell its name; its chassis is always identified. */
-function peerHostname(chassis: JsonObject): string {
-  return textIn(chassis.name) || textIn(chassis.id)
+function getPeerHostname(chassis: JsonObject): string {
+  return toText(chassis.name) || toText(chassis.id)
 }
 
 /**
@@ -91,33 +93,35 @@ function peerHostname(chassis: JsonObject): string {
  * making. Hosts give a MAC address, and others a number, with the name as description; elsewhere that is what
  * an operator wrote there.
  */
-function peerInterface(port: JsonObject): string {
-  const id = textIn(port.id)
-  const type = getString(objectIn(port.id), 'type')
+function getPeerInterface(port: JsonObject): string {
+  const id = toText(port.id)
+  const type = getString(toObject(port.id), 'type')
   const isName = type === 'ifname' || (type === 'local' && /[g-z]/i.test(id) && !/^0x/i.test(id))
-  return isName ? id : textIn(port.descr) || id
+  return isName ? id : toText(port.descr) || id
 }
 
 /** What json0 has as a list of objects, and json as an object if there is one of it. */
-function itemsIn(value: unknown): JsonObject[] {
+function toObjects(value: unknown): JsonObject[] {
   const list: unknown[] = Array.isArray(value) ? value : [value]
   return getObjects({ list }, 'list')
 }
 
-function objectIn(value: unknown): JsonObject {
-  return itemsIn(value)[0] ?? {}
+function toObject(value: unknown): JsonObject {
+  return toObjects(value)[0] ?? {}
 }
 
 /** Where json0 has an object with a `name`, json has one under its name; `known`: a field that each has. */
-function namedIn(value: unknown, known: string): JsonObject[] {
-  return itemsIn(value).flatMap((item) => {
-    if (known in item || 'name' in item) return [item]
-    return Object.entries(item).flatMap(([name, one]) => itemsIn(one).map((inner) => ({ name, ...inner })))
+function toNamedObjects(value: unknown, markerField: string): JsonObject[] {
+  return toObjects(value).flatMap((item) => {
+    if (markerField in item || 'name' in item) return [item]
+    return Object.entries(item).flatMap(([name, entry]) =>
+      toObjects(entry).map((inner) => ({ name, ...inner })),
+    )
   })
 }
 
 /** `"text"`, `{"value": "text"}`, or a list of them, of which the first counts. */
-function textIn(field: unknown): string {
+function toText(field: unknown): string {
   const first: unknown = Array.isArray(field) ? field[0] : field
-  return typeof first === 'string' ? first : (getString(objectIn(first), 'value') ?? '')
+  return typeof first === 'string' ? first : (getString(toObject(first), 'value') ?? '')
 }

@@ -53,7 +53,7 @@ export const portTable: Table = {
     ...['transceiver', 'connector', 'length'],
   ],
   keys,
-  parse: ([links, modules]) => uniqueRows(keys, portRows(links ?? '', modules ?? '')),
+  parse: ([links, modules]) => uniqueRows(keys, parsePorts(links ?? '', modules ?? '')),
   shows: [
     {
       name: 'interfaces-physical',
@@ -79,7 +79,7 @@ export const portTable: Table = {
             fieldColumn('Peer Hostname', 'peerHostname', '-'),
             fieldColumn('Peer Interface', 'peerInterface', '-'),
             fieldColumn('State', 'state'),
-            { header: 'Message', cell: ({ row }) => aboutPeer(row) },
+            { header: 'Message', cell: ({ row }) => explainMissingPeer(row) },
           ],
         },
         module: {
@@ -97,13 +97,13 @@ export const portTable: Table = {
           ],
         },
       },
-      filter: asked,
+      filter: buildFilter,
     },
   ],
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'physical-port')
   const lower = (text: unknown) => (typeof text === 'string' ? text.toLowerCase() : undefined)
   const vendor = lower(stringArgument(args, 'vendor'))
@@ -117,28 +117,28 @@ function asked(args: QueryArguments): (stored: StoredRow) => boolean {
 }
 
 /** Why nobody is known at the other end. */
-function aboutPeer(row: Row): string {
+function explainMissingPeer(row: Row): string {
   if (row.peerHostname) return ''
   return row.module === 'empty' ? 'Port cage empty' : 'Peer port unknown'
 }
 
-function portRows(links: string, modules: string): Row[] {
-  const facts = modulesOf(modules)
+function parsePorts(links: string, modules: string): Row[] {
+  const moduleInfo = parseModules(modules)
   const ports = new Map<string, Map<string, string>>()
-  for (const line of linesOf(links)) {
-    const parts = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
-    if (!parts)
+  for (const line of splitLines(links)) {
+    const match = /^([^/\s]+)\/(operstate|carrier|speed):(.*)$/.exec(line)
+    if (!match)
       throw unexpectedOutputError(['the ports'], `expected a port state, got "${line.slice(0, 60)}"`)
-    const values = ports.get(parts[1]!) ?? new Map<string, string>()
-    ports.set(parts[1]!, values.set(parts[2]!, parts[3]!))
+    const values = ports.get(match[1]!) ?? new Map<string, string>()
+    ports.set(match[1]!, values.set(match[2]!, match[3]!))
   }
   return [...ports].map(([name, values]) => {
     const up = values.get('carrier') === '1'
-    const { silent, ...told } = facts.get(name) ?? {}
+    const { silent, ...reported } = moduleInfo.get(name) ?? {}
     return {
       interface: name,
       state: up ? 'up' : 'down',
-      speed: speedOf(Number(values.get('speed'))),
+      speed: formatSpeed(Number(values.get('speed'))),
       autoneg: null,
       // Some cables and drivers give no answer either: a link that is up proves that there is something.
       module: silent !== undefined && !up ? 'empty' : null,
@@ -148,13 +148,13 @@ function portRows(links: string, modules: string): Row[] {
       transceiver: null,
       connector: null,
       length: null,
-      ...told,
+      ...reported,
     }
   })
 }
 
 /** @param megabits per second, as the kernel has them; -1 or nothing where there is no link */
-function speedOf(megabits: number): string | null {
+function formatSpeed(megabits: number): string | null {
   if (!(megabits > 0)) return null
   return megabits >= 1000 ? `${megabits / 1000}G` : `${megabits}M`
 }
@@ -162,23 +162,23 @@ function speedOf(megabits: number): string | null {
 /**
  * What ethtool says of each port, where it says anything; `silent`: its words where the cage does not answer.
  */
-function modulesOf(output: string): Map<string, Record<string, string>> {
+function parseModules(output: string): Map<string, Record<string, string>> {
   const ports = new Map<string, Record<string, string>>()
-  let facts: Record<string, string> = {}
-  for (const line of linesOf(output)) {
+  let moduleInfo: Record<string, string> = {}
+  for (const line of splitLines(output)) {
     const start = /^port (\S+)$/.exec(line)
     const value = /^\s*([^:]+?)\s*:\s*(.*?)\s*$/.exec(line)
     if (start) {
-      facts = {}
-      ports.set(start[1]!, facts)
+      moduleInfo = {}
+      ports.set(start[1]!, moduleInfo)
     } else if (ports.size === 0)
       throw unexpectedOutputError(['ethtool'], `expected a port name, got "${line.slice(0, 60)}"`)
-    else if (value) note(facts, value[1]!, value[2]!)
+    else if (value) recordModuleField(moduleInfo, value[1]!, value[2]!)
   }
   return ports
 }
 
-function note(facts: Record<string, string>, name: string, value: string): void {
+function recordModuleField(moduleInfo: Record<string, string>, name: string, value: string): void {
   const fields: Readonly<Record<string, string>> = {
     'Vendor name': 'vendor',
     'Vendor PN': 'model',
@@ -186,47 +186,47 @@ function note(facts: Record<string, string>, name: string, value: string): void 
   }
   const field = fields[name]
   if (field !== undefined) {
-    if (value !== '') facts[field] = value
-  } else if (name === 'Auto-negotiation') facts.autoneg = value
+    if (value !== '') moduleInfo[field] = value
+  } else if (name === 'Auto-negotiation') moduleInfo.autoneg = value
   else if (name === 'Port') {
-    if (/twisted pair/i.test(value)) facts.module ??= 'RJ45'
-  } else if (name === 'Identifier') facts.module = kindOf(value)
-  else if (name === 'Connector') facts.connector = kindOf(value)
+    if (/twisted pair/i.test(value)) moduleInfo.module ??= 'RJ45'
+  } else if (name === 'Identifier') moduleInfo.module = parseIdentifier(value)
+  else if (name === 'Connector') moduleInfo.connector = parseIdentifier(value)
   // What it is capable of has several lines; the first is what it is bought for.
-  else if (name === 'Transceiver type') facts.transceiver ??= value
+  else if (name === 'Transceiver type') moduleInfo.transceiver ??= value
   // One line for each kind of fibre; most are 0.
   else if (name.startsWith('Length ')) {
-    if (/^[1-9]/.test(value)) facts.length ??= value
-  } else if (EMPTY.test(value)) facts.silent = value
+    if (/^[1-9]/.test(value)) moduleInfo.length ??= value
+  } else if (EMPTY_CAGE_ERROR.test(value)) moduleInfo.silent = value
 }
 
 /**
  * What an empty cage's driver says (ENXIO, ENODEV, EIO ...). A port without a cage does not know the
  * question.
  */
-const EMPTY =
+const EMPTY_CAGE_ERROR =
   /no such device|input\/output error|remote i\/o|no data available|not present|unplugged|no module/i
 
 /** `QSFP28` of `0x11 (QSFP28)`, without what stands in parentheses inside those. */
-function kindOf(identifier: string): string {
+function parseIdentifier(identifier: string): string {
   const inside = /\((.*)\)/.exec(identifier)?.[1] ?? identifier
   return inside.replace(/\s*\(.*\)/, '')
 }
 
-function linesOf(output: string): string[] {
+function splitLines(output: string): string[] {
   return output.split('\n').filter((line) => line !== '')
 }
 
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after, 'interface')
   const module = fieldChange(change, 'module')
   if (name === undefined || !module) return undefined
-  const tell = createEventBuilder('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
+  const event = createEventBuilder('Port', `PORT: ${truncatePrintable(change.hostname)} ${name}`, name)
   const details = ['vendor', 'model', 'serial']
     .flatMap((field) => fieldText(change.after, field) ?? [])
     .join(' ')
-  if (module.to === 'empty') return tell('WARNING', `unplugged: the ${module.from} module is gone`)
-  const what = `${module.to} module${details ? ` (${details})` : ''}`
-  if (module.from === 'empty') return tell('INFO', `plugged: ${what}`, true)
-  return tell('INFO', `another module is plugged: ${what} for ${module.from}`)
+  if (module.to === 'empty') return event('WARNING', `unplugged: the ${module.from} module is gone`)
+  const text = `${module.to} module${details ? ` (${details})` : ''}`
+  if (module.from === 'empty') return event('INFO', `plugged: ${text}`, true)
+  return event('INFO', `another module is plugged: ${text} for ${module.from}`)
 }

@@ -13,8 +13,8 @@ import { getNumber, getObjects, getString, type JsonObject, unexpectedOutputErro
 import type { EventDraft, Row, Table, TableChange } from '../core/table.ts'
 
 const source = vtySource('bfdd', 'show bfd peers json', AFTER_LINK_CHANGE)
-const ends = ['vrf', 'interface', 'localAddress', 'peer']
-const keys = [...ends, 'multihop']
+const ENDPOINT_FIELDS = ['vrf', 'interface', 'localAddress', 'peer']
+const keys = [...ENDPOINT_FIELDS, 'multihop']
 
 /**
  * BFD sessions. `state` is `up`, `down`, `init` or `shutdown`; `diagnostic` is why it went down, as this host
@@ -25,7 +25,7 @@ export const bfdTable: Table = {
   name: 'bfd',
   sources: [source],
   fields: [
-    ...[...ends, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
+    ...[...ENDPOINT_FIELDS, 'state', 'diagnostic', 'peerDiagnostic', 'multihop'],
     ...['transmitInterval', 'receiveInterval', 'multiplier', 'detectionTime'],
   ],
   types: {
@@ -36,13 +36,13 @@ export const bfdTable: Table = {
   parse: ([output]) =>
     uniqueRows(
       keys,
-      parseFrrResponses(output, source).flatMap((answer) => {
-        if (!Array.isArray(answer.value))
+      parseFrrResponses(output, source).flatMap((response) => {
+        if (!Array.isArray(response.value))
           throw unexpectedOutputError(source.argv, 'expected a JSON array of peers')
-        return getObjects({ peers: answer.value }, 'peers').flatMap((item) => {
+        return getObjects({ peers: response.value }, 'peers').flatMap((item) => {
           const peer = getString(item, 'peer')
-          const vrf = qualifyVrf(answer, getString(item, 'vrf') ?? 'default')
-          return peer ? [{ vrf, ...sessionOf(peer, item) }] : []
+          const vrf = qualifyVrf(response, getString(item, 'vrf') ?? 'default')
+          return peer ? [{ vrf, ...toSessionRow(peer, item) }] : []
         })
       }),
     ),
@@ -56,7 +56,7 @@ export const bfdTable: Table = {
         fieldColumn('Peer', 'peer'),
         fieldColumn('Interface', 'interface', '-'),
         fieldColumn('VRF', 'vrf'),
-        { header: 'State', cell: ({ row }) => stateText(row) },
+        { header: 'State', cell: ({ row }) => formatState(row) },
         {
           header: 'Detection',
           cell: ({ row }) => (row.detectionTime === null ? '-' : `${row.detectionTime} ms`),
@@ -70,65 +70,65 @@ export const bfdTable: Table = {
       },
     },
   ],
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
-function sessionOf(peer: string, item: JsonObject): Row {
+function toSessionRow(peer: string, item: JsonObject): Row {
   const state = getString(item, 'status') ?? 'unknown'
   const number = (field: string) => getNumber(item, field) ?? null
   // The time that the other end may take, times how many of its packets may be missing.
-  const wait = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
-  const times = number('remote-detect-multiplier')
+  const intervalMs = Math.max(number('receive-interval') ?? 0, number('remote-transmit-interval') ?? 0)
+  const multiplier = number('remote-detect-multiplier')
   return {
     interface: getString(item, 'interface') ?? null,
     localAddress: getString(item, 'local') ?? null,
     peer,
     state,
-    diagnostic: complaintIn(item, 'diagnostic'),
-    peerDiagnostic: complaintIn(item, 'remote-diagnostic'),
+    diagnostic: getDiagnostic(item, 'diagnostic'),
+    peerDiagnostic: getDiagnostic(item, 'remote-diagnostic'),
     multihop: item.multihop === true,
     transmitInterval: number('transmit-interval'),
     receiveInterval: number('receive-interval'),
     multiplier: number('detect-multiplier'),
-    detectionTime: state === 'up' && times !== null && wait > 0 ? wait * times : null,
+    detectionTime: state === 'up' && multiplier !== null && intervalMs > 0 ? intervalMs * multiplier : null,
   }
 }
 
 /** Also of a session that never was up FRR says that all is `ok`. */
-function complaintIn(item: JsonObject, field: string): string | null {
+function getDiagnostic(item: JsonObject, field: string): string | null {
   const text = getString(item, field)
   return text === undefined || text === 'ok' ? null : text
 }
 
 /** Why a session is down, if either end says so. */
-function whyDown(row: Row): string | undefined {
+function getDownReason(row: Row): string | undefined {
   return fieldText(row, 'diagnostic') ?? fieldText(row, 'peerDiagnostic')
 }
 
-function stateText(row: Row): string {
-  const why = row.state === 'down' ? whyDown(row) : undefined
-  return `${row.state}${why ? ` (${why})` : ''}`
+function formatState(row: Row): string {
+  const reason = row.state === 'down' ? getDownReason(row) : undefined
+  return `${row.state}${reason ? ` (${reason})` : ''}`
 }
 
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const row = change.after ?? change.before
   const peer = fieldText(row, 'peer')
-  const was = fieldText(change.before, 'state')
-  if (!row || peer === undefined || was === undefined) return undefined
-  const [vrf, at] = [fieldText(row, 'vrf') ?? 'default', fieldText(row, 'interface')]
-  const about = `${at === undefined ? '' : `${at} `}${peer}`
-  const tell = createEventBuilder(
+  const previous = fieldText(change.before, 'state')
+  if (!row || peer === undefined || previous === undefined) return undefined
+  const [vrf, interfaceName] = [fieldText(row, 'vrf') ?? 'default', fieldText(row, 'interface')]
+  const about = `${interfaceName === undefined ? '' : `${interfaceName} `}${peer}`
+  const event = createEventBuilder(
     'BFD',
     `BFD: ${truncatePrintable(change.hostname)} ${about}${formatVrfSuffix(vrf)}`,
     `${vrf} ${about}`,
   )
   // Whoever asked for it, such as bgpd, has no use for it any more.
-  if (!change.after) return tell('INFO', `session is gone; it was ${was}`, true)
+  if (!change.after) return event('INFO', `session is gone; it was ${previous}`, true)
   const state = fieldChange(change, 'state')
   if (!state) return undefined
-  const what = `session state changed from ${state.from} to ${state.to}`
-  if (state.to === 'up') return tell('INFO', what, true)
-  if (state.to === 'shutdown') return tell('INFO', `${what} by configuration`, true)
-  const why = whyDown(row)
-  return state.from === 'up' ? tell('ERROR', why === undefined ? what : `${what}: ${why}`) : undefined
+  const text = `session state changed from ${state.from} to ${state.to}`
+  if (state.to === 'up') return event('INFO', text, true)
+  if (state.to === 'shutdown') return event('INFO', `${text} by configuration`, true)
+  const reason = getDownReason(row)
+  return state.from === 'up' ? event('ERROR', reason === undefined ? text : `${text}: ${reason}`) : undefined
 }

@@ -51,38 +51,38 @@ export const bgpDetailsTable: Table = {
   parse: ([output], at = Date.now()) =>
     uniqueRows(
       keys,
-      parseFrrResponses(output, source).flatMap((answer) => {
-        const vrfs = answer.value
+      parseFrrResponses(output, source).flatMap((response) => {
+        const vrfs = response.value
         if (!isJsonObject(vrfs)) throw unexpectedOutputError(source.argv, 'expected a JSON object of VRFs')
         return Object.keys(vrfs).flatMap((name) => {
           const neighbors = getObject(vrfs, name)
-          const vrf = qualifyVrf(answer, name)
+          const vrf = qualifyVrf(response, name)
           return Object.keys(neighbors)
             .filter((peerName) => isJsonObject(neighbors[peerName]))
-            .map((peerName) => ({ vrf, peerName, ...detailsOf(getObject(neighbors, peerName), at) }))
+            .map((peerName) => ({ vrf, peerName, ...toDetailsRow(getObject(neighbors, peerName), at) }))
         })
       }),
     ),
   shows: [],
 }
 
-function detailsOf(peer: JsonObject, at: number): Row {
-  const seconds = (field: string) => secondsOf(getNumber(peer, field))
+function toDetailsRow(peer: JsonObject, at: number): Row {
+  const seconds = (field: string) => toSeconds(getNumber(peer, field))
   const capabilities = getObject(peer, 'neighborCapabilities').multiprotocolExtensions
   const restart = getObject(peer, 'gracefulRestartInfo')
   const up = getString(peer, 'bgpState') === 'Established'
-  const sinceReset = withDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
+  const sinceReset = restoreDays(seconds('lastResetTimerMsecs'), seconds('bgpTimerUpMsec') ?? 0)
   return {
-    routerId: known(peer, 'localRouterId'),
-    peerRouterId: known(peer, 'remoteRouterId'),
-    localAddress: known(peer, 'hostLocal'),
-    peerAddress: known(peer, 'hostForeign'),
+    routerId: getAddress(peer, 'localRouterId'),
+    peerRouterId: getAddress(peer, 'remoteRouterId'),
+    localAddress: getAddress(peer, 'hostLocal'),
+    peerAddress: getAddress(peer, 'hostForeign'),
     holdTime: up ? seconds('bgpTimerHoldTimeMsecs') : null,
     keepalive: up ? seconds('bgpTimerKeepAliveIntervalMsecs') : null,
     configuredHoldTime: seconds('bgpTimerConfiguredHoldTimeMsecs'),
     configuredKeepalive: seconds('bgpTimerConfiguredKeepAliveIntervalMsecs'),
-    sentFamilies: familiesIn(capabilities, /^advertised/),
-    receivedFamilies: familiesIn(capabilities, /received$/i),
+    sentFamilies: getFamilies(capabilities, /^advertised/),
+    receivedFamilies: getFamilies(capabilities, /received$/i),
     stalePathTimes: Object.keys(restart).flatMap((family) => {
       const time = getNumber(getObject(getObject(restart, family), 'timers'), 'stalePathTimer')
       return time === undefined ? [] : [`${family}: ${time}`]
@@ -99,25 +99,25 @@ function detailsOf(peer: JsonObject, at: number): Row {
  * FRR up to 10.5 leaves the days out of how long ago a session was reset: they are those for which it is up.
  * Days for which it was down are not known. All in seconds.
  */
-function withDays(sinceReset: number | null, up: number): number | null {
+function restoreDays(sinceReset: number | null, up: number): number | null {
   // A connection that collided with it may have been reset just after it came up.
-  const [day, after] = [86_400, 60]
+  const [daySeconds, marginSeconds] = [86_400, 60]
   if (sinceReset === null) return null
-  return sinceReset + day * Math.max(0, Math.ceil((up - after - sinceReset) / day))
+  return sinceReset + daySeconds * Math.max(0, Math.ceil((up - marginSeconds - sinceReset) / daySeconds))
 }
 
-const secondsOf = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
+const toSeconds = (ms: number | undefined) => (ms === undefined ? null : Math.round(ms / 1000))
 
 /** An address, or null where FRR writes that it knows none. */
-function known(peer: JsonObject, field: string): string | null {
+function getAddress(peer: JsonObject, field: string): string | null {
   const text = getString(peer, field)
   return text === undefined || /^(unknown|0\.0\.0\.0|\(unspec\))$/i.test(text) ? null : text
 }
 
 /** The families that one side has told the other of: `advertisedAndReceived`, or one of the two. */
-function familiesIn(capabilities: unknown, told: RegExp): string[] | null {
+function getFamilies(capabilities: unknown, direction: RegExp): string[] | null {
   if (!isJsonObject(capabilities)) return null
   return Object.keys(capabilities).filter((family) =>
-    Object.keys(getObject(capabilities, family)).some((how) => told.test(how)),
+    Object.keys(getObject(capabilities, family)).some((flag) => direction.test(flag)),
   )
 }

@@ -20,7 +20,7 @@ export const summarySource = vtySource('bgpd', 'show bgp vrf all summary json', 
 export const failedSource = vtySource('bgpd', 'show bgp vrf all summary failed json', AFTER_LINK_CHANGE)
 
 /** Those whose prefixes have a place in `pfxRx`, in its order. A session may have any others. */
-const counted = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
+const PFX_RX_FAMILIES = ['ipv4Unicast', 'ipv6Unicast', 'l2VpnEvpn']
 
 /** The `state` of a session that is off by configuration. */
 export const BGP_STATE_SHUT_DOWN = 'shut down'
@@ -43,19 +43,19 @@ export interface BgpSession {
  */
 export function parseSessions(output: string | undefined): BgpSession[] {
   if (output?.trim() === '') throw unexpectedOutputError(summarySource.argv, 'empty output')
-  return parseFrrResponses(output, summarySource).flatMap((answer) => {
-    const vrfs = vrfsOf(answer)
-    const filled = Object.entries(answer.value as JsonObject).find(
-      ([, one]) => isJsonObject(one) && hasFields(one),
+  return parseFrrResponses(output, summarySource).flatMap((response) => {
+    const vrfs = getVrfSummaries(response)
+    const populatedVrf = Object.entries(response.value as JsonObject).find(
+      ([, entry]) => isJsonObject(entry) && hasFields(entry),
     )
-    if (filled && !vrfs.some(({ families }) => families.size > 0))
+    if (populatedVrf && !vrfs.some(({ families }) => families.size > 0))
       throw unexpectedOutputError(
         summarySource.argv,
-        `VRF "${filled[0].slice(0, 30)}" has no address families`,
+        `VRF "${populatedVrf[0].slice(0, 30)}" has no address families`,
       )
     return vrfs.flatMap(({ vrf, families }) => {
       const names = [...families.values()].flatMap((family) => Object.keys(getObject(family, 'peers')))
-      return [...new Set(names)].map((name) => sessionOf(vrf, name, families))
+      return [...new Set(names)].map((name) => toSession(vrf, name, families))
     })
   })
 }
@@ -65,7 +65,7 @@ export function parseFailureReasons(
   output: string | undefined,
 ): (vrf: string, peerName: string) => string | undefined {
   const reasons = new Map<string, string>()
-  for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(vrfsOf)) {
+  for (const { vrf, families } of parseOptionalFrrResponses(output, failedSource).flatMap(getVrfSummaries)) {
     for (const peers of [...families.values()].map((family) => getObject(family, 'peers'))) {
       for (const name of Object.keys(peers)) {
         const reason = getResetReason(getObject(peers, name))
@@ -83,71 +83,75 @@ export function parseFailureReasons(
  */
 export function getResetReason(peer: JsonObject): string | undefined {
   const text = (field: string) => getString(peer, field)?.trim() || undefined
-  const due = text('lastResetDueTo') ?? text('downLastResetDueTo')
-  if (!due || !/notification/i.test(due)) return due
-  const written = text('lastShutdownDescription')
-  return [due, text('lastNotificationReason'), written && `"${written}"`].filter(Boolean).join(': ')
+  const cause = text('lastResetDueTo') ?? text('downLastResetDueTo')
+  if (!cause || !/notification/i.test(cause)) return cause
+  const shutdownMessage = text('lastShutdownDescription')
+  return [cause, text('lastNotificationReason'), shutdownMessage && `"${shutdownMessage}"`]
+    .filter(Boolean)
+    .join(': ')
 }
 
 /** An AS number; with `bgp as-notation dot` FRR writes it as a text, `1.10` for 65546. */
-function asnOf(item: JsonObject, field: string): number | undefined {
+function getAsn(item: JsonObject, field: string): number | undefined {
   const [, high, low] = /^(?:(\d+)\.)?(\d+)$/.exec(getString(item, field) ?? '') ?? []
   return getNumber(item, field) ?? (low === undefined ? undefined : Number(high ?? 0) * 65536 + Number(low))
 }
 
-interface Vrf {
+interface VrfSummary {
   readonly vrf: string
   /** Its address families, by name. FRR has 15, and newer ones may have more. */
   readonly families: ReadonlyMap<string, JsonObject>
 }
 
-function vrfsOf(answer: FrrResponse): Vrf[] {
-  if (!isJsonObject(answer.value))
+function getVrfSummaries(response: FrrResponse): VrfSummary[] {
+  if (!isJsonObject(response.value))
     throw unexpectedOutputError(summarySource.argv, 'expected a JSON object of VRFs')
-  const vrfs = answer.value
+  const vrfs = response.value
   return Object.keys(vrfs).map((vrf) => {
     const summary = getObject(vrfs, vrf)
     const families = Object.keys(summary).map((name): [string, JsonObject] => [
       name,
       getObject(summary, name),
     ])
-    const real = families.filter(([name, family]) => counted.includes(name) || 'peers' in family)
-    return { vrf: qualifyVrf(answer, vrf), families: new Map(real) }
+    const addressFamilies = families.filter(
+      ([name, family]) => PFX_RX_FAMILIES.includes(name) || 'peers' in family,
+    )
+    return { vrf: qualifyVrf(response, vrf), families: new Map(addressFamilies) }
   })
 }
 
 const hasFields = (item: JsonObject) => Object.keys(item).length > 0
 
-function sessionOf(vrf: string, peerName: string, families: ReadonlyMap<string, JsonObject>): BgpSession {
-  const all = [...families].flatMap(([family, { peers, as }]) => {
-    const known = isJsonObject(peers) && Object.hasOwn(peers, peerName)
-    return known ? [{ ...getObject(peers, peerName), as, family }] : []
+function toSession(vrf: string, peerName: string, families: ReadonlyMap<string, JsonObject>): BgpSession {
+  const entries = [...families].flatMap(([family, { peers, as }]) => {
+    const hasPeer = isJsonObject(peers) && Object.hasOwn(peers, peerName)
+    return hasPeer ? [{ ...getObject(peers, peerName), as, family }] : []
   })
-  const first: JsonObject = all[0] ?? {}
-  const states = all.map((peer) => getString(peer, 'state') ?? '')
+  const first: JsonObject = entries[0] ?? {}
+  const states = entries.map((peer) => getString(peer, 'state') ?? '')
   const established = states.includes('Established')
-  const shut = states.some((state) => /\((Admin|PG)\)/.test(state))
-  const received = new Map(all.map((peer) => [peer.family, prefixesOf(peer)]))
+  const isShutDown = states.some((state) => /\((Admin|PG)\)/.test(state))
+  const received = new Map(entries.map((peer) => [peer.family, getPrefixCount(peer)]))
   return {
     vrf,
     peerName,
     peerHostname: getString(first, 'hostname') ?? null,
     // Before FRR 8 a peer did not tell with which AS number it is spoken to: it is that of the instance.
-    asn: asnOf(first, 'localAs') ?? asnOf(first, 'as') ?? null,
-    peerAsn: asnOf(first, 'remoteAs') ?? null,
-    state: established ? 'established' : shut ? BGP_STATE_SHUT_DOWN : 'failed',
-    pfxRx: counted.map((name) => received.get(name) ?? '-').join('/'),
+    asn: getAsn(first, 'localAs') ?? getAsn(first, 'as') ?? null,
+    peerAsn: getAsn(first, 'remoteAs') ?? null,
+    state: established ? 'established' : isShutDown ? BGP_STATE_SHUT_DOWN : 'failed',
+    pfxRx: PFX_RX_FAMILIES.map((name) => received.get(name) ?? '-').join('/'),
     prefixes: [...received].flatMap(([name, count]) => (count === undefined ? [] : [`${name}: ${count}`])),
   }
 }
 
 /** Before FRR 7 the field had another name. */
-function prefixesOf(peer: JsonObject): number | undefined {
+function getPrefixCount(peer: JsonObject): number | undefined {
   return getNumber(peer, 'pfxRcd') ?? getNumber(peer, 'prefixReceivedCount')
 }
 
 /** What is received of address families that have no place in `pfxRx`. */
 export function getExtraPrefixCounts(prefixes: unknown): string[] {
-  const all = Array.isArray(prefixes) ? prefixes.map(String) : []
-  return all.filter((one) => !counted.includes(one.split(':')[0]!))
+  const entries = Array.isArray(prefixes) ? prefixes.map(String) : []
+  return entries.filter((entry) => !PFX_RX_FAMILIES.includes(entry.split(':')[0]!))
 }

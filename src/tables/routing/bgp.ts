@@ -17,7 +17,7 @@ const keys = ['vrf', 'peerName']
 
 const session: readonly Column[] = [
   hostnameColumn,
-  { header: 'Neighbor', cell: ({ row }) => peerText(row) },
+  { header: 'Neighbor', cell: ({ row }) => formatPeer(row) },
   fieldColumn('VRF', 'vrf'),
   fieldColumn('ASN', 'asn'),
   fieldColumn('Peer ASN', 'peerAsn'),
@@ -54,12 +54,12 @@ export const bgpTable: Table = {
   types: { integer: ['asn', 'peerAsn'] },
   keys,
   parse: ([output, failed]) => {
-    const reasonOf = parseFailureReasons(failed)
+    const findReason = parseFailureReasons(failed)
     return uniqueRows(
       keys,
       parseSessions(output).map(({ pfxRx, prefixes, ...session }) => ({
         ...session,
-        reason: session.state === 'failed' ? (reasonOf(session.vrf, session.peerName) ?? null) : null,
+        reason: session.state === 'failed' ? (findReason(session.vrf, session.peerName) ?? null) : null,
       })),
     )
   },
@@ -72,44 +72,46 @@ export const bgpTable: Table = {
         ...session,
         {
           header: 'PfxRx',
-          cell: ({ row }) => (row.state === 'established' ? prefixText(row) : stateText(row)),
+          cell: ({ row }) => (row.state === 'established' ? formatPrefixCounts(row) : formatState(row)),
         },
         lastChangedColumn,
       ],
-      changeColumns: [...session, { header: 'State', cell: ({ row }) => stateText(row) }],
+      changeColumns: [...session, { header: 'State', cell: ({ row }) => formatState(row) }],
       joins: [bgpPrefixesTable, bgpDetailsTable],
-      filter: asked,
+      filter: buildFilter,
     },
   ],
-  displayName: (row) => `${peerText(row)}${formatVrfSuffix(String(row.vrf))}`,
+  displayName: (row) => `${formatPeer(row)}${formatVrfSuffix(String(row.vrf))}`,
   toEvent: toBgpEvent,
 }
 
 /** A neighbour is asked for by its interface or address, its host name, or as the screen has it. */
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const session = createNameFilter(args, 'bgp-session')
   const vrf = createNameFilter(args, 'vrf')
   const asn = stringArgument(args, 'number-asn')
   if (asn !== undefined && !/^\d{1,10}$/.test(asn))
     throw new Error(`invalid AS number "${asn}": expected a number such as 65020`)
   return ({ row }) =>
-    [row.peerName, row.peerHostname, peerText(row)].some(session) &&
+    [row.peerName, row.peerHostname, formatPeer(row)].some(session) &&
     vrf(row.vrf) &&
     (asn === undefined || [row.asn, row.peerAsn].includes(Number(asn)))
 }
 
-function peerText(row: Row): string {
+function formatPeer(row: Row): string {
   return row.peerHostname ? `${row.peerName}(${row.peerHostname})` : String(row.peerName)
 }
 
 /** `7/-/24` is IPv4, IPv6 and EVPN; a session may have others, such as VPNs, alone or beside them. */
-function prefixText(row: Row): string {
-  const others = getExtraPrefixCounts(row.prefixes)
-  const first = fieldText(row, 'pfxRx') ?? '-'
-  return others.length > 0 && /^[-/]+$/.test(first) ? others.join(', ') : [first, ...others].join(', ')
+function formatPrefixCounts(row: Row): string {
+  const extraCounts = getExtraPrefixCounts(row.prefixes)
+  const pfxRx = fieldText(row, 'pfxRx') ?? '-'
+  return extraCounts.length > 0 && /^[-/]+$/.test(pfxRx)
+    ? extraCounts.join(', ')
+    : [pfxRx, ...extraCounts].join(', ')
 }
 
-function stateText(row: Row): string {
+function formatState(row: Row): string {
   const state = fieldText(row, 'state') ?? '-'
   return row.reason ? `${state} (${fieldText(row, 'reason')})` : state
 }

@@ -41,7 +41,7 @@ const ipSource = vtySource('zebra', 'show evpn arp-cache vni all duplicate json'
 const keys = ['daemon', 'vni']
 
 const vniColumns: readonly Column[] = [hostnameColumn, fieldColumn('VNI', 'vni')]
-const asked = (args: QueryArguments) => {
+const buildFilter = (args: QueryArguments) => {
   const vni = stringArgument(args, 'text-vni')
   return ({ row }: StoredRow) => matchesFilter(vni, String(row.vni))
 }
@@ -64,28 +64,34 @@ export const evpnTable: Table = {
     list: ['exportRt', 'importRt', 'remoteVteps', 'duplicates'],
   },
   keys,
-  parse: ([vnis, told, macs, ips]) => {
-    const routed = routedIn(told)
-    const duplicates = [...duplicatesIn(macs, macSource), ...duplicatesIn(ips, ipSource)]
-    const known = parseFrrResponses(vnis, zebraSource).flatMap((answer) => {
+  parse: ([vnis, bgpOutput, macs, ips]) => {
+    const bgpVni = parseBgpVnis(bgpOutput)
+    const duplicates = [...parseDuplicates(macs, macSource), ...parseDuplicates(ips, ipSource)]
+    const zebraVnis = parseFrrResponses(vnis, zebraSource).flatMap((response) => {
       // FRR 9 and later print `{}` where EVPN is off, as on every spine.
-      const all = isJsonObject(answer.value) && Object.keys(answer.value).length === 0 ? [] : answer.value
-      if (!Array.isArray(all)) throw unexpectedOutputError(zebraSource.argv, 'expected a JSON array of VNIs')
-      return getObjects({ all }, 'all').flatMap((item) => {
+      const entries =
+        isJsonObject(response.value) && Object.keys(response.value).length === 0 ? [] : response.value
+      if (!Array.isArray(entries))
+        throw unexpectedOutputError(zebraSource.argv, 'expected a JSON array of VNIs')
+      return getObjects({ all: entries }, 'all').flatMap((item) => {
         const vni = getNumber(item, 'vni')
-        return vni === undefined ? [] : [{ daemon: qualifyDaemon(answer, 'zebra'), vni, answer, item }]
+        return vni === undefined
+          ? []
+          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item }]
       })
     })
-    const isNew = (one: Routed) => !known.some(({ daemon, vni }) => daemon === one.daemon && vni === one.vni)
-    const unknown = routed
-      .filter(isNew)
-      .map((one) => ({ ...one, item: { type: getString(one.item, 'type') } }))
+    const isBgpOnly = (entry: BgpVni) =>
+      !zebraVnis.some(({ daemon, vni }) => daemon === entry.daemon && vni === entry.vni)
+    const bgpOnlyVnis = bgpVni
+      .filter(isBgpOnly)
+      .map((entry) => ({ ...entry, item: { type: getString(entry.item, 'type') } }))
     return uniqueRows(
       keys,
-      [...known, ...unknown].map(({ daemon, vni, answer, item }) => {
-        const isThis = (one: { daemon: string; vni: number }) => one.daemon === daemon && one.vni === vni
-        const found = duplicates.filter(isThis).map(({ address }) => address)
-        return { daemon, vni, ...vniOf(answer, item, routed.find(isThis)), duplicates: found.sort() }
+      [...zebraVnis, ...bgpOnlyVnis].map(({ daemon, vni, answer: response, item }) => {
+        const isSameVni = (entry: { daemon: string; vni: number }) =>
+          entry.daemon === daemon && entry.vni === vni
+        const found = duplicates.filter(isSameVni).map(({ address }) => address)
+        return { daemon, vni, ...toVniRow(response, item, bgpVni.find(isSameVni)), duplicates: found.sort() }
       }),
     )
   },
@@ -102,7 +108,7 @@ export const evpnTable: Table = {
         fieldColumn('Import RT', 'importRt', '-'),
         lastChangedColumn,
       ],
-      filter: asked,
+      filter: buildFilter,
     },
     {
       name: 'evpn-duplicates',
@@ -115,65 +121,66 @@ export const evpnTable: Table = {
         lastChangedColumn,
       ],
       filter: (args) => {
-        const fits = asked(args)
-        return (stored) => fits(stored) && listOf(stored.row, 'duplicates').length > 0
+        const matches = buildFilter(args)
+        return (stored) => matches(stored) && getList(stored.row, 'duplicates').length > 0
       },
     },
   ],
   displayName: (row) => `VNI ${row.vni}`,
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
-function vniOf(answer: FrrResponse, item: JsonObject, routed: Routed | undefined): Row {
-  const { item: route, advertiseAll } = routed ?? { item: {}, advertiseAll: null }
-  const given = (...fields: string[]) =>
-    fields.map((field) => real(getString(item, field))).find(Boolean) ?? null
-  const vrf = given('vrf', 'tenantVrf')
+function toVniRow(response: FrrResponse, item: JsonObject, bgpVni: BgpVni | undefined): Row {
+  const { item: bgpItem, advertiseAll } = bgpVni ?? { item: {}, advertiseAll: null }
+  const firstValue = (...fields: string[]) =>
+    fields.map((field) => dropPlaceholder(getString(item, field))).find(Boolean) ?? null
+  const vrf = firstValue('vrf', 'tenantVrf')
   // bgpd says `True` of every L3 VNI; zebra says `None` of one without an interface.
-  const isSaid = item.vxlanIntf === undefined && getString(route, 'inKernel') === 'True'
+  const isReportedByBgp = item.vxlanIntf === undefined && getString(bgpItem, 'inKernel') === 'True'
   return {
     type: getString(item, 'type') ?? null,
-    vrf: vrf === null ? null : qualifyVrf(answer, vrf),
-    interface: given('vxlanInterface', 'vxlanIntf'),
-    svi: given('sviInterface', 'sviIntf'),
-    vtepIp: given('vtepIp', 'localVtepIp') ?? real(getString(route, 'originatorIp')) ?? null,
-    inKernel: given('vxlanInterface', 'vxlanIntf') !== null || isSaid,
-    rd: getString(route, 'rd') ?? null,
-    exportRt: targetsIn(route, 'exportRTs', 'exportRts'),
-    importRt: targetsIn(route, 'importRTs', 'importRts'),
-    remoteVteps: vtepsIn(item),
-    multicastGroup: real(getString(item, 'mcastGroup')) ?? null,
-    routerMac: real(getString(item, 'routerMac')) ?? null,
+    vrf: vrf === null ? null : qualifyVrf(response, vrf),
+    interface: firstValue('vxlanInterface', 'vxlanIntf'),
+    svi: firstValue('sviInterface', 'sviIntf'),
+    vtepIp:
+      firstValue('vtepIp', 'localVtepIp') ?? dropPlaceholder(getString(bgpItem, 'originatorIp')) ?? null,
+    inKernel: firstValue('vxlanInterface', 'vxlanIntf') !== null || isReportedByBgp,
+    rd: getString(bgpItem, 'rd') ?? null,
+    exportRt: getRouteTargets(bgpItem, 'exportRTs', 'exportRts'),
+    importRt: getRouteTargets(bgpItem, 'importRTs', 'importRts'),
+    remoteVteps: getRemoteVteps(item),
+    multicastGroup: dropPlaceholder(getString(item, 'mcastGroup')) ?? null,
+    routerMac: dropPlaceholder(getString(item, 'routerMac')) ?? null,
     advertiseAll,
-    advertiseGateway: flagIn(getString(item, 'advertiseGatewayMacip')),
+    advertiseGateway: parseFlag(getString(item, 'advertiseGatewayMacip')),
   }
 }
 
 /** FRR up to 9 has the addresses below the name of their number; newer ones have objects with `ip`. */
-function vtepsIn(item: JsonObject): string[] {
+function getRemoteVteps(item: JsonObject): string[] {
   const lists = ['remoteVteps', 'numRemoteVteps']
   const texts = lists.flatMap((field) => getStrings(item, field))
   return [
     ...texts,
-    ...lists.flatMap((field) => getObjects(item, field)).flatMap((one) => getString(one, 'ip') ?? []),
+    ...lists.flatMap((field) => getObjects(item, field)).flatMap((entry) => getString(entry, 'ip') ?? []),
   ]
 }
 
-const targetsIn = (item: JsonObject, ...fields: string[]) =>
+const getRouteTargets = (item: JsonObject, ...fields: string[]) =>
   fields.flatMap((field) => getStrings(item, field)).sort()
 
 /** What FRR writes where it has no address or name is none. */
-function real(text: string | undefined): string | undefined {
+function dropPlaceholder(text: string | undefined): string | undefined {
   return text === undefined || /^(0\.0\.0\.0|00:00:00:00:00:00|none|n\/a|unknown)?$/i.test(text)
     ? undefined
     : text
 }
 
-function flagIn(text: string | undefined): boolean | null {
+function parseFlag(text: string | undefined): boolean | null {
   return text === undefined ? null : /^(yes|enabled|true)$/i.test(text)
 }
 
-interface Routed {
+interface BgpVni {
   readonly daemon: string
   readonly vni: number
   readonly answer: FrrResponse
@@ -182,54 +189,58 @@ interface Routed {
 }
 
 /** What bgpd says of each VNI. */
-function routedIn(output: string | undefined): Routed[] {
-  return parseFrrResponses(output, bgpSource).flatMap((answer) => {
-    const all = answer.value
-    if (!isJsonObject(all)) throw unexpectedOutputError(bgpSource.argv, 'expected a JSON object of VNIs')
-    const advertiseAll = flagIn(getString(all, 'advertiseAllVnis'))
-    return Object.keys(all)
-      .map((name) => getObject(all, name))
+function parseBgpVnis(output: string | undefined): BgpVni[] {
+  return parseFrrResponses(output, bgpSource).flatMap((response) => {
+    const entries = response.value
+    if (!isJsonObject(entries)) throw unexpectedOutputError(bgpSource.argv, 'expected a JSON object of VNIs')
+    const advertiseAll = parseFlag(getString(entries, 'advertiseAllVnis'))
+    return Object.keys(entries)
+      .map((name) => getObject(entries, name))
       .flatMap((item) => {
         const vni = getNumber(item, 'vni')
         return vni === undefined
           ? []
-          : [{ daemon: qualifyDaemon(answer, 'zebra'), vni, answer, item, advertiseAll }]
+          : [{ daemon: qualifyDaemon(response, 'zebra'), vni, answer: response, item, advertiseAll }]
       })
   })
 }
 
 /** MAC addresses stand below `macs`, IP addresses beside the number of them. */
-function duplicatesIn(output: string | undefined, source: TableSource) {
-  return parseOptionalFrrResponses(output, source).flatMap((answer) => {
-    const vnis = isJsonObject(answer.value) ? answer.value : {}
+function parseDuplicates(output: string | undefined, source: TableSource) {
+  return parseOptionalFrrResponses(output, source).flatMap((response) => {
+    const vnis = isJsonObject(response.value) ? response.value : {}
     return Object.keys(vnis).flatMap((name) => {
       const vni = getObject(vnis, name)
-      const all = isJsonObject(vni.macs) ? vni.macs : vni
-      return Object.keys(all)
-        .filter((address) => isJsonObject(all[address]))
-        .map((address) => ({ daemon: qualifyDaemon(answer, 'zebra'), vni: Number(name), address }))
+      const entries = isJsonObject(vni.macs) ? vni.macs : vni
+      return Object.keys(entries)
+        .filter((address) => isJsonObject(entries[address]))
+        .map((address) => ({ daemon: qualifyDaemon(response, 'zebra'), vni: Number(name), address }))
     })
   })
 }
 
-function listOf(row: Row | undefined, field: string): string[] {
+function getList(row: Row | undefined, field: string): string[] {
   const list = row?.[field]
   return Array.isArray(list) ? list.map(String) : []
 }
 
 /** An address that is in two places: whoever has it is reached now and then only. */
-function happening({ hostname, before, after }: TableChange): EventDraft | undefined {
+function toEvent({ hostname, before, after }: TableChange): EventDraft | undefined {
   const vni = fieldText(after ?? before, 'vni')
   if (vni === undefined) return undefined
-  const [was, is] = [listOf(before, 'duplicates'), listOf(after, 'duplicates')]
-  const tell = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
-  const found = subtractList(is, was)
+  const [previous, current] = [getList(before, 'duplicates'), getList(after, 'duplicates')]
+  const event = createEventBuilder('EVPN', `EVPN: ${truncatePrintable(hostname)} VNI ${vni}`, `VNI ${vni}`)
+  const found = subtractList(current, previous)
   if (found.length > 0)
-    return tell(
+    return event(
       'ERROR',
       `duplicate address: ${truncatePrintable(found.join(', '))} is flapping between hosts`,
     )
-  return was.length > 0 && is.length === 0
-    ? tell('INFO', `no duplicate address any more; there was ${truncatePrintable(was.join(', '))}`, true)
+  return previous.length > 0 && current.length === 0
+    ? event(
+        'INFO',
+        `no duplicate address any more; there was ${truncatePrintable(previous.join(', '))}`,
+        true,
+      )
     : undefined
 }

@@ -6,16 +6,19 @@ import type { Row, StoredRow } from '../core/table.ts'
  * unnumbered interfaces, which share an address, none is named; a neighbour without an agent goes by its
  * router id.
  */
-export function createPeerResolver(everyone: readonly StoredRow[]): (stored: StoredRow) => Row {
-  const byAddress = othersBy(everyone, ({ row }) => `${versionOf(row)} ${row.address}`)
-  const byRouter = othersBy(everyone, ({ row }) => String(row.routerId))
+export function createPeerResolver(allRows: readonly StoredRow[]): (stored: StoredRow) => Row {
+  const byAddress = createPeerLookup(allRows, ({ row }) => `${getOspfVersion(row)} ${row.address}`)
+  const byRouter = createPeerLookup(allRows, ({ row }) => String(row.routerId))
   return ({ hostname, row }) => {
     const ids = Array.isArray(row.neighbors) ? row.neighbors.map(String) : []
     const addresses = Array.isArray(row.neighborAddresses) ? row.neighborAddresses : []
-    const version = versionOf(row)
+    const version = getOspfVersion(row)
     const peers = ids.map((id, i) => {
-      const there = addresses[i] ? byAddress(hostname, `${version} ${addresses[i]}`) : undefined
-      return { hostname: (there ?? byRouter(hostname, id))?.hostname ?? id, interface: there?.interface }
+      const addressMatch = addresses[i] ? byAddress(hostname, `${version} ${addresses[i]}`) : undefined
+      return {
+        hostname: (addressMatch ?? byRouter(hostname, id))?.hostname ?? id,
+        interface: addressMatch?.interface,
+      }
     })
     return {
       peerHostname: peers.map((peer) => peer.hostname).join(', ') || null,
@@ -25,7 +28,7 @@ export function createPeerResolver(everyone: readonly StoredRow[]): (stored: Sto
 }
 
 /** The one host and interface that rows of others mean, as far as it is one. */
-interface Meant {
+interface PeerMatch {
   readonly hostname: string | undefined
   readonly interface: string | undefined
 }
@@ -34,26 +37,26 @@ interface Meant {
  * Looks up whom the rows of other hosts with this key mean; undefined: there are none. Once for each key: any
  * host may say a hundred thousand times that it has the same neighbour.
  */
-function othersBy(everyone: readonly StoredRow[], keyOf: (stored: StoredRow) => string) {
-  const rows = Map.groupBy(everyone, keyOf)
-  const known = new Map<string, Meant | undefined>()
-  return (hostname: string, key: string): Meant | undefined => {
-    const place = `${hostname} ${key}`
-    if (known.has(place)) return known.get(place)
+function createPeerLookup(allRows: readonly StoredRow[], getKey: (stored: StoredRow) => string) {
+  const rows = Map.groupBy(allRows, getKey)
+  const cache = new Map<string, PeerMatch | undefined>()
+  return (hostname: string, key: string): PeerMatch | undefined => {
+    const cacheKey = `${hostname} ${key}`
+    if (cache.has(cacheKey)) return cache.get(cacheKey)
     const others = (rows.get(key) ?? []).filter((other) => other.hostname !== hostname)
-    const meant = {
-      hostname: only(others.map((other) => other.hostname)),
-      interface: only(others.map(({ row }) => String(row.interface))),
+    const match = {
+      hostname: getUniqueValue(others.map((other) => other.hostname)),
+      interface: getUniqueValue(others.map(({ row }) => String(row.interface))),
     }
-    known.set(place, others.length > 0 ? meant : undefined)
-    return known.get(place)
+    cache.set(cacheKey, others.length > 0 ? match : undefined)
+    return cache.get(cacheKey)
   }
 }
 
-const versionOf = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
+const getOspfVersion = ({ daemon }: Row) => (String(daemon).endsWith('ospf6d') ? 3 : 2)
 
 /** What all of them are, if they are the same. */
-function only(names: readonly string[]): string | undefined {
-  const different = new Set(names)
-  return different.size === 1 ? names[0] : undefined
+function getUniqueValue(names: readonly string[]): string | undefined {
+  const unique = new Set(names)
+  return unique.size === 1 ? names[0] : undefined
 }

@@ -9,7 +9,7 @@ import { createPeerResolver } from './ospf-peers.ts'
 const keys = ['interface', 'daemon']
 const { interfaces, neighbors, interfaces6, neighbors6 } = ospfSources
 
-const ownColumns: readonly Column[] = [
+const localColumns: readonly Column[] = [
   hostnameColumn,
   fieldColumn('Interface', 'interface'),
   fieldColumn('Area', 'area', '-'),
@@ -35,38 +35,41 @@ export const ospfTable: Table = {
     list: ['neighbors', 'neighborStates', 'neighborAddresses'],
   },
   keys,
-  parse: ([own, heard, own6, heard6]) =>
-    uniqueRows(keys, [...parseOspfv2Interfaces(own, heard), ...parseOspfv3Interfaces(own6, heard6)]),
+  parse: ([interfaceOutput, neighborOutput, interfaceOutput6, neighborOutput6]) =>
+    uniqueRows(keys, [
+      ...parseOspfv2Interfaces(interfaceOutput, neighborOutput),
+      ...parseOspfv3Interfaces(interfaceOutput6, neighborOutput6),
+    ]),
   shows: [
     {
       name: 'ospf',
       usage: `show ospf [<remote-interface>] [area <area-id>] ${TIME_ARGS_USAGE} [count] [json]`,
       summary: 'OSPF and OSPFv3: interfaces, areas and neighbors',
       columns: [
-        ...ownColumns,
+        ...localColumns,
         fieldColumn('Peer Hostname', 'peerHostname', '-'),
         fieldColumn('Peer Interface', 'peerInterface', '-'),
         lastChangedColumn,
       ],
-      changeColumns: ownColumns,
+      changeColumns: localColumns,
       derived: { fields: ['peerHostname', 'peerInterface'], compute: createPeerResolver },
-      filter: asked,
+      filter: buildFilter,
     },
   ],
-  toEvent: happening,
+  toEvent: toEvent,
 }
 
 const isVersion3 = ({ daemon }: Row) => String(daemon).endsWith('ospf6d')
 
-function asked(args: QueryArguments): (stored: StoredRow) => boolean {
+function buildFilter(args: QueryArguments): (stored: StoredRow) => boolean {
   const name = createNameFilter(args, 'remote-interface')
   const text = stringArgument(args, 'area-id')
-  const area = text === undefined ? undefined : areaOf(text)
+  const area = text === undefined ? undefined : parseAreaArgument(text)
   return ({ row }) => name(row.interface) && matchesFilter(area, row.area)
 }
 
 /** An area may be typed as a number: 1 is 0.0.0.1. */
-function areaOf(text: string): string {
+function parseAreaArgument(text: string): string {
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(text)) return text
   if (!/^\d{1,10}$/.test(text) || Number(text) > 0xffff_ffff)
     throw new Error(`invalid OSPF area "${text}": expected a value such as 0.0.0.1 or 1`)
@@ -76,41 +79,43 @@ function areaOf(text: string): string {
 const FULL = 'Full'
 
 /** Neighbours that are lost, or no more fully adjacent, and those that come back. */
-function happening(change: TableChange): EventDraft | undefined {
+function toEvent(change: TableChange): EventDraft | undefined {
   const name = fieldText(change.after ?? change.before, 'interface')
   const daemon = fieldText(change.after ?? change.before, 'daemon')
   if (name === undefined || daemon === undefined || !change.before) return undefined
-  const before = adjacencies(change.before)
+  const before = getAdjacencies(change.before)
   const full = [...before].filter(([, state]) => state === FULL).map(([id]) => id)
   const version = daemon.endsWith('ospf6d') ? 'OSPFv3' : 'OSPF'
-  const tell = createEventBuilder(
+  const event = createEventBuilder(
     'OSPF',
     `${version}: ${truncatePrintable(change.hostname)} ${name}`,
     `${daemon} ${name}`,
   )
   if (!change.after) {
-    const why = `${daemon} stopped, or the interface was removed from the configuration`
+    const reason = `${daemon} stopped, or the interface was removed from the configuration`
     return full.length > 0
-      ? tell('WARNING', `is gone; it had the neighbor ${truncatePrintable(full.join(', '))}: ${why}`)
-      : tell('INFO', 'is gone; it had no neighbor', true)
+      ? event('WARNING', `is gone; it had the neighbor ${truncatePrintable(full.join(', '))}: ${reason}`)
+      : event('INFO', 'is gone; it had no neighbor', true)
   }
-  const now = adjacencies(change.after)
-  const lost = full.filter((id) => now.get(id) !== FULL)
+  const current = getAdjacencies(change.after)
+  const lost = full.filter((id) => current.get(id) !== FULL)
   if (lost.length > 0) {
     const states = lost.map(
-      (id) => `${id} (${now.has(id) ? `from ${FULL} to ${now.get(id)}` : 'not heard any more'})`,
+      (id) => `${id} (${current.has(id) ? `from ${FULL} to ${current.get(id)}` : 'not heard any more'})`,
     )
     const down = fieldChange(change, 'state')?.to === 'Down' ? ': the interface is down' : ''
-    return tell('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
+    return event('ERROR', `neighbor lost: ${truncatePrintable(states.join(', '))}${down}`)
   }
-  const found = [...now].filter(([id, state]) => state === FULL && before.get(id) !== FULL).map(([id]) => id)
-  return found.length > 0
-    ? tell('INFO', `neighbor is ${FULL}: ${truncatePrintable(found.join(', '))}`, true)
+  const gained = [...current]
+    .filter(([id, state]) => state === FULL && before.get(id) !== FULL)
+    .map(([id]) => id)
+  return gained.length > 0
+    ? event('INFO', `neighbor is ${FULL}: ${truncatePrintable(gained.join(', '))}`, true)
     : undefined
 }
 
 /** The states of a row's neighbours by their router ids. */
-function adjacencies(row: Row): Map<string, string> {
+function getAdjacencies(row: Row): Map<string, string> {
   const [ids, states] = [row.neighbors, row.neighborStates].map((list) => (Array.isArray(list) ? list : []))
   return new Map(ids!.map((id, i) => [String(id), String(states![i])]))
 }

@@ -10,9 +10,9 @@ export const emailIntegration = defineIntegrationType({
   schema: emailSchema,
   createChannel(settings, context) {
     const mailer = new Mailer(settings, context)
-    const batches = new AdaptiveBatcher(500)
+    const batcher = new AdaptiveBatcher(500)
     return {
-      send: (notifications, signal) => batches.send(notifications, (some) => mailer.deliver(some, signal)),
+      send: (notifications, signal) => batcher.send(notifications, (batch) => mailer.deliver(batch, signal)),
       close: () => mailer.close(),
     }
   },

@@ -32,18 +32,18 @@ export class Mailer {
   /** One mail that has all of these. */
   async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
     const { server, port, from, to } = this.settings
-    const late = AbortSignal.timeout(this.timeoutMs)
+    const timeout = AbortSignal.timeout(this.timeoutMs)
     try {
       this.transport ??= connect(this.settings, this.timeoutMs)
       const transport = await this.transport
       const { rejected } = await transport.sendMail({
         from: { name: `netq on ${this.server}`, address: from },
         to: [...to],
-        subject: subjectOf(notifications),
-        text: mailText(notifications),
-        messageId: messageId(notifications, from),
+        subject: formatSubject(notifications),
+        text: formatBody(notifications),
+        messageId: toMessageId(notifications, from),
         headers: { 'Auto-Submitted': 'auto-generated' },
-        signal: AbortSignal.any([signal, late]),
+        signal: AbortSignal.any([signal, timeout]),
         disableFileAccess: true,
         disableUrlAccess: true,
       })
@@ -55,11 +55,11 @@ export class Mailer {
       return { outcome: 'accepted' }
     } catch (error) {
       if (signal.aborted) return { outcome: 'retry', problem: `sending mail through ${server} was canceled` }
-      if (late.aborted) {
+      if (timeout.aborted) {
         const problem = `${server}:${port} did not accept the mail within ${this.timeoutMs / 1000} s`
         return { outcome: 'retry', problem }
       }
-      return judge(error, `${server}:${port}`)
+      return classifySmtpError(error, `${server}:${port}`)
     }
   }
 
@@ -98,7 +98,7 @@ async function connect({ server, port, security, user, password }: EmailSettings
  * refusal: a wrong password or certificate is put right by the operator. The server's own words stay out:
  * they may repeat the user.
  */
-function judge(error: unknown, where: string): DeliveryResult {
+function classifySmtpError(error: unknown, endpoint: string): DeliveryResult {
   // `code` is nodemailer's (ESOCKET, EDNS); what an operator knows is the system's.
   const { originalCode, code, responseCode } = error as {
     originalCode?: string
@@ -107,24 +107,24 @@ function judge(error: unknown, where: string): DeliveryResult {
   }
   const problem =
     responseCode === undefined
-      ? `cannot send mail through ${where} (${originalCode ?? code ?? 'network error'})`
-      : `${where} returned SMTP ${responseCode} (${code ?? 'no code'})`
-  const final = (code === 'EENVELOPE' || code === 'EMESSAGE') && (responseCode ?? 0) >= 500
-  return { outcome: final ? 'refused' : 'retry', problem }
+      ? `cannot send mail through ${endpoint} (${originalCode ?? code ?? 'network error'})`
+      : `${endpoint} returned SMTP ${responseCode} (${code ?? 'no code'})`
+  const isPermanent = (code === 'EENVELOPE' || code === 'EMESSAGE') && (responseCode ?? 0) >= 500
+  return { outcome: isPermanent ? 'refused' : 'retry', problem }
 }
 
 /**
  * The same for the same events, from whichever server and however often: mail systems know a repeat by it.
  */
-function messageId(notifications: readonly Notification[], from: string): string {
+function toMessageId(notifications: readonly Notification[], from: string): string {
   const ids = [notifications[0]?.event.id ?? '', notifications.at(-1)?.event.id ?? '']
-  const clean = ids.map((id) =>
+  const safeIds = ids.map((id) =>
     /^[\w-]{1,60}$/.test(id) ? id : createHash('sha256').update(id).digest('hex').slice(0, 32),
   )
-  return `<netq.${clean.join('.')}@${from.split('@').at(-1)}>`
+  return `<netq.${safeIds.join('.')}@${from.split('@').at(-1)}>`
 }
 
-function subjectOf(notifications: readonly Notification[]): string {
+function formatSubject(notifications: readonly Notification[]): string {
   const [first] = notifications
   if (first && notifications.length === 1) {
     return truncateMessage(`netq: ${first.event.severity}: ${toSingleLine(first.event.message)}`, 200)
@@ -132,16 +132,16 @@ function subjectOf(notifications: readonly Notification[]): string {
   return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
 }
 
-function mailText(notifications: readonly Notification[]): string {
+function formatBody(notifications: readonly Notification[]): string {
   const lines = notifications.map(
     ({ event }) => `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
   )
-  const head =
+  const summary =
     lines.length === 1
       ? []
       : [
           `${lines.length} events: ${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`,
           '',
         ]
-  return `${[...head, ...lines].join('\n')}\n`
+  return `${[...summary, ...lines].join('\n')}\n`
 }

@@ -12,23 +12,23 @@ import type { Notification } from '../types.ts'
 /**
  * PagerDuty takes 512 KB an event; what is around the list of a burst's events is less than the difference.
  */
-const mostBytes = 500 * 1024
+const MAX_BURST_BYTES = 500 * 1024
 
 /** The event of the API for one notification, without its routing key. */
 export function toPagerDutyEvent({ event, filter }: Notification) {
-  const about = { dedup_key: keyFor(event.subject) }
-  if (event.recovers) return { event_action: 'resolve', ...about }
+  const dedup = { dedup_key: toDedupKey(event.subject) }
+  if (event.recovers) return { event_action: 'resolve', ...dedup }
   return {
     event_action: 'trigger',
-    ...about,
+    ...dedup,
     payload: {
-      summary: summaryOf(event.message),
+      summary: formatSummary(event.message),
       source: event.hostname || 'netq',
       severity: event.severity.toLowerCase(),
       timestamp: formatIsoMillis(event.time),
       class: event.type,
       component: toSingleLine(event.subject),
-      custom_details: { id: event.id, filter: toSingleLine(filter), message: messageOf(event.message) },
+      custom_details: { id: event.id, filter: toSingleLine(filter), message: formatDetail(event.message) },
     },
   }
 }
@@ -41,33 +41,35 @@ export function toPagerDutyBurst(notifications: readonly Notification[], server:
   const events: string[] = []
   let bytes = 0
   for (const { event } of notifications) {
-    const line = `${event.id} ${formatIsoMillis(event.time)} ${event.severity} ${messageOf(event.message)}`
+    const line = `${event.id} ${formatIsoMillis(event.time)} ${event.severity} ${formatDetail(event.message)}`
     bytes += Buffer.byteLength(JSON.stringify(line)) + 1
-    if (bytes > mostBytes) break
+    if (bytes > MAX_BURST_BYTES) break
     events.push(line)
   }
-  const some = notifications.slice(0, events.length)
+  const included = notifications.slice(0, events.length)
   const incident = {
     event_action: 'trigger',
-    dedup_key: keyFor(`netq burst ${some[0]?.event.id}`),
+    dedup_key: toDedupKey(`netq burst ${included[0]?.event.id}`),
     payload: {
-      summary: summaryOf(`${some.length} events: ${formatSeverityCounts(some)} (${formatTypeCounts(some)})`),
+      summary: formatSummary(
+        `${included.length} events: ${formatSeverityCounts(included)} (${formatTypeCounts(included)})`,
+      ),
       source: server,
-      severity: getHighestSeverity(some).toLowerCase(),
-      timestamp: formatIsoMillis(some[0]?.event.time ?? 0),
+      severity: getHighestSeverity(included).toLowerCase(),
+      timestamp: formatIsoMillis(included[0]?.event.time ?? 0),
       class: 'burst',
       custom_details: { events },
     },
   }
-  return { incident, count: some.length }
+  return { incident, count: included.length }
 }
 
 /** PagerDuty takes keys of up to 255 characters; a longer one is told by its hash. */
-function keyFor(subject: string): string {
+function toDedupKey(subject: string): string {
   return subject.length <= 255 ? subject : `sha256 ${createHash('sha256').update(subject).digest('hex')}`
 }
 
 /** PagerDuty takes up to 1,024 characters. */
-const summaryOf = (message: string) => truncateMessage(toSingleLine(message), 1024) || '(no message)'
+const formatSummary = (message: string) => truncateMessage(toSingleLine(message), 1024) || '(no message)'
 
-const messageOf = (message: string) => truncateMessage(toSingleLine(message), 10_000)
+const formatDetail = (message: string) => truncateMessage(toSingleLine(message), 10_000)

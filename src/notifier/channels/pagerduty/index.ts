@@ -7,7 +7,7 @@ import type { Notification, SendResult } from '../types.ts'
 import { toPagerDutyBurst, toPagerDutyEvent } from './incident.ts'
 
 /** PagerDuty answers 429 to about this many events a second: more than that are told as one incident. */
-const mostSingle = 50
+const MAX_INDIVIDUAL_EVENTS = 50
 
 /**
  * PagerDuty's Events API v2. An event opens an incident for its subject, or closes it if it is the end of the
@@ -43,13 +43,13 @@ export const pagerDutyIntegration = defineIntegrationType({
         signal,
         timeoutMs,
       })
-    return new PagerDuty(server, enqueue)
+    return new PagerDutyChannel(server, enqueue)
   },
 })
 
 type Enqueue = (incident: object, signal: AbortSignal) => Promise<DeliveryResult>
 
-class PagerDuty {
+class PagerDutyChannel {
   private readonly server: string
   private readonly enqueue: Enqueue
   private readonly singles = new AdaptiveBatcher(1)
@@ -58,7 +58,7 @@ class PagerDuty {
    * Ids of the ends that were sent of a burst that is not taken yet: without them 429 would make it begin
    * again for ever.
    */
-  private readonly closed = new Set<string>()
+  private readonly resolvedIds = new Set<string>()
 
   constructor(server: string, enqueue: Enqueue) {
     this.server = server
@@ -66,42 +66,42 @@ class PagerDuty {
   }
 
   send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    if (notifications.length <= mostSingle) {
-      return this.singles.send(notifications, ([one]) => this.single(one!, signal))
+    if (notifications.length <= MAX_INDIVIDUAL_EVENTS) {
+      return this.singles.send(notifications, ([notification]) => this.sendSingle(notification!, signal))
     }
-    return this.bursts.send(notifications, (some) =>
-      some.length === 1 ? this.single(some[0]!, signal) : this.burst(some, signal),
+    return this.bursts.send(notifications, (batch) =>
+      batch.length === 1 ? this.sendSingle(batch[0]!, signal) : this.sendBurst(batch, signal),
     )
   }
 
   async close(): Promise<void> {}
 
-  private single(notification: Notification, signal: AbortSignal): Promise<DeliveryResult> {
+  private sendSingle(notification: Notification, signal: AbortSignal): Promise<DeliveryResult> {
     return this.enqueue(toPagerDutyEvent(notification), signal)
   }
 
-  private async burst(some: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
-    const { incident, count } = toPagerDutyBurst(some, this.server)
-    const those = some.slice(0, count)
-    const opens = those.some(({ event }) => !event.recovers)
-    for (const end of endsIn(those)) {
-      if (this.closed.has(end.event.id)) continue
-      const delivery = await this.single(end, signal)
+  private async sendBurst(batch: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
+    const { incident, count } = toPagerDutyBurst(batch, this.server)
+    const included = batch.slice(0, count)
+    const hasProblem = included.some(({ event }) => !event.recovers)
+    for (const recovery of findRecoveries(included)) {
+      if (this.resolvedIds.has(recovery.event.id)) continue
+      const delivery = await this.sendSingle(recovery, signal)
       if (delivery.outcome === 'retry') return delivery
       // Otherwise it is in the burst's incident all the same.
-      if (delivery.outcome === 'refused' && !opens) return delivery
-      this.closed.add(end.event.id)
+      if (delivery.outcome === 'refused' && !hasProblem) return delivery
+      this.resolvedIds.add(recovery.event.id)
     }
     // Nobody is to be woken by ends alone.
-    const delivery = opens ? await this.enqueue(incident, signal) : ({ outcome: 'accepted' } as const)
+    const delivery = hasProblem ? await this.enqueue(incident, signal) : ({ outcome: 'accepted' } as const)
     if (delivery.outcome !== 'accepted') return delivery
-    this.closed.clear()
+    this.resolvedIds.clear()
     return { outcome: 'accepted', count }
   }
 }
 
 /** The last event of every subject whose trouble is over at the end of the burst. */
-function endsIn(notifications: readonly Notification[]): Notification[] {
+function findRecoveries(notifications: readonly Notification[]): Notification[] {
   const last = new Map(notifications.map((notification) => [notification.event.subject, notification]))
   return [...last.values()].filter(({ event }) => event.recovers)
 }

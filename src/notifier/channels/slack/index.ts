@@ -22,12 +22,12 @@ export const slackIntegration = defineIntegrationType({
       proxy: proxySchema(zod).optional(),
     }),
   createChannel({ webhook, url, tag, proxy }, { timeoutMs }) {
-    const batches = new AdaptiveBatcher(500)
+    const batcher = new AdaptiveBatcher(500)
     return {
       send: (notifications, signal) =>
-        batches.send(notifications, (some): Promise<DeliveryResult> => {
+        batcher.send(notifications, (batch): Promise<DeliveryResult> => {
           const body = JSON.stringify({
-            text: formatSlackMessage(some, tag),
+            text: formatSlackMessage(batch, tag),
             // Makes `@name` in a tag a mention.
             ...(tag === undefined ? {} : { link_names: true }),
           })

@@ -17,7 +17,7 @@ export class LogFileChannel implements Channel {
   private readonly path: string
   private readonly server: string
   /** The last write ended within a line, as the disk was full: the next one begins a line of its own. */
-  private brokenOff = false
+  private hasPartialLine = false
 
   constructor({ logFile, server }: ChannelContext) {
     this.path = logFile
@@ -26,9 +26,11 @@ export class LogFileChannel implements Channel {
 
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
     if (signal.aborted) return { accepted: 0, problem: `writing to ${this.path} was canceled` }
-    const lines = notifications.map((one) => Buffer.from(formatLogFileLine(one, this.server, process.pid)))
-    const before = this.brokenOff ? 1 : 0
-    const bytes = Buffer.concat(before ? [Buffer.from('\n'), ...lines] : lines)
+    const lines = notifications.map((notification) =>
+      Buffer.from(formatLogFileLine(notification, this.server, process.pid)),
+    )
+    const prefixBytes = this.hasPartialLine ? 1 : 0
+    const bytes = Buffer.concat(prefixBytes ? [Buffer.from('\n'), ...lines] : lines)
     let written = 0
     try {
       const file = await this.open()
@@ -37,12 +39,12 @@ export class LogFileChannel implements Channel {
       } finally {
         await file.close()
       }
-      this.brokenOff = false
+      this.hasPartialLine = false
       return { accepted: notifications.length }
     } catch (error) {
-      const { taken, rest } = whole(lines, written - before)
-      if (written > 0) this.brokenOff = rest > 0
-      return { accepted: taken, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
+      const { accepted, rest } = countCompleteLines(lines, written - prefixBytes)
+      if (written > 0) this.hasPartialLine = rest > 0
+      return { accepted: accepted, problem: `cannot write to ${this.path} (${errorMessage(error)})` }
     }
   }
 
@@ -61,11 +63,11 @@ export class LogFileChannel implements Channel {
 }
 
 /** How many lines are whole in so many bytes, and how many bytes there are of the next one. */
-function whole(lines: readonly Buffer[], bytes: number): { taken: number; rest: number } {
+function countCompleteLines(lines: readonly Buffer[], bytes: number): { accepted: number; rest: number } {
   let rest = Math.max(0, bytes)
-  for (const [taken, line] of lines.entries()) {
-    if (rest < line.length) return { taken, rest }
+  for (const [accepted, line] of lines.entries()) {
+    if (rest < line.length) return { accepted, rest }
     rest -= line.length
   }
-  return { taken: lines.length, rest: 0 }
+  return { accepted: lines.length, rest: 0 }
 }

@@ -17,7 +17,7 @@ export function formatLogFileLine(notification: Notification, server: string, pi
 
 /** `INFO: filter#default: BGP: ...` */
 export function formatSyslogText({ event, filter }: Notification): string {
-  return `${event.severity}: filter#${harmless(filter)}: ${harmless(event.message)}`
+  return `${event.severity}: filter#${escapeControlChars(filter)}: ${escapeControlChars(event.message)}`
 }
 
 /** `2017-08-28T22:43:32.794669`, UTC, of milliseconds since the epoch. */
@@ -31,7 +31,7 @@ export function formatMicrosecondTime(time: number): string {
  * Control characters as rsyslog writes them (`#012` is a line end): nobody forges a line with a name. What
  * else cannot be printed is `?`, as on every screen.
  */
-function harmless(text: string): string {
-  const line = text.replace(/[\0-\x1f\x7f]/g, (one) => `#${one.charCodeAt(0).toString(8).padStart(3, '0')}`)
+function escapeControlChars(text: string): string {
+  const line = text.replace(/[\0-\x1f\x7f]/g, (char) => `#${char.charCodeAt(0).toString(8).padStart(3, '0')}`)
   return toPrintable(line)
 }

@@ -12,36 +12,39 @@ import type { SyslogServer } from './target.ts'
  * was ended in order was read to its end.
  */
 export class TcpSyslogChannel implements Channel {
-  private readonly to: SyslogServer
+  private readonly target: SyslogServer
   private readonly server: string
   private readonly timeoutMs: number
   private socket: Socket | undefined
   /** The last batch that was written, and, after the connection broke, what has to be repeated of it. */
-  private last: Buffer = Buffer.alloc(0)
-  private unsure: Buffer = Buffer.alloc(0)
+  private lastBatch: Buffer = Buffer.alloc(0)
+  private unconfirmed: Buffer = Buffer.alloc(0)
 
-  constructor(to: SyslogServer, { server, timeoutMs }: ChannelContext) {
-    this.to = to
+  constructor(target: SyslogServer, { server, timeoutMs }: ChannelContext) {
+    this.target = target
     this.server = server
     this.timeoutMs = timeoutMs
   }
 
   async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
-    const batch = Buffer.concat(notifications.map((one) => this.counted(one)))
-    const late = AbortSignal.timeout(this.timeoutMs)
-    const stop = AbortSignal.any([signal, late])
+    const batch = Buffer.concat(notifications.map((notification) => this.frame(notification)))
+    const timeout = AbortSignal.timeout(this.timeoutMs)
+    const stop = AbortSignal.any([signal, timeout])
     try {
       await this.write(batch, stop)
       return { accepted: notifications.length }
     } catch (error) {
       // Half a message may be on the way: whatever follows needs a connection of its own.
       this.socket?.destroy()
-      const where = `syslog server ${this.to.host} port ${this.to.port}`
-      if (signal.aborted) return { accepted: 0, problem: `sending to ${where} was canceled` }
-      if (late.aborted) {
-        return { accepted: 0, problem: `sending to ${where} timed out after ${this.timeoutMs / 1000} s` }
+      const endpoint = `syslog server ${this.target.host} port ${this.target.port}`
+      if (signal.aborted) return { accepted: 0, problem: `sending to ${endpoint} was canceled` }
+      if (timeout.aborted) {
+        return { accepted: 0, problem: `sending to ${endpoint} timed out after ${this.timeoutMs / 1000} s` }
       }
-      return { accepted: 0, problem: `cannot connect to ${where} (${(error as NodeJS.ErrnoException).code})` }
+      return {
+        accepted: 0,
+        problem: `cannot connect to ${endpoint} (${(error as NodeJS.ErrnoException).code})`,
+      }
     }
   }
 
@@ -50,34 +53,34 @@ export class TcpSyslogChannel implements Channel {
     this.socket = undefined
   }
 
-  private counted(notification: Notification): Buffer {
+  private frame(notification: Notification): Buffer {
     const message = encodeRfc5424Message(notification, this.server, process.pid)
     return Buffer.concat([Buffer.from(`${message.length} `), message])
   }
 
   private async write(batch: Buffer, stop: AbortSignal): Promise<void> {
     const socket = this.socket?.writable ? this.socket : await this.open(stop)
-    const end = () => socket.destroy()
-    stop.addEventListener('abort', end, { once: true })
+    const destroy = () => socket.destroy()
+    stop.addEventListener('abort', destroy, { once: true })
     try {
       await new Promise<void>((resolve, reject) => {
-        socket.write(Buffer.concat([this.unsure, batch]), (error) => (error ? reject(error) : resolve()))
+        socket.write(Buffer.concat([this.unconfirmed, batch]), (error) => (error ? reject(error) : resolve()))
       })
     } finally {
-      stop.removeEventListener('abort', end)
+      stop.removeEventListener('abort', destroy)
     }
-    this.unsure = Buffer.alloc(0)
-    this.last = batch
+    this.unconfirmed = Buffer.alloc(0)
+    this.lastBatch = batch
   }
 
   private async open(stop: AbortSignal): Promise<Socket> {
-    const socket = connect({ host: this.to.host, port: this.to.port, keepAlive: true })
+    const socket = connect({ host: this.target.host, port: this.target.port, keepAlive: true })
     this.socket = socket
     let established = false
     socket.on('error', () => {
-      if (!established || this.last.length === 0) return
-      this.unsure = this.last
-      this.last = Buffer.alloc(0)
+      if (!established || this.lastBatch.length === 0) return
+      this.unconfirmed = this.lastBatch
+      this.lastBatch = Buffer.alloc(0)
     })
     // Nothing is expected from there; unread, it would hide that the connection ends.
     socket.resume()

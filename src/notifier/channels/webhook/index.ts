@@ -32,15 +32,15 @@ export const webhookIntegration = defineIntegrationType({
       proxy: proxySchema(zod).optional(),
     }),
   createChannel({ url, secret, proxy }, { server, timeoutMs }) {
-    const batches = new AdaptiveBatcher(500)
+    const batcher = new AdaptiveBatcher(500)
     return {
       send: (notifications, signal) =>
-        batches.send(notifications, (some) => {
-          const body = toSafeJson({ version: 1, server, events: some.map(eventOf) })
+        batcher.send(notifications, (batch) => {
+          const body = toSafeJson({ version: 1, server, events: batch.map(toWebhookEvent) })
           const timestamp = String(Math.floor(Date.now() / 1000))
           const headers = {
             'x-netq-timestamp': timestamp,
-            'x-netq-signature': signature(secret, timestamp, body),
+            'x-netq-signature': signBody(secret, timestamp, body),
           }
           return postToReceiver({ url, body, headers, proxy, signal, timeoutMs })
         }),
@@ -49,11 +49,11 @@ export const webhookIntegration = defineIntegrationType({
   },
 })
 
-function eventOf({ event, filter }: Notification) {
+function toWebhookEvent({ event, filter }: Notification) {
   const { id, time, hostname, type, severity, message, subject, recovers } = event
   return { id, time: formatIsoMillis(time), hostname, type, severity, message, subject, recovers, filter }
 }
 
-function signature(secret: string, timestamp: string, body: string): string {
+function signBody(secret: string, timestamp: string, body: string): string {
   return `sha256=${createHmac('sha256', secret).update(`${timestamp}.${body}`).digest('hex')}`
 }
