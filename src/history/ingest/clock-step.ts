@@ -37,7 +37,7 @@ export class ClockStepDetector {
     // One that was set right weeks ago has come beyond that since: only what follows now has no times.
     const isUndoingStep = this.forwardStep !== undefined && time < this.forwardStep.to
     const from = gap?.from ?? (isUndoingStep ? Math.min(time, this.forwardStep!.from) : time)
-    this.gap = { from, until: newestEntryMs + 1, why: 'the clock of the master was ahead, and was set back' }
+    this.gap = { from, until: newestEntryMs + 1, why: "the master's clock was ahead and has been set back" }
     return this.gap
   }
 }

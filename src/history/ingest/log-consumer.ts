@@ -70,7 +70,7 @@ export class LogConsumer {
     if (!checkpoint) return this.rebaseline(handle, restored ?? '')
     const store = computeStoreDigest(handle.keys)
     if (checkpoint.store !== undefined && checkpoint.store !== store)
-      throw new ClusterMismatchError('it is of the cluster in which this server was before')
+      throw new ClusterMismatchError("it belongs to this server's previous cluster")
     if (checkpoint.restored !== (restored ?? ''))
       return this.rebaseline(handle, restored ?? '', 'a backup was restored')
     if (checkpoint.tables !== RECORDED_TABLE_LIST)
@@ -79,13 +79,17 @@ export class LogConsumer {
     if (clockGap) {
       this.db.addGap(clockGap)
       this.log.warning(
-        `what happened in ${formatAge(clockGap.until - clockGap.from)} has no times: ${clockGap.why}`,
+        `history has a gap of ${formatAge(clockGap.until - clockGap.from)} without valid timestamps: ${clockGap.why}`,
       )
     }
     const { part, isAll } = await this.readLog(handle, checkpoint.cursor)
     const newEntries = findNewEntries(part, this.db.readNewestEntries(1)[0], checkpoint.cursor)
     if (newEntries === 'gap')
-      return this.rebaseline(handle, checkpoint.restored, 'the log reached no further back')
+      return this.rebaseline(
+        handle,
+        checkpoint.restored,
+        'the change log was trimmed before it could be read',
+      )
     if (newEntries === 'fork') return this.rewind(handle, checkpoint)
     this.storeEntries(newEntries, {
       ...{ ...checkpoint, store },
@@ -95,7 +99,7 @@ export class LogConsumer {
     if (!isAll) return 0
     // Not before all of the log is here: the other tables would lose what is left of it.
     if (this.db.readCorruptRanges().some(({ until }) => until === OPEN_END))
-      return this.rebaseline(handle, checkpoint.restored, 'a part of its past was damaged')
+      return this.rebaseline(handle, checkpoint.restored, 'part of the history was corrupt')
     if (performance.now() - this.lastAgentPollMs > AGENT_POLL_INTERVAL_MS) {
       // A master's clock may be set back; what is known last stays the last.
       await recordAgents(new LocalStoreReader(this.connection), this.db, Math.max(checkpoint.until, now))
@@ -141,7 +145,11 @@ export class LogConsumer {
     for (let offset = 0; ; offset += REWIND_BATCH_ENTRIES) {
       const stored = this.db.readNewestEntries(REWIND_BATCH_ENTRIES, offset)
       if (stored.length === 0)
-        return this.rebaseline(await this.connection.get(), checkpoint.restored, 'the log is another one')
+        return this.rebaseline(
+          await this.connection.get(),
+          checkpoint.restored,
+          'the change log diverged from the recorded history',
+        )
       const logged = (await redis.xrange(keys.log, stored.at(-1)!.id, stored[0]!.id)) as RawStreamEntry[]
       const byId = new Map(logged.map((raw) => [raw[0], parseLogEntry(raw)]))
       const commonIndex = stored.findIndex((entry) => isSameEntry(entry, byId.get(entry.id)))
@@ -149,14 +157,18 @@ export class LogConsumer {
       const { id } = stored[commonIndex]!
       if (parseEntryTime(id) < this.db.readCompactedUntil()) {
         this.db.setCheckpoint({ ...checkpoint, until: parseEntryTime(id) })
-        return this.rebaseline(await this.connection.get(), checkpoint.restored, 'the log is another one')
+        return this.rebaseline(
+          await this.connection.get(),
+          checkpoint.restored,
+          'the change log diverged from the recorded history',
+        )
       }
       this.db.writeTransaction(() => {
         this.db.deleteEntriesAfter(id)
         this.db.setCheckpoint({ ...checkpoint, cursor: id })
       })
       this.log.info(
-        `the log has another source now: its last ${offset + commonIndex} entries here are read again`,
+        `the change log diverged after a failover; discarded the last ${offset + commonIndex} entries`,
       )
       return 0
     }
@@ -187,9 +199,9 @@ export class LogConsumer {
     })
     if (previous)
       this.log.warning(
-        `what happened in ${formatAge(startMs - previous.until)} is not known here: ${gapReason}`,
+        `history has a gap of ${formatAge(startMs - previous.until)} on this server: ${gapReason}`,
       )
-    else this.log.info('the past is kept from now on')
+    else this.log.info('started recording history')
     return 0
   }
 

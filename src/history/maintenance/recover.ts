@@ -27,7 +27,7 @@ export function replaceHistory(path: string, cause: unknown, log: Log): HistoryD
   // Each server that comes to a cluster was alone before.
   const level = cause instanceof ClusterMismatchError ? 'info' : 'error'
   log[level](
-    `${path} is of no use here (${errorMessage(cause)}): it is ${toQuarantinePath(path)} now, the past starts over`,
+    `${path} is unusable (${errorMessage(cause)}); moved it to ${toQuarantinePath(path)} and started a new history`,
   )
   quarantine(path)
   return new HistoryDb(path)

@@ -43,7 +43,7 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
   if (chunk?.id !== id || isChunkIntact(chunk.bytes)) return
   const corruptRanges = db.readCorruptRanges()
   if (corruptRanges.length >= MAX_CORRUPT_RANGES)
-    throw new CorruptFileError(`over ${MAX_CORRUPT_RANGES} parts of it are damaged`)
+    throw new CorruptFileError(`more than ${MAX_CORRUPT_RANGES} chunks are corrupt`)
   const { host, table, ms } = chunk
   // From the moment before it: what changed in its first millisecond is in it, too.
   const [from, until] = [Math.max(ms - 1, db.readStartTime() ?? 0), db.readChunkEnd(chunk) ?? OPEN_END]
@@ -52,8 +52,8 @@ export function removeCorruptChunk(db: HistoryDb, id: number, log: Log): void {
     if (from < until) db.setCorruptRanges([...corruptRanges, { host, table, from, until }])
   })
   log.error(
-    `the past of the table ${table} of ${host} is damaged from ${formatIsoSeconds(ms)} on: that part is left out ` +
-      'until another server gives it. Check the disk of this server',
+    `the history of table ${table} of ${host} is corrupt from ${formatIsoSeconds(ms)} on; that range is unavailable ` +
+      'until it is backfilled from another server. Check the disk of this server',
   )
 }
 

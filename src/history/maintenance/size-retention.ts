@@ -64,7 +64,7 @@ export function pruneLargestHosts(db: HistoryDb, bytes: number, log: Log): void 
   const [first] = pruned
   if (first === undefined) return
   const suffix = pruned.length > 1 ? ` and ${pruned.length - 1} more hosts` : ''
-  log.warning(`the past has all the room that it may take: that of ${first}${suffix} is shortened here`)
+  log.warning(`history size limit reached; pruned the oldest data of ${first}${suffix}`)
 }
 
 /** How many bytes the past of each host takes; that of the cluster has the host ''. */

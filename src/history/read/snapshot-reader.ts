@@ -1,5 +1,5 @@
 import { setImmediate as turnOfLoop } from 'node:timers/promises'
-import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
+import { parseValidationRow, VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import type {
   AgentInfo,
   AgentRecord,
@@ -137,14 +137,17 @@ export function readPrunedAt(db: HistoryDb, at: number): PrunedHistory {
         .filter(isLater)
         .map(({ table, since }) => [
           getTableTitle(table),
-          describe(`the table ${getTableTitle(table)}`, since, 'as its limit says'),
+          describe(`table ${getTableTitle(table)}`, since, 'table retention limit'),
         ]),
     ),
     hosts: new Map(
       db
         .readHostCutoffs()
         .filter(isLater)
-        .map(({ host, since }) => [host, describe(host, since, 'as it took most of the room')]),
+        .map(({ host, since }) => [
+          host,
+          describe(host, since, 'size limit reached; the host was among the largest'),
+        ]),
     ),
   }
 }
@@ -169,7 +172,7 @@ export const readCorruptRangesAt = (db: HistoryDb, at: number) =>
 const toUnreadableEntry = ({ table, from }: CorruptRange, skew: number) =>
   [
     getTableTitle(table),
-    { since: from - skew, read: from - skew, why: 'its past is damaged on this server' },
+    { since: from - skew, read: from - skew, why: 'its history is corrupt on this server' },
   ] as const
 
 /** The rows of a table of a host at a moment, by their keys. */

@@ -150,7 +150,7 @@ class ChunkTextReader {
     const numbers: number[] = []
     let { offset } = this
     while (numbers.length < count) {
-      if (offset >= length) throw new Error('it ends within its numbers')
+      if (offset >= length) throw new Error('the chunk is truncated')
       const begin = offset
       let value = 0
       for (let byte = bytes[offset]!; byte > SPACE; byte = ++offset < length ? bytes[offset]! : 0)
@@ -173,7 +173,7 @@ export class CorruptChunkError extends Error {
   readonly id: number | undefined
 
   constructor(id: number | undefined) {
-    super('a part of the past is damaged on this server; the other servers have their own')
+    super('part of the history is corrupt on this server; query another server, which has its own copy')
     this.id = id
   }
 }

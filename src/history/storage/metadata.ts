@@ -141,7 +141,7 @@ export class HistoryMetadata extends SqliteDatabase {
   readUnknownRanges(): HistoryGap[] {
     const end = this.readCheckpoint()?.until ?? 0
     const corrupt = this.readCorruptRanges().map(({ host, table, from, until }) => {
-      const why = `what it kept of the table ${table} of ${host} was damaged`
+      const why = `the history of table ${table} of ${host} is corrupt`
       return { from, until: Math.min(until, Math.max(from, end)), why }
     })
     return [...this.readGaps(), ...corrupt]

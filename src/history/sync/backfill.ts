@@ -86,7 +86,7 @@ export class HistoryBackfill {
       } as const
       const { parts, damages, next } = await this.peers.fetchPage(server, request)
       if (only && (damages.length > 0 || parts.some(({ bytes }) => bytes.length === 0)))
-        throw new Error('that is damaged there, too, or too large')
+        throw new Error('its copy of the chunk is also corrupt, or too large to transfer')
       db.writeTransaction(() => {
         const local = db.readCorruptRanges()
         db.setCorruptRanges([
@@ -101,7 +101,7 @@ export class HistoryBackfill {
         markFilled(db, transfer)
       })
       this.failures = 0
-      const scope = only ? ` of the table ${only.table} of ${only.host}` : ''
+      const scope = only ? ` of table ${only.table} of ${only.host}` : ''
       if (!next)
         this.log.info(
           `${server} gave the past${scope} from ${formatIsoSeconds(from)} to ${formatIsoSeconds(until)}`,
@@ -114,7 +114,7 @@ export class HistoryBackfill {
         db.setTransfer(undefined)
         this.failures = 0
       }
-      throw new Error(`${server} does not give what it has: ${errorMessage(error)}`)
+      throw new Error(`backfill from ${server} failed: ${errorMessage(error)}`)
     }
     return Math.max(MIN_PAUSE_MS, performance.now() - startedMs)
   }
@@ -134,7 +134,7 @@ export class HistoryBackfill {
         }
       } catch (error) {
         // Who is away is said elsewhere, and can be asked later.
-        this.log.debug(`${server} cannot be asked for its past: ${errorMessage(error)}`)
+        this.log.debug(`cannot query the available history of ${server}: ${errorMessage(error)}`)
       }
     }
     const [best] = offers.sort((a, b) => b.until - b.from - (a.until - a.from))
@@ -197,7 +197,7 @@ function readMissingRanges(db: HistoryDb, oldest: number): MissingRange[] {
     .readCorruptRanges()
     .flatMap(({ from, until, ...only }) => (until === OPEN_END ? [] : { from, until, why: '', only }))
   return [
-    { from: 0, until: begin, why: 'this server was not there yet' },
+    { from: 0, until: begin, why: 'this server was not recording yet' },
     ...db.readGaps(),
     ...corrupt,
   ].filter(({ until }) => until > oldest)
@@ -277,7 +277,7 @@ function clearSeries(
 ): void {
   const after = db.readChunkAt(host, table, until)
   if ([...db.readStoredChunksBetween(host, table, until - 1, until)].length === 0) {
-    const chunk = after ? sliceChunkFrom(after, until) : { base: new Map(), turns: [] }
+    const chunk = after ? sliceChunkFrom(after, until) : { base: new Map(), changes: [] }
     db.addChunk({ host, table, ms: until, bytes: encodeChunk(chunk) })
   }
   db.deleteChunks(host, table, { from, until })

@@ -167,7 +167,7 @@ function* exportTableChunks(
   }
   if (!pending) return
   const { base, changes } = decodeChunk(pending.bytes, pending.id)
-  const last = { base, turns: [...changes, ...tail].filter(({ at }) => at <= until) }
+  const last = { base, changes: [...changes, ...tail].filter(({ at }) => at <= until) }
   yield { ...pending, bytes: encodeChunk(pending.ms === from ? sliceChunkFrom(last, from) : last) }
 }
 

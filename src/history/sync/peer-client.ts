@@ -21,12 +21,12 @@ export function createHistoryPeers(ctsAuthSocket: string): HistoryPeers {
     listServers: () => fetchPeerAddresses(ctsAuthSocket),
     async fetchAvailability(server) {
       const response = await send(server, { what: 'span' })
-      if ('parts' in response) throw new Error('it answered another question')
+      if ('parts' in response) throw new Error('the response does not match the request')
       return response
     },
     async fetchPage(server, request) {
       const response = await send(server, request)
-      if (!('parts' in response)) throw new Error('it answered another question')
+      if (!('parts' in response)) throw new Error('the response does not match the request')
       const { parts, damages, next } = response
       return {
         parts: parts.map((part) => ({ ...part, bytes: Buffer.from(part.bytes, 'base64') })),

@@ -32,7 +32,7 @@ export function createHistoryRpcServer(
   const route = (url: string | undefined, text: string) => {
     if (url === HISTORY_STATS_PATH) return readHistoryStats(getDb(), path)
     if (url !== CORRUPT_CHUNK_PATH) return handlePeerRequest(getDb(), text)
-    onCorruptChunk(parseJsonWithSchema(corruptChunkSchema, text, 'that is no piece').id)
+    onCorruptChunk(parseJsonWithSchema(corruptChunkSchema, text, 'invalid chunk ID').id)
     return {}
   }
   return createServer(async (request, response) => {
@@ -51,7 +51,7 @@ export function createHistoryRpcServer(
 
 function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
   const [begin, checkpoint] = [db.readStartTime(), db.readCheckpoint()]
-  if (begin === undefined || !checkpoint) throw new Error('there is no past yet')
+  if (begin === undefined || !checkpoint) throw new Error('no history has been recorded yet')
   let [unknownMs, countedUntil] = [0, begin]
   for (const { from, until } of db.readUnknownRanges().sort((a, b) => a.from - b.from)) {
     unknownMs += Math.max(0, until - Math.max(from, countedUntil))
@@ -71,7 +71,7 @@ function readHistoryStats(db: HistoryDb, path: string): HistoryStats {
 }
 
 function handlePeerRequest(db: HistoryDb, text: string): HistoryPeerResponse {
-  const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'that is no question about the past')
+  const request = parseJsonWithSchema(peerRequestSchemas.past, text, 'invalid history request')
   if (request.what === 'span') return { ...readAvailability(db) }
   const { parts, ...rest } = readExportPage(db, request)
   return {

@@ -60,7 +60,7 @@ export const checkAllHandler: QueryHandler = {
       (['failed', 'unknown'] as const).find((item) => counted.some((row) => row.verdict === item)) ?? 'passed'
     const footnote =
       counted.length < rows.length
-        ? `Not in this network, and not counted: ${absent.map(({ check }) => check).join(', ')}\n`
+        ? `Not used in this network (not counted): ${absent.map(({ check }) => check).join(', ')}\n`
         : ''
     const json = {
       ...warningsToJson(notes),
@@ -80,9 +80,9 @@ export const checkAllHandler: QueryHandler = {
         : {
             text:
               comparison?.text ??
-              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${footnote}What is behind a line: netq check <name>\n`,
+              `${formatTable(['Check', 'Verdict', 'Judged', 'Failed', 'Unknown'], cells)}\n${footnote}For details, run: netq check <name>\n`,
           }),
-      notes,
+      warnings: notes,
       exit: comparison?.exit ?? EXIT_BY_VERDICT[verdict],
     }
   },

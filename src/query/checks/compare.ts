@@ -54,7 +54,7 @@ export const comparisonSchema = {
       },
     },
   },
-  description: 'only with against: what is different from then',
+  description: 'Only with `against`: findings that differ from the earlier time',
 }
 
 /**
@@ -120,11 +120,11 @@ function classifyChanges(
     ...before.failed.flatMap((finding): FindingChange[] => {
       if (failsNow(finding)) return []
       if (snapshot.getLiveness(finding.hostname) === undefined)
-        return [{ finding: { ...finding, reason: 'no agent has this name' }, change: 'not judged any more' }]
-      if (isLinkGone(finding, snapshot))
         return [
-          { finding: { ...finding, reason: 'nobody is heard there by LLDP' }, change: 'not judged any more' },
+          { finding: { ...finding, reason: 'no agent with this hostname' }, change: 'not judged any more' },
         ]
+      if (isLinkGone(finding, snapshot))
+        return [{ finding: { ...finding, reason: 'no LLDP neighbor' }, change: 'not judged any more' }]
       // The whole host cannot be judged, or this alone: it is among those above.
       return appliesToFindingOrHost(isUnknown, finding) ? [] : [{ finding, change: 'healed' }]
     }),
@@ -156,7 +156,7 @@ function formatComparison(changes: readonly CheckChange[], earlierMs: number, is
     return length === 0 && change === OMITTED_IF_ZERO ? [] : `${length} ${change}`
   })
   const summary = `Compared with ${formatIsoSeconds(earlierMs)}: ${counts.join(', ')}.\n`
-  if (isEmpty) return `${summary}There was nothing to judge.\n`
+  if (isEmpty) return `${summary}Nothing to check.\n`
   if (changes.length === 0) return summary
   const cells = changes.map((item) => Object.values(toChangeRecord(item)).slice(0, 5))
   return `${summary}\n${formatTable(['Change', 'Check', 'Hostname', 'What', 'Reason'], cells)}`

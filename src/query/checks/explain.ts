@@ -18,7 +18,7 @@ const CAUSE_WINDOW_MS = 60_000
 const [PEER_DELAY_MS, CLOCK_SLACK_MS] = [15_000, 1000]
 /** Changes that are told of for one moment: a link that goes down may take thousands of routes along. */
 const MAX_CAUSE_CHANGES = 500
-const HISTORY_EXHAUSTED = 'this server keeps no more of the past'
+const HISTORY_EXHAUSTED = 'this server has no older history'
 
 /** When something began to fail; ms since the epoch. */
 interface Onset {
@@ -106,7 +106,8 @@ async function searchOnsets(
   { snapshot, range, deadline }: SearchContext,
   onsets: Map<CheckFinding, Onset>,
 ): Promise<SearchLimit> {
-  if (test.query !== undefined) return { searchedFrom: range.to, why: 'a query is asked of one moment only' }
+  if (test.query !== undefined)
+    return { searchedFrom: range.to, why: 'SQL checks cannot be searched back in time' }
   const hostnames = [...new Set(failed.map(({ hostname }) => hostname))]
   const findFailing = (earlier: CheckSnapshot) => {
     const evaluateHost = test.createEvaluator(earlier)
@@ -159,7 +160,7 @@ async function searchOnsets(
   }
   return {
     searchedFrom: pending.length > 0 ? searchedFrom : range.from,
-    why: searchedFrom <= from ? HISTORY_EXHAUSTED : 'there is too much to look through',
+    why: searchedFrom <= from ? HISTORY_EXHAUSTED : 'the history search timed out',
   }
 }
 
@@ -193,7 +194,7 @@ async function findPrecedingChanges(
       from: Math.max(from, Math.min(at, changed) - CAUSE_WINDOW_MS),
       to: Math.min(to, at + PEER_DELAY_MS),
     }
-    const limits = { most: MAX_CAUSE_CHANGES, withinMs: deadline - performance.now(), counts: false }
+    const limits = { limit: MAX_CAUSE_CHANGES, timeoutMs: deadline - performance.now(), countAll: false }
     const { found } = await findNewestChanges(file, scan, limits, (transition) => {
       const ms = changed - transition.changed
       const change = ms > -CLOCK_SLACK_MS && ms <= CAUSE_WINDOW_MS ? parseTransition(transition) : undefined

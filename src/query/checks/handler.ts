@@ -73,7 +73,7 @@ export function createCheckHandler(declared: CheckDefinition): QueryHandler {
               formatFindings(check, finding, createLastChangedColumn(at)),
             )
           : renderReport({ check, result, explanation, comparison, at }, warnings, params)
-      return { ...content, notes: warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[result.verdict] }
+      return { ...content, warnings: warnings, exit: comparison?.exit ?? EXIT_BY_VERDICT[result.verdict] }
     },
   }
 }
@@ -98,7 +98,7 @@ function formatReport({ check, result, explanation, at }: CheckReport): string {
   const { counts, failed, suppressed, unknown, verdict, tests } = result
   const changed = createLastChangedColumn(at)
   const summary = check.summary.map(([label, , counted]) => `${label}: ${counts[counted]}`).join(', ')
-  const emptyNotice = verdict === 'unknown' && unknown.length === 0 ? 'There was nothing to judge.\n' : ''
+  const emptyNotice = verdict === 'unknown' && unknown.length === 0 ? 'Nothing to check.\n' : ''
   return [
     `${summary}\n${emptyNotice}`,
     ...(failed.length > 0
@@ -108,7 +108,7 @@ function formatReport({ check, result, explanation, at }: CheckReport): string {
     ...(suppressed.length > 0
       ? [`Suppressed:\n${formatFindings(check, suppressed, SUPPRESSED_BY_COLUMN)}`]
       : []),
-    ...(unknown.length > 0 ? [`Not judged:\n${formatFindings(check, unknown, changed)}`] : []),
+    ...(unknown.length > 0 ? [`Not checked:\n${formatFindings(check, unknown, changed)}`] : []),
     formatTable(
       ['Test', 'Name', 'Verdict', 'Judged', 'Failed', 'Unknown'],
       tests.map(({ number, name, verdict: item, ...counted }) => [
@@ -144,9 +144,10 @@ function createFailingForColumn({ onsets, searchedFrom }: FailureExplanation, at
 }
 
 function formatPrecedingChanges({ onsets, changes }: FailureExplanation, at: number): string {
-  if (onsets.size === 0) return 'When that began is not known, and so neither what changed before.\n'
-  if (changes.length === 0) return 'Nothing else is known to have changed there in the minute before.\n'
-  return `What changed on both ends in the minute before:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`
+  if (onsets.size === 0) return 'The start of the failure is unknown, so no preceding changes are shown.\n'
+  if (changes.length === 0)
+    return 'No other changes were recorded on either end in the minute before the failure.\n'
+  return `Changes on both ends in the minute before the failure:\n${formatTable(CHANGE_SUMMARY_HEADERS, formatChangeRows(changes, at))}`
 }
 
 function formatFindings<F extends CheckFinding>(
@@ -226,7 +227,7 @@ function describeRecords(check: CheckDefinition): ResultSchema {
   }
   const since = {
     ...nullableTimestampSchema,
-    description: `only with explain: ${EPOCH_SECONDS_DESCRIPTION}; null: before all that is known`,
+    description: `Only with \`explain\`: ${EPOCH_SECONDS_DESCRIPTION}; null if the failure predates the searched history`,
   }
   const changes = { ...changeSummaryFields, lastChanged: timestampSchema }
   return {
@@ -236,15 +237,15 @@ function describeRecords(check: CheckDefinition): ResultSchema {
       changes: {
         type: 'array',
         items: { type: 'object', properties: changes },
-        description: 'only with explain: on both ends, in the minute before',
+        description: 'Only with `explain`: changes on both ends in the minute before the failure',
       },
       against: comparisonSchema,
       verdict,
-      judged: { ...numberSchema, description: 'how many things, such as sessions' },
+      judged: { ...numberSchema, description: 'Number of items checked, such as sessions' },
       suppressedNodes: {
         type: 'array',
         items: { type: 'object', properties: { ...fields, suppressedBy: stringSchema } },
-        description: 'only where a suppression has to do with it',
+        description: 'Failures hidden by a suppression; absent if there are none',
       },
       unknownNodes: { type: 'array', items: { type: 'object', properties: fields } },
       summary: {

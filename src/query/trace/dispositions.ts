@@ -13,6 +13,7 @@ import { appendWarning, type PartialPath, type TracePath } from './path.ts'
 const router = { hostname: safeName, vrf: safeName }
 const formatRouter = (f: { readonly hostname: string; readonly vrf: string }) =>
   f.vrf === 'default' ? f.hostname : `${f.hostname} in VRF ${f.vrf}`
+const nameResolutionProtocol = (ip: string) => (ip.includes(':') ? 'NDP' : 'ARP')
 const port = { hostname: safeName, interface: safeName }
 
 /** Why a packet gets no further. Words without a full stop. */
@@ -20,18 +21,18 @@ export const dropReasons = defineCatalog({
   'no-route': template({ ...router, ip: safeName }, (f) => `${formatRouter(f)} has no route to ${f.ip}`),
   'route-to-nowhere': template(
     { ...router, prefix: safeName, type: safeName },
-    (f) => `${formatRouter(f)} has a route to ${f.prefix} that leads nowhere: ${f.type}`,
+    (f) => `${formatRouter(f)} matched the ${f.type} route for ${f.prefix}`,
   ),
-  'interface-down': template(port, (f) => `${f.interface} of ${f.hostname} is down`),
-  'routing-loop': template(router, (f) => `routing loop: it comes to ${formatRouter(f)} a second time`),
+  'interface-down': template(port, (f) => `${f.hostname} ${f.interface} is down`),
+  'routing-loop': template(router, (f) => `routing loop at ${formatRouter(f)}`),
   'bridging-loop': template(
     { hostname: safeName, bridge: safeName },
-    (f) => `bridging loop: it comes to ${f.bridge} of ${f.hostname} a second time`,
+    (f) => `bridging loop at ${f.hostname} ${f.bridge}`,
   ),
   'vlan-missing': template(
     { ...port, vlan: optional(numberFact) },
     (f) =>
-      `${f.interface} of ${f.hostname} is not in ${f.vlan === undefined ? 'any VLAN for untagged frames' : `VLAN ${f.vlan}`}`,
+      `${f.hostname} ${f.interface} ${f.vlan === undefined ? 'has no PVID for untagged frames' : `is not in VLAN ${f.vlan}`}`,
   ),
   'vni-missing': template(
     { hostname: safeName, vni: numberFact },
@@ -39,16 +40,16 @@ export const dropReasons = defineCatalog({
   ),
   'mac-elsewhere': template(
     { ...port, mac: safeName },
-    (f) => `it is sent to ${f.mac}, which is not the MAC address of ${f.interface} of ${f.hostname}`,
+    (f) => `destination MAC ${f.mac} does not match ${f.hostname} ${f.interface}`,
   ),
-  blocked: template(port, (f) => `the spanning tree blocks ${f.interface} of ${f.hostname}`),
+  blocked: template(port, (f) => `${f.hostname} ${f.interface} is blocked by STP`),
   'sent-back': template(
     port,
-    (f) => `${f.hostname} has learned the MAC address on ${f.interface}, where it comes from, and drops it`,
+    (f) => `${f.hostname} learned the destination MAC on the ingress port ${f.interface}`,
   ),
   'mac-nowhere': template(
     { hostname: safeName, bridge: safeName, mac: safeName },
-    (f) => `${f.bridge} of ${f.hostname} has not learned ${f.mac}, and nobody to whom it floods has it`,
+    (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; not found behind any flooded port or VTEP`,
   ),
 })
 
@@ -57,42 +58,39 @@ export const unknownReasons = defineCatalog({
   'no-agent': template({ hostname: safeName }, (f) => `${f.hostname} has no agent`),
   'not-current': template(
     { hostname: safeName, why: safeText },
-    (f) => `of ${f.hostname} nothing is known now: ${f.why}`,
+    (f) => `no current data from ${f.hostname}: ${f.why}`,
   ),
   'not-read': template(
     { hostname: safeName },
-    (f) => `what ${f.hostname} tells was not looked at any more: there are too many ways to it`,
+    (f) => `trace limit reached before ${f.hostname} was examined: too many paths`,
   ),
   'no-neighbor': template(
     { ...port, ip: safeName },
     (f) =>
-      `${f.hostname} has no neighbour ${f.ip} on ${f.interface}: nobody has that address, or it was not asked for`,
+      `no ${nameResolutionProtocol(f.ip)} entry for ${f.ip} on ${f.hostname} ${f.interface}: the address is unused or not resolved yet`,
   ),
   'no-cable': template(
     { ...port, mac: safeName },
-    (f) => `it leaves ${f.hostname} by ${f.interface} for ${f.mac}, and no agent tells who that is`,
+    (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}, and the owner of ${f.mac} is unknown`,
   ),
-  'no-interface': template(port, (f) => `${f.hostname} has told nothing of an interface ${f.interface}`),
+  'no-interface': template(port, (f) => `${f.hostname} has not reported an interface ${f.interface}`),
   'not-followed': template(
     { hostname: safeName, way: safeName },
-    (f) => `it leaves ${f.hostname} by ${f.way}, and what becomes of that is not told by agents`,
+    (f) => `${f.hostname} forwards via ${f.way}, which cannot be traced`,
   ),
   'no-vrf': template(router, (f) => `${f.hostname} has no VRF ${f.vrf}`),
   'not-in-vlan': template(
     { hostname: safeName, vlan: numberFact },
     (f) => `${f.hostname} is not in VLAN ${f.vlan}`,
   ),
-  'no-way-back': template(
-    { name: safeName },
-    (f) => `to which address ${f.name} would be answered is not known`,
-  ),
+  'no-way-back': template({ name: safeName }, (f) => `cannot determine the return address of ${f.name}`),
   'several-sources': template(
     { mac: safeName, senders: safeText },
-    (f) => `${f.mac} may be ${f.senders}: name the one that sends`,
+    (f) => `source ${f.mac} is ambiguous (${f.senders}); specify one of them`,
   ),
   'no-source': template(
     { ip: safeName },
-    (f) => `no agent that is heard has ${f.ip}, or is next to who has it: name the host that sends`,
+    (f) => `no live agent reports ${f.ip} as a local address or a neighbor; specify the source hostname`,
   ),
 })
 
@@ -101,44 +99,44 @@ export const pathWarnings = defineCatalog({
   'mtu-differs': template(
     { ...port, mtu: numberFact, peerHostname: safeName, peerInterface: safeName, peerMtu: numberFact },
     (f) =>
-      `the MTU is ${f.mtu} at ${f.hostname} ${f.interface}, and ${f.peerMtu} at ${f.peerHostname} ${f.peerInterface}`,
+      `MTU mismatch: ${f.mtu} on ${f.hostname} ${f.interface}, ${f.peerMtu} on ${f.peerHostname} ${f.peerInterface}`,
   ),
   'tunnel-mtu': template(
     { vni: numberFact, mtu: numberFact },
-    (f) => `packets of more than ${f.mtu} bytes do not pass the tunnel of VNI ${f.vni} in one piece`,
+    (f) => `path MTU is limited to ${f.mtu} by the VXLAN tunnel (VNI ${f.vni})`,
   ),
   'no-lldp': template(
     port,
-    (f) => `nobody is heard by LLDP on ${f.interface} of ${f.hostname}: who has the MAC address was taken`,
+    (f) => `no LLDP neighbor on ${f.hostname} ${f.interface}; the peer was inferred from MAC addresses`,
   ),
   'not-asked': template(
     { ...port, ip: safeName },
-    (f) => `${f.hostname} has no neighbour ${f.ip} on ${f.interface} yet: it has to ask for the MAC address`,
+    (f) => `${nameResolutionProtocol(f.ip)} not resolved yet for ${f.ip} on ${f.hostname} ${f.interface}`,
   ),
   flooded: template(
     { hostname: safeName, bridge: safeName, mac: safeName },
-    (f) => `${f.bridge} of ${f.hostname} has not learned ${f.mac}: it floods`,
+    (f) => `${f.hostname} ${f.bridge}: unknown MAC ${f.mac}; the frame is flooded`,
   ),
   'bond-part': template(
     { ...port, idle: safeName },
-    (f) => `${f.interface} of ${f.hostname} does without ${f.idle}: what is left carries all`,
+    (f) => `bond ${f.interface} on ${f.hostname} is degraded; inactive members: ${f.idle}`,
   ),
   'single-homed': template(
     { ...port, peer: safeName },
-    (f) => `${f.interface} of ${f.hostname} is not connected to ${f.peer}, the other switch of the pair`,
+    (f) => `MLAG bond ${f.interface} on ${f.hostname} is singly attached: not connected to ${f.peer}`,
   ),
   longer: template(
     { nodes: numberFact, fewest: numberFact },
-    (f) => `the ways are of unequal length: one has ${f.nodes} nodes, the shortest ${f.fewest}`,
+    (f) => `ECMP paths differ in hop count: one has ${f.nodes} nodes, the shortest ${f.fewest}`,
   ),
   'rules-not-followed': template(
     { hostname: safeName },
-    (f) => `${f.hostname} has rules that choose the route by more than the address: they were not followed`,
+    (f) => `${f.hostname} has policy routing rules, which the trace does not evaluate`,
   ),
   'source-without-agent': template(
     { ip: safeName, ...port },
     (f) =>
-      `${f.ip} has no agent: the way begins at ${f.hostname}, which has it as a neighbour on ${f.interface}`,
+      `${f.ip} has no agent; the path starts at ${f.hostname}, which has it as a neighbor on ${f.interface}`,
   ),
 })
 

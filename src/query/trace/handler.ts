@@ -60,7 +60,7 @@ export const traceHandler: QueryHandler = {
       ...(params.args.json === true
         ? { json: toTraceJson(results, notes, at) }
         : { text: formatResults(results, params) }),
-      notes,
+      warnings: notes,
       exit: EXIT_BY_VERDICT[toVerdict(results)],
     }
   },
@@ -92,7 +92,7 @@ function toVerdict(results: readonly TraceResult[]): Verdict {
 function formatResults([forward, back]: readonly TraceResult[], { args }: QueryParams): string {
   const form = args.detail === true ? 'detail' : args.pretty === true ? 'pretty' : 'plain'
   if (!back) return formatTrace(forward!, form)
-  return `${formatTrace(forward!, form)}\nAnd back to ${formatDestination(back)}:\n${formatTrace(back, form)}`
+  return `${formatTrace(forward!, form)}\nReturn path to ${formatDestination(back)}:\n${formatTrace(back, form)}`
 }
 
 const formatDestination = ({ to }: TraceResult) => ('ip' in to ? to.ip : to.mac)
@@ -159,9 +159,12 @@ function describeRecords(): ResultSchema {
       id: numberSchema,
       verdict: createEnumSchema(...VERDICTS),
       mtu: nullableNumberSchema,
-      interface: { ...nullableStringSchema, description: 'which has the address; null: it was not reached' },
+      interface: {
+        ...nullableStringSchema,
+        description: 'Interface that owns the destination address; null if it was not reached',
+      },
       errors: reasons,
-      unknown: { ...reasons, description: 'why it is not known how the way goes on' },
+      unknown: { ...reasons, description: 'Why the path could not be traced further' },
       warnings: reasons,
       hops: { type: 'array', items: { type: 'object', properties: hop } },
     },
@@ -179,7 +182,7 @@ function describeRecords(): ResultSchema {
         warningCount: numberSchema,
       },
       pathMtu: nullableNumberSchema,
-      back: { type: 'object', description: 'with bidir: the same of the way back' },
+      back: { type: 'object', description: 'Only with `bidir`: the return trace, in the same format' },
     },
   }
 }

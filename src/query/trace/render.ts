@@ -17,7 +17,7 @@ const COLUMNS: readonly (readonly [head: string, field: keyof TraceHop])[] = [
 ]
 
 /** How a way reads that has not come to its end, by its verdict. */
-const END_LABELS = { dropped: 'dropped', unknown: 'not known further' } as const
+const END_LABELS = { dropped: 'dropped', unknown: 'incomplete' } as const
 
 /** The words of NetQ for the first lines, and what is counted. */
 export function summarizeTrace({ paths }: TraceResult) {

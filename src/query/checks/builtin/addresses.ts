@@ -80,7 +80,7 @@ function createDuplicateTest(name: string, isOfVersion: (address: string) => boo
           return {
             verdict: 'failed',
             about: { address: String(address), vrf: String(vrf), interface: String(interfaceName) },
-            reason: `${other.hostname} has it too, on ${other.row.interface}`,
+            reason: `duplicate address: also on ${other.hostname} ${other.row.interface}`,
           }
         })
     },

@@ -131,7 +131,7 @@ export const bgpCheck: CheckDefinition = {
         evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
           if (row.state === 'established') return undefined
           const failed = row.reason ? `not established: ${row.reason}` : 'not established'
-          const reason = row.state === BGP_STATE_SHUT_DOWN ? 'shut down by configuration' : failed
+          const reason = row.state === BGP_STATE_SHUT_DOWN ? 'administratively down' : failed
           return { verdict: 'failed', about: toSubject(row), reason }
         }),
     },
@@ -144,11 +144,15 @@ export const bgpCheck: CheckDefinition = {
           const [sent, received] = [row.sentFamilies, row.receivedFamilies]
           if (!Array.isArray(sent) || !Array.isArray(received)) return undefined
           const oneSided = [
-            ...subtractList(sent, received).map((family) => `${family} here`),
-            ...subtractList(received, sent).map((family) => `${family} at the peer`),
+            ...subtractList(sent, received).map((family) => `${family} (local only)`),
+            ...subtractList(received, sent).map((family) => `${family} (peer only)`),
           ]
           if (oneSided.length === 0) return undefined
-          return { verdict: 'failed', about: toSubject(row), reason: `only ${oneSided.join(', ')}` }
+          return {
+            verdict: 'failed',
+            about: toSubject(row),
+            reason: `address family mismatch: ${oneSided.join(', ')}`,
+          }
         }),
     },
     {

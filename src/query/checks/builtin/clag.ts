@@ -121,10 +121,10 @@ export const clagCheck: CheckDefinition = {
     createRowTest('Peering', ({ state }) => (state === 'up' ? undefined : 'the peer is not alive')),
     createRowTest('Backup IP', ({ backup, backupIp }) => {
       if (backup === null) return 'no backup IP is configured'
-      return backup === 'up' ? undefined : `the backup IP ${backupIp} is not reached`
+      return backup === 'up' ? undefined : `backup IP ${backupIp} is unreachable`
     }),
     createRowTest('Bonds', ({ down }) =>
-      Array.isArray(down) && down.length > 0 ? `kept down: ${down.join(', ')}` : undefined,
+      Array.isArray(down) && down.length > 0 ? `held down by clagd: ${down.join(', ')}` : undefined,
     ),
     createUniquenessTest({
       name: 'System MAC',
@@ -147,7 +147,7 @@ export const clagCheck: CheckDefinition = {
             toStrings(findLink(bond)?.vlans).some((range) => !isRangeCovered(range, carried)),
           )
           if (carried.length === 0 || affectedBonds.length === 0) return undefined
-          const reason = `${row.peerInterface} lacks VLANs of ${formatShortList(affectedBonds)}`
+          const reason = `${row.peerInterface} does not carry all VLANs of ${formatShortList(affectedBonds)}`
           return { verdict: 'failed', about: toSubject(row), reason }
         }),
     },
@@ -207,9 +207,7 @@ export const clagCheck: CheckDefinition = {
       [osTable],
     ),
     createRowTest('Singly Attached Bonds', ({ single }) =>
-      toStrings(single).length > 0
-        ? `on this switch alone: ${formatShortList(toStrings(single))}`
-        : undefined,
+      toStrings(single).length > 0 ? `singly attached: ${formatShortList(toStrings(single))}` : undefined,
     ),
   ],
 }

@@ -36,26 +36,26 @@ export const clusterCheck: CheckDefinition = {
       status.code === 'ok' ? [] : [{ failed: serverStatuses.format(status) }],
     ),
     createServerTest('Memory and Disk', ({ room }) => {
-      if (!room) return [{ unknown: 'its Redis does not say how much room it has' }]
+      if (!room) return [{ unknown: 'Redis did not report its memory and disk usage' }]
       return Object.entries(computeFreeFractions(room)).flatMap(([resource, free]) =>
-        free < LOW_FREE_FRACTION ? [{ failed: `${formatPercent(free)} of the ${resource} is free` }] : [],
+        free < LOW_FREE_FRACTION ? [{ failed: `low ${resource} space: ${formatPercent(free)} free` }] : [],
       )
     }),
     createServerTest('Certificate', ({ certificateEnd: end }, _, at) => {
-      if (end === undefined) return [{ unknown: 'its certificate cannot be read' }]
+      if (end === undefined) return [{ unknown: 'certificate cannot be read' }]
       if (end - at > CERTIFICATE_WARNING_MS) return []
-      return [{ failed: `its certificate ${end > at ? 'ends' : 'has ended'} on ${formatIsoSeconds(end)}` }]
+      return [{ failed: `certificate ${end > at ? 'expires' : 'expired'} on ${formatIsoSeconds(end)}` }]
     }),
     createServerTest('Backups', checkBackups),
     createServerTest('Clock', ({ clock }, { servers }) => {
       const master = servers.find(({ role }) => role === 'master')
       if (clock === undefined || master?.clock === undefined)
-        return [{ unknown: 'its clock, or that of the master, is not known' }]
+        return [{ unknown: 'no clock reading from this server or from the master' }]
       const skewMs = clock - master.clock
       if (Math.abs(skewMs) <= MAX_CLOCK_SKEW_MS) return []
       return [
         {
-          failed: `its clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master's`,
+          failed: `clock is ${formatAge(Math.abs(skewMs))} ${skewMs > 0 ? 'ahead of' : 'behind'} the master`,
         },
       ]
     }),
@@ -64,7 +64,7 @@ export const clusterCheck: CheckDefinition = {
         ? []
         : [
             {
-              failed: `its notifier has been silent for ${formatAge(silentSeconds * 1000)}: nobody is told of anything`,
+              failed: `notifier unresponsive for ${formatAge(silentSeconds * 1000)}: no notifications are being sent`,
             },
           ],
     ),
@@ -72,7 +72,7 @@ export const clusterCheck: CheckDefinition = {
 }
 
 function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: number): Problem[] {
-  if (!backups) return [{ unknown: 'it has not said yet whether it makes backups' }]
+  if (!backups) return [{ unknown: 'backup status not reported yet' }]
   const { every, since, onMaster } = backups
   if (onMaster && role !== 'master') return []
   // Who has just become the master goes on from what the former one made.
@@ -80,13 +80,13 @@ function checkBackups({ role, backups }: Server, { servers }: ClusterView, at: n
   const checkAge = (label: string, timesMs: readonly number[]): Problem[] => {
     const last = timesMs.length > 0 ? Math.max(...timesMs) : undefined
     if (at - (last ?? since) <= 2 * every + BACKUP_GRACE_MS)
-      return last === undefined ? [{ unknown: `no ${label} was made yet` }] : []
+      return last === undefined ? [{ unknown: `first ${label} has not run yet` }] : []
     return [
       {
         failed:
           last === undefined
-            ? `no ${label} was ever made`
-            : `its last ${label} is of ${formatAge(at - last)} ago`,
+            ? `no ${label} has ever completed`
+            : `last ${label} was ${formatAge(at - last)} ago (overdue)`,
       },
     ]
   }
@@ -115,7 +115,7 @@ function createServerTest(
       (address) => {
         const server = view!.servers.find((item) => item.server === address)!
         const problems = isRedisUnresponsive(server.status)
-          ? [{ unknown: `it does not answer: ${serverStatuses.format(server.status)}` }]
+          ? [{ unknown: `server is not responding: ${serverStatuses.format(server.status)}` }]
           : findProblems(server, view!, at)
         const findings = problems.map((item) =>
           'failed' in item
@@ -127,4 +127,4 @@ function createServerTest(
   }
 }
 
-const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))} %`
+const formatPercent = (fraction: number) => `${Math.max(0, Math.round(100 * fraction))}%`

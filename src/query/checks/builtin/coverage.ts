@@ -24,7 +24,7 @@ export const coverageCheck: CheckDefinition = {
       createEvaluator: (snapshot) => (hostname) => {
         const { status, reason } = snapshot.getLiveness(hostname)!
         const since = snapshot.getLastHeartbeat(hostname)
-        const details = { about: {}, reason: `its agent is ${status}: ${reason}` }
+        const details = { about: {}, reason: `agent is ${status}: ${reason}` }
         const finding = { verdict: 'failed', ...details, ...(since ? { since } : {}) } as const
         return { checked: 1, findings: status === 'Fresh' ? [] : [finding] }
       },
@@ -34,9 +34,11 @@ export const coverageCheck: CheckDefinition = {
       needs: [],
       createEvaluator: (snapshot) => (hostname) => {
         const findings = [
-          ...snapshot
-            .listUnreadableTables(hostname)
-            .map(({ table, why, since }) => ({ about: { table }, reason: `cannot be read: ${why}`, since })),
+          ...snapshot.listUnreadableTables(hostname).map(({ table, reason, since }) => ({
+            about: { table },
+            reason: `cannot be read: ${reason}`,
+            since,
+          })),
           ...Object.entries(snapshot.getOmittedRows(hostname)).map(([table, rows]) => ({
             about: { table },
             reason: `${pluralize(rows, 'row')} not collected`,

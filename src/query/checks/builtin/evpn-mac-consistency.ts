@@ -106,19 +106,19 @@ function createViewChecker(views: readonly VtepView[], isConverged: (stored: Sto
       const isWrong =
         actual.length > 0 && expectedVteps.length > 0 && !actual.some((vtep) => expectedVteps.includes(vtep))
       return isWrong && isConverged(stored)
-        ? [`${address} is behind ${expectedVteps[0]}, not ${actual[0]}`]
+        ? [`${address} points to VTEP ${actual[0]} instead of ${expectedVteps[0]}`]
         : []
     }),
     ...views.flatMap(({ vtep, localMacs: remoteMacs }) => {
       const sample = remoteMacs.slice(0, MAX_SAMPLED_MACS)
       const isUnknown = vtep !== own.vtep && sample.length > 0 && !sample.some((entry) => own.macs.has(entry))
-      return isUnknown ? [`it knows no host behind ${vtep}`] : []
+      return isUnknown ? [`no MACs learned from VTEP ${vtep}`] : []
     }),
     ...own.neighbors.flatMap(({ row }) => {
       const expected = majorityMacs.get(row.ipAddress)
       return row.macAddress === expected
         ? []
-        : [`${row.ipAddress} has ${row.macAddress}, elsewhere ${expected}`]
+        : [`${row.ipAddress} resolves to ${row.macAddress} (other nodes: ${expected})`]
     }),
   ]
 }

@@ -43,12 +43,12 @@ export const evpnCheck: CheckDefinition = {
         evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
           const duplicates = Array.isArray(row.duplicates) ? row.duplicates : []
           if (row.inKernel === false)
-            return { verdict: 'failed', about: toSubject(row), reason: 'the kernel has no interface for it' }
+            return { verdict: 'failed', about: toSubject(row), reason: 'VNI has no kernel interface' }
           if (duplicates.length === 0) return undefined
           return {
             verdict: 'failed',
             about: toSubject(row),
-            reason: `on two VTEPs: ${duplicates.join(', ')}`,
+            reason: `duplicate address detected: ${duplicates.join(', ')}`,
           }
         }),
     },
@@ -59,10 +59,10 @@ export const evpnCheck: CheckDefinition = {
       createEvaluator: (snapshot) => (hostname) =>
         evaluateRows(snapshot.rows(table, hostname) ?? [], ({ row }) => {
           const failed = (reason: string) => ({ verdict: 'failed', about: toSubject(row), reason }) as const
-          if (row.advertiseAll === false) return failed('not announced: advertise-all-vni is off')
+          if (row.advertiseAll === false) return failed('not advertised: advertise-all-vni is off')
           const [port] = snapshot.findRows(linkTable, hostname, 'interface', row.interface)
           return port?.row.learning === true
-            ? failed(`${row.interface} learns addresses by itself, besides EVPN`)
+            ? failed(`${row.interface} has MAC learning enabled alongside EVPN`)
             : undefined
         }),
     },

@@ -29,13 +29,13 @@ export const flapsTest: CheckTest = {
     const findings = ports.flatMap(({ row }): TestFinding[] => {
       const times = downTimes?.get(String(row.interface)) ?? []
       if (times.length < FLAP_THRESHOLD) return []
-      const reason = `its link was lost ${times.length} times within an hour`
+      const reason = `link flapped ${times.length} times in the last hour`
       return [
         { verdict: 'failed', about: { interface: String(row.interface) }, reason, since: times.at(-1)! },
       ]
     })
     if (unknownReason !== undefined)
-      findings.push({ verdict: 'unknown', about: {}, reason: `how often it lost links: ${unknownReason}` })
+      findings.push({ verdict: 'unknown', about: {}, reason: `flap count unknown: ${unknownReason}` })
     return { checked: ports.length, findings }
   },
 }
@@ -53,7 +53,7 @@ export async function loadLinkFlaps(
     snapshot.rows(linkTable, hostname)?.some((stored) => isCabledPort(stored) && stored.agentTime > from),
   )
   const flapsByHost = new Map<string, LinkFlaps>()
-  let unknownReason = 'too many changed'
+  let unknownReason = 'the history search timed out'
   try {
     if (changed.length === 0) return flapsByHost
     const range = history.openRange({ from, to }, to)
@@ -62,7 +62,7 @@ export async function loadLinkFlaps(
     )
   } catch {
     // It is kept by another service. What else is judged has no need of it.
-    unknownReason = 'the past cannot be read'
+    unknownReason = 'history is unavailable'
   }
   for (const hostname of changed)
     if (!flapsByHost.has(hostname)) flapsByHost.set(hostname, { downTimes: new Map(), unknownReason })
@@ -91,7 +91,7 @@ function explainIncomplete(
   { file, to, ...range }: AvailableRange,
 ): string | undefined {
   const end = file.readCheckpoint()?.until ?? 0
-  if (end < to - HISTORY_LAG_MS) return `the past ends ${formatAge(to - end)} ago`
+  if (end < to - HISTORY_LAG_MS) return `history ends ${formatAge(to - end)} ago`
   const gaps = file.readGaps().filter((gap) => gap.from < to)
   const ongoing = gaps.find(({ until }) => until > to)
   if (ongoing) return ongoing.why
@@ -111,5 +111,5 @@ function explainIncomplete(
   // No link was lost unseen where all ports were the same since before the hour, or all came with the past.
   const mayHaveMissedFlaps =
     changes.some((ms) => ms > from) && changes.some((ms) => ms < begin - HISTORY_LAG_MS)
-  return mayHaveMissedFlaps ? `the past begins ${formatAge(to - begin)} ago` : undefined
+  return mayHaveMissedFlaps ? `history starts ${formatAge(to - begin)} ago` : undefined
 }

@@ -28,7 +28,7 @@ const carrierTest: CheckTest = {
   createEvaluator: (snapshot) => (hostname) =>
     evaluateRows((snapshot.rows(linkTable, hostname) ?? []).filter(isCabledPort), ({ row }) => {
       if (row.adminState !== 'up' || row.state !== 'down') return undefined
-      return { verdict: 'failed', about: { interface: String(row.interface) }, reason: 'it has no link' }
+      return { verdict: 'failed', about: { interface: String(row.interface) }, reason: 'no carrier' }
     }),
 }
 
@@ -39,7 +39,7 @@ const lacpTest: CheckTest = {
   createEvaluator: (snapshot) => (hostname) =>
     evaluateRows((snapshot.rows(linkTable, hostname) ?? []).filter(isCabledPort), ({ row }) => {
       if (row.state !== 'up' || typeof row.lacp !== 'string' || row.lacp === 'up') return undefined
-      const reason = `LACP of ${row.master}: ${row.lacp}`
+      const reason = `LACP on ${row.master}: ${row.lacp}`
       return { verdict: 'failed', about: { interface: String(row.interface) }, reason }
     }),
 }

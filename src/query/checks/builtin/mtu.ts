@@ -42,7 +42,7 @@ export const mtuCheck: CheckDefinition = {
             : {
                 verdict: 'failed',
                 about,
-                reason: `MTU ${linkMtu} is above that of ${row.parent}, ${parentMtu}`,
+                reason: `MTU ${linkMtu} exceeds that of parent ${row.parent} (${parentMtu})`,
               }
         })
       },
@@ -62,7 +62,7 @@ export const mtuCheck: CheckDefinition = {
             ? {
                 verdict: 'failed',
                 about,
-                reason: `MTU ${linkMtu} is above that of its member ${smaller.interface}, ${smaller.mtu}`,
+                reason: `MTU ${linkMtu} exceeds that of member ${smaller.interface} (${smaller.mtu})`,
               }
             : undefined
         })

@@ -21,7 +21,7 @@ export const ntpCheck: CheckDefinition = {
         if (rows.length === 0)
           return {
             checked: 0,
-            findings: [{ verdict: 'unknown', about: {}, reason: 'it has no time daemon' }],
+            findings: [{ verdict: 'unknown', about: {}, reason: 'no NTP daemon found' }],
           }
         return evaluateRows(rows, ({ row }) =>
           row.ntpSync === 'yes'

@@ -34,14 +34,14 @@ export const osCheck: CheckDefinition = {
           const findings = systems.flatMap(({ row: { name, version }, agentTime: since }): TestFinding[] => {
             const about = { os: String(name) }
             if (version === null || version === undefined)
-              return [{ verdict: 'unknown', about, reason: 'its release is not known' }]
+              return [{ verdict: 'unknown', about, reason: 'OS release unknown' }]
             const expected = majority.get(name)
             if (version === expected) return []
             return [
               {
                 verdict: 'failed',
                 about,
-                reason: `release ${version}, elsewhere ${expected}`,
+                reason: `release ${version} (other nodes: ${expected})`,
                 since,
               },
             ]

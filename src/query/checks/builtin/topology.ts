@@ -70,19 +70,19 @@ function checkCable(
     return {
       verdict: 'failed',
       about,
-      reason: `it leads to ${peerHostname} ${peerInterface}`,
+      reason: `miscabled: connected to ${peerHostname} ${peerInterface}`,
       since: actual.agentTime,
     }
   }
   // Who does not speak LLDP, or is not heard, may well be there.
-  if (host === undefined) return { verdict: 'unknown', about, reason: 'nobody is heard there by LLDP' }
+  if (host === undefined) return { verdict: 'unknown', about, reason: 'no LLDP neighbor' }
   if (!snapshot.rows(lldpTable, host))
     return { verdict: 'unknown', about, reason: `${host}: ${snapshot.explainUnknown(lldpTable, host)}` }
   const [localLink] = snapshot.findRows(linkTable, hostname, 'interface', port)
   return {
     verdict: 'failed',
     about,
-    reason: 'nobody is heard there by LLDP',
+    reason: 'no LLDP neighbor',
     ...(localLink && { since: localLink.agentTime }),
   }
 }

@@ -47,7 +47,7 @@ export const vlanCheck: CheckDefinition = {
           const local = listUntaggedSubnets(snapshot, hostname, localRow, version)
           const remote = listUntaggedSubnets(snapshot, peer, remoteRow, version)
           if (!areSubnetsDisjoint(local, remote)) continue
-          return `no IP network in common (${local.join(' ')}, ${remote.join(' ')})`
+          return `IP subnet mismatch (${local.join(' ')}, ${remote.join(' ')})`
         }
         return undefined
       },

@@ -47,7 +47,7 @@ const subnetConsistencyTest: CheckTest = {
           .get(String(stored.row.vni))
           ?.find((candidate) => areSubnetsDisjoint(local, candidate))
         if (!remote) return undefined
-        const reason = `its bridge has ${formatShortList(local)}, elsewhere ${formatShortList(remote)}`
+        const reason = `bridge subnet ${formatShortList(local)} (other nodes: ${formatShortList(remote)})`
         return { verdict: 'failed', about: toSubject(stored.row), reason }
       })
   },
@@ -114,7 +114,7 @@ export const vxlanCheck: CheckDefinition = {
             for (const covered of [null, row.vtepIp, ...list]) missing.delete(covered ?? null)
             // A multicast group stands for all that listen to it.
             if (missing.size === 0 || list.some((ip) => /^(22[4-9]|23\d)\.|^ff/.test(ip))) return undefined
-            const reason = `its replication list lacks ${formatShortList([...missing].map(String))}`
+            const reason = `replication list is missing VTEP ${formatShortList([...missing].map(String))}`
             return { verdict: 'failed', about: toSubject(row), reason }
           })
       },

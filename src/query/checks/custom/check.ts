@@ -72,7 +72,7 @@ function toFinding(
 ): TestFinding | undefined {
   if (verdict === true) return undefined
   const about = { what: table.displayName?.(row) ?? formatRowKey(table, row) }
-  if (verdict === undefined) return { verdict: 'unknown', about, reason: `its ${field} is not known` }
+  if (verdict === undefined) return { verdict: 'unknown', about, reason: `${field} has no value` }
   return {
     verdict: 'failed',
     about,

@@ -83,7 +83,9 @@ async function parseCheck(path: string, text: string): Promise<CustomCheck> {
   const errors = [
     ...(TOKEN_NAME_PATTERN.test(name)
       ? []
-      : [{ path, message: 'the name may have letters, digits, dots, dashes and underscores, 64 at most' }]),
+      : [
+          { path, message: 'the check name must be at most 64 letters, digits, dots, dashes or underscores' },
+        ]),
     ...(parsed.success ? [] : parsed.error.issues.flatMap((issue) => toConfigIssues(issue, file))),
     // Also where something else is wrong: all is said at once.
     ...(isQuery ? await validateSql(file) : validateTable(file)),
@@ -98,10 +100,10 @@ async function loadSchemas() {
   const { z } = await import('zod')
   const scalar = z.union(
     [z.string(), z.number(), z.boolean()],
-    'a condition is a word, a number, or a list of them',
+    'a condition must be a string, a number, or a list of those',
   )
   const condition = z
-    .union([scalar, z.array(scalar).min(1)], 'a condition is a word, a number, or a list of them')
+    .union([scalar, z.array(scalar).min(1)], 'a condition must be a string, a number, or a list of those')
     .transform((value, context) => {
       const texts = (Array.isArray(value) ? value : [value]).map((item) => formatConditionValue(item).trim())
       for (const item of texts) {
@@ -111,32 +113,36 @@ async function loadSchemas() {
       return texts
     })
   const conditions = (key: string) =>
-    z.record(z.string(), condition, `\`${key}\` must be columns with conditions, such as state: up`)
-  const messageRule = '`message` must say what is wrong where it fails, in one line of 200 letters at most'
+    z.record(z.string(), condition, `\`${key}\` must map columns to conditions, such as state: up`)
+  const messageRule = '`message` must describe the failure in one line of at most 200 characters'
   const message = z.string(messageRule).regex(/^[^\0-\x1f\x7f]{1,200}$/, messageRule)
-  const queryRule = `\`query\` must be SQL of ${MAX_SQL_CHARS} letters at most`
+  const queryRule = `\`query\` must be SQL of at most ${MAX_SQL_CHARS} characters`
   const query = z.string(queryRule).max(MAX_SQL_CHARS, queryRule)
   const ofQuery = sectionSchema(
     z,
     { query, message },
-    'a check in SQL is a map of the keys query and message',
+    'an SQL check must be a map with the keys query and message',
   )
   const ofRows = sectionSchema(
     z,
     {
-      table: z.string('`table` must name what is judged, such as link'),
-      hosts: z.string('`hosts` must be a host or a pattern, such as leaf*').min(1).max(253).default('*'),
+      table: z.string('`table` must name the table to check, such as link'),
+      hosts: z
+        .string('`hosts` must be a hostname or a glob pattern, such as leaf*')
+        .min(1)
+        .max(253)
+        .default('*'),
       where: conditions('where').default({}),
       must: conditions('must').default({}),
       at_least: z
-        .int('`at_least` must be a number from 0 on')
-        .min(0, '`at_least` must be a number from 0 on')
+        .int('`at_least` must be a non-negative integer')
+        .min(0, '`at_least` must be a non-negative integer')
         .default(0),
       message,
     },
-    'a check is a map of the keys table, hosts, where, must, at_least and message',
+    'a check must be a map with the keys table, hosts, where, must, at_least and message',
   ).refine(({ must, at_least: atLeast }) => atLeast > 0 || Object.keys(must).length > 0, {
-    message: 'it has neither `must` nor `at_least`, and could not fail',
+    message: 'the check needs `must` or `at_least`; without either it can never fail',
   })
   return { ofQuery, ofRows }
 }
@@ -149,10 +155,14 @@ async function validateSql(file: ParsedYamlFile): Promise<ConfigIssue[]> {
   try {
     if (listSelectedColumns({ sql, views: customCheckFieldsByView }).includes('hostname')) return []
     return [
-      createConfigIssue(file, ['query'], 'the query must select a column `hostname`: where it is wrong'),
+      createConfigIssue(
+        file,
+        ['query'],
+        'the query must select a `hostname` column that names the failing host',
+      ),
     ]
   } catch (error) {
-    return [createConfigIssue(file, ['query'], `the query cannot be answered: ${(error as Error).message}`)]
+    return [createConfigIssue(file, ['query'], `invalid query: ${(error as Error).message}`)]
   }
 }
 
@@ -166,7 +176,7 @@ function validateTable(file: ParsedYamlFile): ConfigIssue[] {
       createConfigIssue(
         file,
         ['table'],
-        `there is no table \`${name}\`; there are: ${tables.map((item) => item.name).join(', ')}`,
+        `unknown table \`${name}\`; available tables: ${tables.map((item) => item.name).join(', ')}`,
       ),
     ]
   return Object.entries({ where, must }).flatMap(([key, conditions]) =>
@@ -176,7 +186,7 @@ function validateTable(file: ParsedYamlFile): ConfigIssue[] {
         createConfigIssue(
           file,
           [key, column],
-          `${name} has no column \`${column}\`; it has: ${table.fields.join(', ')}`,
+          `${name} has no column \`${column}\`; available columns: ${table.fields.join(', ')}`,
         ),
       ),
   )

@@ -51,8 +51,9 @@ export async function runTestQueries(
   for (const sql of new Set(tests.flatMap(({ query }) => query ?? []))) {
     // One that is slow leaves the others as much.
     const seconds = Math.round((deadline - performance.now()) / 2000)
-    const failed = (error: unknown) => toIncompleteResult(`its query has no answer: ${errorMessage(error)}`)
-    if (seconds < 1) results.set(sql, toIncompleteResult('other queries have taken all the time'))
+    const failed = (error: unknown) => toIncompleteResult(`query failed: ${errorMessage(error)}`)
+    if (seconds < 1)
+      results.set(sql, toIncompleteResult('query skipped: other SQL checks used up the time limit'))
     else results.set(sql, await runTestQuery(sql, seconds, snapshot, sources).catch(failed))
   }
   return results
@@ -85,15 +86,14 @@ async function runTestQuery(
     summary = await new SqlLoader({ args: {} }, sources, snapshot.at).load(reads, put)
   }
   const result = await runSqlInSandbox({ sql, views: customCheckFieldsByView }, load, { ...LIMITS, seconds })
-  if (result.isCut || summary.isCut)
-    return toIncompleteResult('its query has more rows than there is room for')
-  const historyWarning = summary.notes.find(({ code }) => INCOMPLETE_HISTORY_CODES.includes(code))
+  if (result.isTruncated || summary.isTruncated) return toIncompleteResult('query exceeded the row limit')
+  const historyWarning = summary.warnings.find(({ code }) => INCOMPLETE_HISTORY_CODES.includes(code))
   const unknownHost = snapshot.hostnames.find((hostname) =>
     tables.some((table) => !snapshot.rows(table, hostname)),
   )
-  if (result.compares && historyWarning) return toIncompleteResult(queryWarnings.format(historyWarning))
-  if (result.compares && unknownHost)
-    return toIncompleteResult(`its query compares rows, and those of ${unknownHost} are not known`)
+  if (result.comparesRows && historyWarning) return toIncompleteResult(queryWarnings.format(historyWarning))
+  if (result.comparesRows && unknownHost)
+    return toIncompleteResult(`query compares rows, but there is no current data from ${unknownHost}`)
   const rows = groupRowsByHost(result)
   const [hostWithoutAgent] = subtractList([...rows.keys()], summary.hosts)
   if (hostWithoutAgent === undefined)
@@ -101,7 +101,7 @@ async function runTestQuery(
   return {
     tables,
     rows,
-    unknownReason: `its query names ${truncatePrintable(hostWithoutAgent, MAX_SUBJECT_CHARS)}, which has no agent`,
+    unknownReason: `query returned host ${truncatePrintable(hostWithoutAgent, MAX_SUBJECT_CHARS)}, which has no agent`,
   }
 }
 

@@ -56,7 +56,7 @@ export function createUniquenessTest({
           return {
             verdict: 'failed',
             about: toSubject(row),
-            reason: `${identity} is that of ${formatShortList(others)}, too`,
+            reason: `${identity} is also used by ${formatShortList(others)}`,
           }
         })
     },
@@ -87,7 +87,7 @@ export function createConsistencyTest({
           return {
             verdict: 'failed',
             about: toSubject(row),
-            reason: `${label} ${actual}, elsewhere ${expected}`,
+            reason: `${label} ${actual} (other nodes: ${expected})`,
           }
         })
     },

@@ -109,7 +109,9 @@ function evaluateTest(test: CheckTest, snapshot: CheckSnapshot, hostnames: reado
     const isUnknownHost = !snapshot.hasHost(hostname)
     const missing = test.needs.find((table) => !snapshot.rows(table, hostname))
     if (isUnknownHost || missing) {
-      const reason = isUnknownHost ? 'no agent has this name' : snapshot.explainUnknown(missing!, hostname)
+      const reason = isUnknownHost
+        ? 'no agent with this hostname'
+        : snapshot.explainUnknown(missing!, hostname)
       found.push({ hostname, test: test.name, verdict: 'unknown', about: {}, reason })
       skippedHosts.push(hostname)
       continue

@@ -97,7 +97,7 @@ function evaluateLink(
     typeof local.row[requiredField] === 'string' &&
     typeof remote.row[requiredField] !== 'string'
   )
-    return unknown(`${peer} tells no ${requiredField} of ${about.peerInterface}`)
+    return unknown(`${peer} reports no ${requiredField} for ${about.peerInterface}`)
   const reason = comparison.findMismatch(local.row, remote.row, snapshot, [hostname, peer])
   if (reason === undefined) return undefined
   return { verdict: 'failed', about, reason, since: Math.max(local.agentTime, remote.agentTime) }

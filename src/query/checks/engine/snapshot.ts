@@ -139,7 +139,7 @@ export class CheckSnapshot {
   }
 
   /** The same, with what is in no table: what the telemetry servers know of each other, and what has been. */
-  with(extra: Pick<SnapshotData, 'servers' | 'flaps' | 'selected'>): CheckSnapshot {
+  with(extra: Pick<SnapshotData, 'servers' | 'flaps' | 'queryResults'>): CheckSnapshot {
     return new CheckSnapshot({ ...this.data, ...extra })
   }
 
@@ -215,7 +215,7 @@ export class CheckSnapshot {
   getLiveness(hostname: string): AgentLiveness | undefined {
     const { agents, health, at } = this.data
     const agent = agents.get(hostname)
-    if (agent && health.past?.gap) return { status: 'Waiting', reason: 'nothing is known of that time' }
+    if (agent && health.past?.gap) return { status: 'Waiting', reason: 'no history for that time' }
     return agent && evaluateLiveness(agent, health, at)
   }
 
@@ -239,13 +239,13 @@ export class CheckSnapshot {
   explainUnknown(table: Table, hostname: string): string {
     const liveness = this.getLiveness(hostname)
     if (!liveness) return `${hostname} has no agent`
-    if (liveness.status !== 'Fresh') return `its agent is ${liveness.status}: ${liveness.reason}`
+    if (liveness.status !== 'Fresh') return `agent is ${liveness.status}: ${liveness.reason}`
     const name = getTableTitle(table.name)
-    if (this.isOversized(table, hostname)) return `it has more rows of ${name} than are looked through`
+    if (this.isOversized(table, hostname)) return `table ${name} has too many rows to check`
     const unreadable = this.listUnreadableTables(hostname).find((candidate) => candidate.table === name)
     const omitted = this.getOmittedRows(hostname)[name]
-    if (omitted && !unreadable) return `its agent leaves out ${pluralize(omitted, 'row')} of ${name}`
-    return `its ${name} cannot be read: ${unreadable?.why ?? 'it is not known why'}`
+    if (omitted && !unreadable) return `agent omitted ${pluralize(omitted, 'row')} of table ${name}`
+    return `table ${name} cannot be read: ${unreadable?.reason ?? 'reason unknown'}`
   }
 
   /**

@@ -24,7 +24,7 @@ export class SuppressionFilter {
   constructor(suppressions: readonly Suppression[], check: string, at: number) {
     this.rules = suppressions
       .filter((item) => item.check === check && item.created <= at && at < (item.until ?? Number.MAX_VALUE))
-      .map((item) => ({ ...item, fits: compileMatcher(item) }))
+      .map((item) => ({ ...item, matches: compileMatcher(item) }))
   }
 
   readonly findSuppression: SuppressionLookup = (failure, test) => {
@@ -35,7 +35,7 @@ export class SuppressionFilter {
       this.counts.set(rule.name, counted)
       // Made for this failure: one that has changed since is another.
       const hasChanged = rule.until === undefined && (failure.since ?? 0) > rule.created
-      counted[hasChanged ? 'over' : 'held'] += 1
+      counted[hasChanged ? 'changed' : 'suppressed'] += 1
       if (!hasChanged) suppressedBy ??= rule.name
     }
     return suppressedBy
