@@ -28,8 +28,8 @@ import { explainRouting } from './dispatch/routing.ts'
 import { formatNotifierOverview, toRedactedOverview } from './render.ts'
 import { readNotifierStatus } from './status.ts'
 import type { NotifierConnections } from './store/connection.ts'
+import { type MasterStore, VersionConflictError } from './store/connection.ts'
 import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
-import { type MasterStore, VersionConflictError } from './store/store.ts'
 
 export interface NotifierApiDeps {
   readonly paths: Paths

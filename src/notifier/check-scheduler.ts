@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { VALIDATION_KEY_PREFIX } from '../model/events/validation-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../model/events/system-events.ts'
 import {
   isQuietValidation,
   isValidationDue,
@@ -12,8 +12,7 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/validations.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
-import type { NotifierConnections } from './store/connection.ts'
-import type { Observation } from './store/store.ts'
+import type { NotifierConnections, Observation } from './store/connection.ts'
 
 /** How often it looks whether one is due, in milliseconds. */
 const POLL_INTERVAL_MS = 2000

@@ -1,11 +1,11 @@
 import type { z } from 'zod'
-import type { ChannelContext, IntegrationType } from './define.ts'
 import { emailIntegration } from './email/index.ts'
 import { pagerDutyIntegration } from './pagerduty/index.ts'
+import type { ChannelContext, IntegrationType } from './schema-fields.ts'
 import { slackIntegration } from './slack/index.ts'
 import { LogFileChannel } from './syslog/file.ts'
+import type { SyslogServer } from './syslog/sender.ts'
 import { createSyslogChannel } from './syslog/sender.ts'
-import type { SyslogServer } from './syslog/target.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
 import { webhookIntegration } from './webhook/index.ts'
 

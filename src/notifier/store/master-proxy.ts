@@ -1,11 +1,11 @@
 import type { NotifierPeerRequest, NotifierPeerResponse } from '../../model/protocol/peer.ts'
-import { parseReceiverNames } from './settings-sync.ts'
 import {
   type MasterStore,
   type NotifierStore,
   VersionConflictError,
   type VersionedSettings,
-} from './store.ts'
+} from './connection.ts'
+import { parseReceiverNames } from './settings-sync.ts'
 
 /** The store of this server, the master. */
 export function createLocalMasterStore(store: NotifierStore): MasterStore {

@@ -1,7 +1,195 @@
+import { createHash } from 'node:crypto'
+import { isIP } from 'node:net'
+import type { z } from 'zod'
+import type { Log } from '../../../platform/log.ts'
+import type { DeliveryResult } from '../batches.ts'
 import { AdaptiveBatcher } from '../batches.ts'
-import { defineIntegrationType } from '../define.ts'
-import { Mailer } from './mailer.ts'
-import { emailSchema } from './schema.ts'
+import {
+  formatEventTime,
+  formatSeverityCounts,
+  formatTypeCounts,
+  toSingleLine,
+  truncateMessage,
+} from '../format.ts'
+import type { ChannelContext } from '../schema-fields.ts'
+import { defineIntegrationType, integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
+import type { Notification } from '../types.ts'
+
+const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
+
+export function emailSchema(zod: typeof z) {
+  const { array, literal } = zod
+  const security = literal(SECURITY_MODES, `\`security\` must be one of ${SECURITY_MODES.join(', ')}`)
+  return integrationEntrySchema(zod, 'email', {
+    server: requiredStringSchema(zod, 'server'),
+    port: portSchema(zod),
+    /** Encrypted from `STARTTLS` on (as on ports 25 and 587), from the first byte (465), or not at all. */
+    security: security.default('starttls'),
+    user: requiredStringSchema(zod, 'user').optional(),
+    password: requiredStringSchema(zod, 'password').optional(),
+    from: addressSchema(zod, 'from'),
+    to: array(addressSchema(zod, 'to'), '`to` must be a list of email addresses')
+      .min(1, '`to` must be a list of email addresses')
+      .max(100, '`to` must have at most 100 addresses'),
+  })
+    .refine(({ user, password }) => (user === undefined) === (password === undefined), {
+      error: '`user` and `password` must be set together',
+    })
+    .refine((mail) => mail.password === undefined || mail.security !== 'none' || isLoopback(mail.server), {
+      error: '`password` would be sent unencrypted: `security` must be starttls or tls',
+      path: ['password'],
+    })
+}
+
+export type EmailSettings = z.infer<ReturnType<typeof emailSchema>>
+
+function portSchema({ number }: typeof z) {
+  const message = '`port` must be an integer from 1 to 65535'
+  return number(message).int(message).min(1, message).max(65535, message).default(25)
+}
+
+function addressSchema(zod: typeof z, key: string) {
+  return requiredStringSchema(zod, key).regex(/^[^\s<>,;:@"()[\]\\]+@[^\s<>,;:@"()[\]\\]+$/, {
+    error: `\`${key}\` has an invalid email address: expected a value such as noc@example.net`,
+  })
+}
+
+const isLoopback = (server: string) =>
+  server === 'localhost' || server === '::1' || (isIP(server) === 4 && server.startsWith('127.'))
+
+type Transport = Awaited<ReturnType<typeof connect>>
+
+/** Keeps one connection to the SMTP server, for as long as that keeps it. */
+export class Mailer {
+  private readonly settings: EmailSettings
+  private readonly server: string
+  private readonly log: Log
+  private readonly timeoutMs: number
+  private transport: Promise<Transport> | undefined
+
+  constructor(settings: EmailSettings, { server, log, timeoutMs }: ChannelContext) {
+    this.settings = settings
+    this.server = server
+    this.log = log
+    this.timeoutMs = timeoutMs
+  }
+
+  /** One mail that has all of these. */
+  async deliver(notifications: readonly Notification[], signal: AbortSignal): Promise<DeliveryResult> {
+    const { server, port, from, to } = this.settings
+    const timeout = AbortSignal.timeout(this.timeoutMs)
+    try {
+      this.transport ??= connect(this.settings, this.timeoutMs)
+      const transport = await this.transport
+      const { rejected } = await transport.sendMail({
+        from: { name: `netq on ${this.server}`, address: from },
+        to: [...to],
+        subject: formatSubject(notifications),
+        text: formatBody(notifications),
+        messageId: toMessageId(notifications, from),
+        headers: { 'Auto-Submitted': 'auto-generated' },
+        signal: AbortSignal.any([signal, timeout]),
+        disableFileAccess: true,
+        disableUrlAccess: true,
+      })
+      if (rejected.length > 0) {
+        this.log.warning(
+          `${server} rejected mail to ${rejected.join(', ')}; the other recipients were accepted`,
+        )
+      }
+      return { outcome: 'accepted' }
+    } catch (error) {
+      if (signal.aborted) return { outcome: 'retry', problem: `sending mail through ${server} was canceled` }
+      if (timeout.aborted) {
+        const problem = `${server}:${port} did not accept the mail within ${this.timeoutMs / 1000} s`
+        return { outcome: 'retry', problem }
+      }
+      return classifySmtpError(error, `${server}:${port}`)
+    }
+  }
+
+  async close(): Promise<void> {
+    const transport = await this.transport
+    this.transport = undefined
+    transport?.close({ force: true })
+  }
+}
+
+/**
+ * Loads the library at the first mail: it takes 100 ms, which the other programs that read netq.yml need not
+ * wait.
+ */
+async function connect({ server, port, security, user, password }: EmailSettings, timeoutMs: number) {
+  const { createTransport } = await import('nodemailer')
+  return createTransport({
+    pool: true,
+    maxConnections: 1,
+    // The notifier itself sends again what failed, and writes it down.
+    maxRequeues: 0,
+    host: server,
+    port,
+    secure: security === 'tls',
+    requireTLS: security === 'starttls',
+    ignoreTLS: security === 'none',
+    ...(user === undefined || password === undefined ? {} : { auth: { user, pass: password } }),
+    connectionTimeout: timeoutMs,
+    greetingTimeout: timeoutMs,
+    socketTimeout: timeoutMs,
+  })
+}
+
+/**
+ * Only what the server says of this very mail, for good (5xx to its sender, its recipients or its text), is a
+ * refusal: a wrong password or certificate is put right by the operator. The server's own words stay out:
+ * they may repeat the user.
+ */
+function classifySmtpError(error: unknown, endpoint: string): DeliveryResult {
+  // `code` is nodemailer's (ESOCKET, EDNS); what an operator knows is the system's.
+  const { originalCode, code, responseCode } = error as {
+    originalCode?: string
+    code?: string
+    responseCode?: number
+  }
+  const problem =
+    responseCode === undefined
+      ? `cannot send mail through ${endpoint} (${originalCode ?? code ?? 'network error'})`
+      : `${endpoint} returned SMTP ${responseCode} (${code ?? 'no code'})`
+  const isPermanent = (code === 'EENVELOPE' || code === 'EMESSAGE') && (responseCode ?? 0) >= 500
+  return { outcome: isPermanent ? 'refused' : 'retry', problem }
+}
+
+/**
+ * The same for the same events, from whichever server and however often: mail systems know a repeat by it.
+ */
+function toMessageId(notifications: readonly Notification[], from: string): string {
+  const ids = [notifications[0]?.event.id ?? '', notifications.at(-1)?.event.id ?? '']
+  const safeIds = ids.map((id) =>
+    /^[\w-]{1,60}$/.test(id) ? id : createHash('sha256').update(id).digest('hex').slice(0, 32),
+  )
+  return `<netq.${safeIds.join('.')}@${from.split('@').at(-1)}>`
+}
+
+function formatSubject(notifications: readonly Notification[]): string {
+  const [first] = notifications
+  if (first && notifications.length === 1) {
+    return truncateMessage(`netq: ${first.event.severity}: ${toSingleLine(first.event.message)}`, 200)
+  }
+  return `netq: ${notifications.length} events: ${formatSeverityCounts(notifications)}`
+}
+
+function formatBody(notifications: readonly Notification[]): string {
+  const lines = notifications.map(
+    ({ event }) => `${formatEventTime(event)} ${event.severity} ${toSingleLine(event.message)} [${event.id}]`,
+  )
+  const summary =
+    lines.length === 1
+      ? []
+      : [
+          `${lines.length} events: ${formatSeverityCounts(notifications)} (${formatTypeCounts(notifications)})`,
+          '',
+        ]
+  return `${[...summary, ...lines].join('\n')}\n`
+}
 
 /** E-mail through an SMTP server: one mail for all that is pending. */
 export const emailIntegration = defineIntegrationType({

@@ -2,9 +2,9 @@ import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { errorMessage } from '../../../platform/log.ts'
-import type { ChannelContext } from '../define.ts'
+import type { ChannelContext } from '../schema-fields.ts'
 import type { Channel, Notification, SendResult } from '../types.ts'
-import { formatLogFileLine } from './line.ts'
+import { formatLogFileLine } from './rfc5424.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
 

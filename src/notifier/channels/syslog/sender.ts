@@ -1,8 +1,199 @@
-import type { ChannelContext } from '../define.ts'
-import type { Channel } from '../types.ts'
-import type { SyslogServer } from './target.ts'
-import { TcpSyslogChannel } from './tcp.ts'
-import { UdpSyslogChannel } from './udp.ts'
+import { createSocket, type Socket } from 'node:dgram'
+import { once } from 'node:events'
+import { BlockList, connect, isIP, type Socket } from 'node:net'
+import type { z } from 'zod'
+import type { ChannelContext } from '../schema-fields.ts'
+import type { Channel, Notification, SendResult } from '../types.ts'
+import { encodeRfc5424Message } from './rfc5424.ts'
+
+/** Another machine's syslog, as `syslog_server: tcp://10.0.0.9:514` names it. */
+export interface SyslogServer {
+  readonly protocol: 'udp' | 'tcp'
+  /** An IPv4 or IPv6 address. */
+  readonly host: string
+  readonly port: number
+}
+
+/**
+ * Unspecified, multicast and broadcast: no machine has them for itself, and that a line was taken would never
+ * be known.
+ */
+const NON_UNICAST = new BlockList()
+NON_UNICAST.addSubnet('0.0.0.0', 8)
+NON_UNICAST.addSubnet('224.0.0.0', 3)
+NON_UNICAST.addAddress('::', 'ipv6')
+NON_UNICAST.addSubnet('ff00::', 8, 'ipv6')
+
+export function syslogServerSchema({ string }: typeof z) {
+  const message =
+    '`syslog_server` must be udp:// or tcp:// with a unicast IP address and a port, such as udp://10.0.0.9:514'
+  return string(message).transform((text, context): SyslogServer => {
+    const server = parseSyslogUrl(text)
+    if (!server) context.addIssue({ code: 'custom', message: message })
+    return server ?? { protocol: 'udp', host: '', port: 0 }
+  })
+}
+
+/** As netq.yml has it: `udp://10.0.0.9:514`, `tcp://[2001:db8::9]:601`. */
+export function formatSyslogUrl({ protocol, host, port }: SyslogServer): string {
+  return `${protocol}://${host.includes(':') ? `[${host}]` : host}:${port}`
+}
+
+function parseSyslogUrl(text: string): SyslogServer | undefined {
+  const [, protocol, host = '', digits = ''] = /^(udp|tcp):\/\/(.+):(\d{1,5})$/.exec(text) ?? []
+  const bare = host.replace(/^\[(.*:.*)\]$/, '$1')
+  const port = Number(digits)
+  // An IPv6 address needs its brackets: its last group would be taken for the port.
+  const isAddress = isIP(bare) === 4 || (isIP(bare) === 6 && bare !== host)
+  if (!isAddress || NON_UNICAST.check(bare, isIP(bare) === 6 ? 'ipv6' : 'ipv4') || port < 1 || port > 65535)
+    return undefined
+  return { protocol: protocol as 'udp' | 'tcp', host: bare, port }
+}
+
+/** What every receiver should take in one datagram (RFC 5426, 3.2), in bytes. */
+const MAX_DATAGRAM_BYTES = 2048
+
+/** UDP tells nobody whether a message arrived: it is taken once the system has it. */
+export class UdpSyslogChannel implements Channel {
+  private readonly target: SyslogServer
+  private readonly server: string
+  private socket: Socket | undefined
+
+  constructor(target: SyslogServer, { server }: ChannelContext) {
+    this.target = target
+    this.server = server
+  }
+
+  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+    let accepted = 0
+    for (const notification of notifications) {
+      if (signal.aborted) return { accepted: accepted, problem: 'sending to the syslog server was canceled' }
+      try {
+        await this.sendOne(truncateDatagram(encodeRfc5424Message(notification, this.server, process.pid)))
+      } catch (error) {
+        const { code } = error as NodeJS.ErrnoException
+        return { accepted: accepted, problem: `cannot send to syslog server ${this.target.host} (${code})` }
+      }
+      accepted++
+    }
+    return { accepted: accepted }
+  }
+
+  async close(): Promise<void> {
+    const { socket } = this
+    this.socket = undefined
+    if (socket) await new Promise<void>((resolve) => socket.close(resolve))
+  }
+
+  private sendOne(message: Buffer): Promise<void> {
+    this.socket ??= this.open()
+    const { socket } = this
+    const { host, port } = this.target
+    return new Promise((resolve, reject) => {
+      socket.send(message, port, host, (error) => (error ? reject(error) : resolve()))
+    })
+  }
+
+  private open(): Socket {
+    const socket = createSocket(isIP(this.target.host) === 6 ? 'udp6' : 'udp4')
+    // Each `send` learns of its own errors; without a listener one that comes late would end the process.
+    socket.on('error', () => {})
+    return socket.unref()
+  }
+}
+
+/** Cut off between two characters. */
+function truncateDatagram(message: Buffer): Buffer {
+  if (message.length <= MAX_DATAGRAM_BYTES) return message
+  let end = MAX_DATAGRAM_BYTES
+  while ((message[end]! & 0xc0) === 0x80) end--
+  return message.subarray(0, end)
+}
+
+/**
+ * One connection, kept. A receiver of syslog acknowledges nothing, so a batch is taken once the system has
+ * its bytes. If the connection then breaks with an error, the receiver may not have read the last batch: it
+ * is sent once more, before the next one, and a collector knows the repeats by their ids. A connection that
+ * was ended in order was read to its end.
+ */
+export class TcpSyslogChannel implements Channel {
+  private readonly target: SyslogServer
+  private readonly server: string
+  private readonly timeoutMs: number
+  private socket: Socket | undefined
+  /** The last batch that was written, and, after the connection broke, what has to be repeated of it. */
+  private lastBatch: Buffer = Buffer.alloc(0)
+  private unconfirmed: Buffer = Buffer.alloc(0)
+
+  constructor(target: SyslogServer, { server, timeoutMs }: ChannelContext) {
+    this.target = target
+    this.server = server
+    this.timeoutMs = timeoutMs
+  }
+
+  async send(notifications: readonly Notification[], signal: AbortSignal): Promise<SendResult> {
+    const batch = Buffer.concat(notifications.map((notification) => this.frame(notification)))
+    const timeout = AbortSignal.timeout(this.timeoutMs)
+    const stop = AbortSignal.any([signal, timeout])
+    try {
+      await this.write(batch, stop)
+      return { accepted: notifications.length }
+    } catch (error) {
+      // Half a message may be on the way: whatever follows needs a connection of its own.
+      this.socket?.destroy()
+      const endpoint = `syslog server ${this.target.host} port ${this.target.port}`
+      if (signal.aborted) return { accepted: 0, problem: `sending to ${endpoint} was canceled` }
+      if (timeout.aborted) {
+        return { accepted: 0, problem: `sending to ${endpoint} timed out after ${this.timeoutMs / 1000} s` }
+      }
+      return {
+        accepted: 0,
+        problem: `cannot connect to ${endpoint} (${(error as NodeJS.ErrnoException).code})`,
+      }
+    }
+  }
+
+  async close(): Promise<void> {
+    this.socket?.destroySoon()
+    this.socket = undefined
+  }
+
+  private frame(notification: Notification): Buffer {
+    const message = encodeRfc5424Message(notification, this.server, process.pid)
+    return Buffer.concat([Buffer.from(`${message.length} `), message])
+  }
+
+  private async write(batch: Buffer, stop: AbortSignal): Promise<void> {
+    const socket = this.socket?.writable ? this.socket : await this.open(stop)
+    const destroy = () => socket.destroy()
+    stop.addEventListener('abort', destroy, { once: true })
+    try {
+      await new Promise<void>((resolve, reject) => {
+        socket.write(Buffer.concat([this.unconfirmed, batch]), (error) => (error ? reject(error) : resolve()))
+      })
+    } finally {
+      stop.removeEventListener('abort', destroy)
+    }
+    this.unconfirmed = Buffer.alloc(0)
+    this.lastBatch = batch
+  }
+
+  private async open(stop: AbortSignal): Promise<Socket> {
+    const socket = connect({ host: this.target.host, port: this.target.port, keepAlive: true })
+    this.socket = socket
+    let established = false
+    socket.on('error', () => {
+      if (!established || this.lastBatch.length === 0) return
+      this.unconfirmed = this.lastBatch
+      this.lastBatch = Buffer.alloc(0)
+    })
+    // Nothing is expected from there; unread, it would hide that the connection ends.
+    socket.resume()
+    await once(socket, 'connect', { signal: stop })
+    established = true
+    return socket.unref()
+  }
+}
 
 /** The messages are those of RFC 5424: UDP has one in a datagram, TCP counts their octets (RFC 6587). */
 export function createSyslogChannel(server: SyslogServer, context: ChannelContext): Channel {

@@ -1,11 +1,15 @@
 import { createHmac } from 'node:crypto'
 import { toSafeJson } from '../../../text/format/safe-json.ts'
 import { AdaptiveBatcher } from '../batches.ts'
-import { defineIntegrationType } from '../define.ts'
 import { formatIsoMillis } from '../format.ts'
 import { postToReceiver } from '../http.ts'
 import { proxySchema } from '../proxy.ts'
-import { httpUrlSchema, integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
+import {
+  defineIntegrationType,
+  httpUrlSchema,
+  integrationEntrySchema,
+  requiredStringSchema,
+} from '../schema-fields.ts'
 import type { Notification } from '../types.ts'
 
 /**

@@ -12,13 +12,13 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/connection.ts'
 import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
 import {
   decideSyncAction,
   NotifierSettingsSync,
   readNotifierSettings,
 } from '../../../../src/notifier/store/settings-sync.ts'
-import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/store.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { type Paths, resolvePaths } from '../../../../src/platform/paths.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'
