@@ -17,12 +17,12 @@ import { MAX_HISTORY_BODY_BYTES, PEER_PORT } from '../model/protocol/peer.ts'
 import { registerNotifierRoutes } from '../notifier/api.ts'
 import { requireMasterAddress } from '../notifier/notifier.ts'
 import { readNotifierSilenceSeconds } from '../notifier/status.ts'
-import { NotifierConnections } from '../notifier/store/connection.ts'
 import {
   createLocalMasterStore,
   createRemoteMasterStore,
   handleNotifierRequest,
 } from '../notifier/store/master-proxy.ts'
+import { NotifierConnections } from '../notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../notifier/store/settings-sync.ts'
 import { readAdminGroupId, readServiceAccount } from '../platform/accounts.ts'
 import { Daemon, type DaemonDeps } from '../platform/daemon/daemon.ts'

@@ -27,8 +27,8 @@ import { type NotifierSections, parseNotifierSections } from './config/parse.ts'
 import { explainRouting } from './dispatch/routing.ts'
 import { formatNotifierOverview, toRedactedOverview } from './render.ts'
 import { readNotifierStatus } from './status.ts'
-import type { NotifierConnections } from './store/connection.ts'
-import { type MasterStore, VersionConflictError } from './store/connection.ts'
+import type { NotifierConnections } from './store/notifier-store.ts'
+import { type MasterStore, VersionConflictError } from './store/notifier-store.ts'
 import { type NotifierSettingsSync, readNotifierSettings, serializeSections } from './store/settings-sync.ts'
 
 export interface NotifierApiDeps {

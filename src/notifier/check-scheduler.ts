@@ -12,7 +12,7 @@ import { callDaemon } from '../platform/net/rpc-client.ts'
 import type { Paths } from '../platform/paths.ts'
 import { formatValidationResultField } from '../store/settings/validations.ts'
 import { CLUSTER_PSEUDO_HOST } from './observer.ts'
-import type { NotifierConnections, Observation } from './store/connection.ts'
+import type { NotifierConnections, Observation } from './store/notifier-store.ts'
 
 /** How often it looks whether one is due, in milliseconds. */
 const POLL_INTERVAL_MS = 2000

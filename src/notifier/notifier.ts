@@ -10,7 +10,7 @@ import { NotificationDispatcher } from './dispatch/dispatcher.ts'
 import { PendingRecords } from './dispatch/pending-records.ts'
 import { type AgentStatusResolver, ClusterObserver, type UnreadableTableLister } from './observer.ts'
 import type { NotifierStatus } from './status.ts'
-import { NotifierConnections } from './store/connection.ts'
+import { NotifierConnections } from './store/notifier-store.ts'
 import { readNotifierSettings } from './store/settings-sync.ts'
 import {
   findResponsiveMaster,

@@ -6,7 +6,7 @@ import type { ClusterView } from '../model/protocol/local-api.ts'
 import type { AgentRecord, StoreHealth } from '../model/queries/store-reader.ts'
 import { PENDING_AGENT_ACTIVE_MS, type PendingAgent } from '../model/settings/enrollment.ts'
 import { findTable } from '../tables/index.ts'
-import type { Observation } from './store/connection.ts'
+import type { Observation } from './store/notifier-store.ts'
 
 /** What to call an agent: see query/core/agent-liveness.ts. */
 export type AgentStatusResolver = (

@@ -1,5 +1,5 @@
 import { STATUS_CODES } from 'node:http'
-import type { DeliveryResult } from './batches.ts'
+import type { DeliveryResult } from './adaptive-batcher.ts'
 import { classifyResponse } from './classify-response.ts'
 import { ProxyError, postViaProxy, selectProxy } from './proxy.ts'
 

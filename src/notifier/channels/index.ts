@@ -1,13 +1,13 @@
 import type { z } from 'zod'
-import { emailIntegration } from './email/index.ts'
-import { pagerDutyIntegration } from './pagerduty/index.ts'
-import type { ChannelContext, IntegrationType } from './schema-fields.ts'
-import { slackIntegration } from './slack/index.ts'
-import { LogFileChannel } from './syslog/file.ts'
-import type { SyslogServer } from './syslog/sender.ts'
-import { createSyslogChannel } from './syslog/sender.ts'
+import { emailIntegration } from './email.ts'
+import type { ChannelContext, IntegrationType } from './integration-type.ts'
+import { LogFileChannel } from './log-file.ts'
+import { pagerDutyIntegration } from './pagerduty.ts'
+import { slackIntegration } from './slack.ts'
+import type { SyslogServer } from './syslog.ts'
+import { createSyslogChannel } from './syslog.ts'
 import { type Channel, type Event, SEVERITIES } from './types.ts'
-import { webhookIntegration } from './webhook/index.ts'
+import { webhookIntegration } from './webhook.ts'
 
 /** Every kind of integration. The schema of netq.yml and what is shown of it derive from this list. */
 const INTEGRATION_TYPES = [

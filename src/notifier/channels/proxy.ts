@@ -3,7 +3,7 @@ import { request as secureRequest } from 'node:https'
 import { BlockList, isIP, type Socket } from 'node:net'
 import { connect } from 'node:tls'
 import type { z } from 'zod'
-import { requiredStringSchema } from './schema-fields.ts'
+import { requiredStringSchema } from './integration-type.ts'
 
 /** `proxy` of an integration: the address of an HTTP proxy, or `none` for straight to the receiver. */
 export function proxySchema(zod: typeof z) {

@@ -10,7 +10,7 @@ import {
 } from '../../config/yml-file.ts'
 import type { LogLevel } from '../../platform/log.ts'
 import { applyDefaultProxy, type Integration } from '../channels/index.ts'
-import type { SyslogServer } from '../channels/syslog/sender.ts'
+import type { SyslogServer } from '../channels/syslog.ts'
 import type { FilterRule, NotifierFile } from './schema.ts'
 
 export type { FilterRule } from './schema.ts'

@@ -5,7 +5,7 @@ import { validateRegex } from '../../text/parse/regex.ts'
 import { parseIsoTime } from '../../text/parse/time.ts'
 import { integrationSchema } from '../channels/index.ts'
 import { proxySchema } from '../channels/proxy.ts'
-import { syslogServerSchema } from '../channels/syslog/sender.ts'
+import { syslogServerSchema } from '../channels/syslog.ts'
 import { SEVERITIES } from '../channels/types.ts'
 
 /**

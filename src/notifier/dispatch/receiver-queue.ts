@@ -3,7 +3,7 @@ import { parseEntryTime } from '../../model/protocol/entry-id.ts'
 import type { Log } from '../../platform/log.ts'
 import { AdaptivePageSize } from '../../store/client/paging.ts'
 import type { Channel, Event, Notification, SendResult } from '../channels/types.ts'
-import type { NotifierStore } from '../store/connection.ts'
+import type { NotifierStore } from '../store/notifier-store.ts'
 import {
   formatCursor,
   isAtEntryEnd,

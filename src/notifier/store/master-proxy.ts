@@ -4,7 +4,7 @@ import {
   type NotifierStore,
   VersionConflictError,
   type VersionedSettings,
-} from './connection.ts'
+} from './notifier-store.ts'
 import { parseReceiverNames } from './settings-sync.ts'
 
 /** The store of this server, the master. */

@@ -12,7 +12,7 @@ import {
   parseNotifierSections,
   replaceNotifierSections,
 } from '../config/parse.ts'
-import { type MasterStore, type NotifierStore, VersionConflictError } from './connection.ts'
+import { type MasterStore, type NotifierStore, VersionConflictError } from './notifier-store.ts'
 
 /** What is to be done where netq.yml and the store are compared with what they last agreed on. */
 export type SyncAction = 'nothing' | 'agree' | 'publish' | 'adopt' | 'conflict'

@@ -1,6 +1,6 @@
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import type { ChannelContext } from '../../../src/notifier/channels/schema-fields.ts'
+import type { ChannelContext } from '../../../src/notifier/channels/integration-type.ts'
 import type { Notification } from '../../../src/notifier/channels/types.ts'
 
 /** A notification as a test needs it; `n` makes it one of many. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { CheckScheduler } from '../../../src/notifier/check-scheduler.ts'
-import type { NotifierConnections } from '../../../src/notifier/store/connection.ts'
+import type { NotifierConnections } from '../../../src/notifier/store/notifier-store.ts'
 import { resolvePaths } from '../../../src/platform/paths.ts'
 
 /** The store of a master that takes data since then, and has no results yet. */

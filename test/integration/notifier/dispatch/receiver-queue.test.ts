@@ -9,7 +9,7 @@ import { MAX_HOST_EVENTS_PER_MINUTE } from '../../../../src/notifier/dispatch/ho
 import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
 import { type EventRouter, ReceiverQueue } from '../../../../src/notifier/dispatch/receiver-queue.ts'
 import { formatNotifierOverview, type NotifierOverview } from '../../../../src/notifier/render.ts'
-import type { NotifierStore } from '../../../../src/notifier/store/connection.ts'
+import type { NotifierStore } from '../../../../src/notifier/store/notifier-store.ts'
 import { parseStoredSettings } from '../../../../src/notifier/store/settings-sync.ts'
 import { createLog } from '../../../../src/platform/log.ts'
 import { buildStoreKeys } from '../../../../src/store/client/keys.ts'

@@ -6,15 +6,15 @@ import type { DeliveryRecord } from '../../../../src/model/events/notifications.
 import { MAX_RECORDS_PER_REQUEST, PEER_PORT } from '../../../../src/model/protocol/peer.ts'
 import { PendingRecords } from '../../../../src/notifier/dispatch/pending-records.ts'
 import {
-  type MasterStore,
-  type NotifierStore,
-  VersionConflictError,
-} from '../../../../src/notifier/store/connection.ts'
-import {
   createLocalMasterStore,
   createRemoteMasterStore,
   handleNotifierRequest,
 } from '../../../../src/notifier/store/master-proxy.ts'
+import {
+  type MasterStore,
+  type NotifierStore,
+  VersionConflictError,
+} from '../../../../src/notifier/store/notifier-store.ts'
 import { NotifierSettingsSync } from '../../../../src/notifier/store/settings-sync.ts'
 import { replaceFile } from '../../../../src/platform/files.ts'
 import { createLog } from '../../../../src/platform/log.ts'

@@ -12,8 +12,8 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/connection.ts'
 import { createLocalMasterStore } from '../../../../src/notifier/store/master-proxy.ts'
+import { type NotifierStore, VersionConflictError } from '../../../../src/notifier/store/notifier-store.ts'
 import {
   decideSyncAction,
   NotifierSettingsSync,

@@ -1,20 +1,20 @@
-import { AdaptiveBatcher, type DeliveryResult } from '../batches.ts'
+import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import {
   formatEventTime,
   formatSeverityCounts,
   formatTypeCounts,
   toSingleLine,
   truncateMessage,
-} from '../format.ts'
-import { postToReceiver } from '../http.ts'
-import { proxySchema } from '../proxy.ts'
+} from './format.ts'
+import { postToReceiver } from './http.ts'
 import {
   defineIntegrationType,
   httpUrlSchema,
   integrationEntrySchema,
   requiredStringSchema,
-} from '../schema-fields.ts'
-import type { Notification } from '../types.ts'
+} from './integration-type.ts'
+import { proxySchema } from './proxy.ts'
+import type { Notification } from './types.ts'
 
 const MAX_LINES_WITHOUT_SUMMARY = 20
 /** Slack cuts a text off after 40,000 characters. */
@@ -54,7 +54,7 @@ const escapeSlackText = (text: string) =>
 
 /**
  * A Slack channel, by its incoming webhook. Everything that is pending goes as one message, as Slack takes
- * about one a second: up to 20 events as they are, more of them as a summary (notifier/channels/slack/index.ts).
+ * about one a second: up to 20 events as they are, more of them as a summary (notifier/channels/slack.ts).
  */
 export const slackIntegration = defineIntegrationType({
   type: 'slack',

@@ -1,10 +1,10 @@
 import { constants } from 'node:fs'
 import { type FileHandle, mkdir, open } from 'node:fs/promises'
 import { dirname } from 'node:path'
-import { errorMessage } from '../../../platform/log.ts'
-import type { ChannelContext } from '../schema-fields.ts'
-import type { Channel, Notification, SendResult } from '../types.ts'
-import { formatLogFileLine } from './rfc5424.ts'
+import { errorMessage } from '../../platform/log.ts'
+import type { ChannelContext } from './integration-type.ts'
+import { formatLogFileLine } from './syslog-format.ts'
+import type { Channel, Notification, SendResult } from './types.ts'
 
 const { O_APPEND, O_CREAT, O_WRONLY } = constants
 

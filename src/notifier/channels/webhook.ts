@@ -1,16 +1,16 @@
 import { createHmac } from 'node:crypto'
-import { toSafeJson } from '../../../text/format/safe-json.ts'
-import { AdaptiveBatcher } from '../batches.ts'
-import { formatIsoMillis } from '../format.ts'
-import { postToReceiver } from '../http.ts'
-import { proxySchema } from '../proxy.ts'
+import { toSafeJson } from '../../text/format/safe-json.ts'
+import { AdaptiveBatcher } from './adaptive-batcher.ts'
+import { formatIsoMillis } from './format.ts'
+import { postToReceiver } from './http.ts'
 import {
   defineIntegrationType,
   httpUrlSchema,
   integrationEntrySchema,
   requiredStringSchema,
-} from '../schema-fields.ts'
-import type { Notification } from '../types.ts'
+} from './integration-type.ts'
+import { proxySchema } from './proxy.ts'
+import type { Notification } from './types.ts'
 
 /**
  * Any program that takes JSON by HTTP POST:

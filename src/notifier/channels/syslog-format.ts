@@ -1,6 +1,6 @@
-import { toPrintable } from '../../../text/format/table.ts'
-import { formatIsoMillis } from '../format.ts'
-import type { Notification, Severity } from '../types.ts'
+import { toPrintable } from '../../text/format/table.ts'
+import { formatIsoMillis } from './format.ts'
+import type { Notification, Severity } from './types.ts'
 
 /** The name that the notifier has in every syslog. */
 export const SYSLOG_APP_NAME = 'netq-notifier'

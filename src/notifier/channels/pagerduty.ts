@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { AdaptiveBatcher, type DeliveryResult } from '../batches.ts'
+import { AdaptiveBatcher, type DeliveryResult } from './adaptive-batcher.ts'
 import {
   formatIsoMillis,
   formatSeverityCounts,
@@ -7,16 +7,16 @@ import {
   getHighestSeverity,
   toSingleLine,
   truncateMessage,
-} from '../format.ts'
-import { postToReceiver } from '../http.ts'
-import { proxySchema } from '../proxy.ts'
+} from './format.ts'
+import { postToReceiver } from './http.ts'
 import {
   defineIntegrationType,
   httpUrlSchema,
   integrationEntrySchema,
   requiredStringSchema,
-} from '../schema-fields.ts'
-import type { Notification, SendResult } from '../types.ts'
+} from './integration-type.ts'
+import { proxySchema } from './proxy.ts'
+import type { Notification, SendResult } from './types.ts'
 
 /**
  * PagerDuty takes 512 KB an event; what is around the list of a burst's events is less than the difference.

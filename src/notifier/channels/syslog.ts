@@ -2,9 +2,9 @@ import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { BlockList, connect, isIP, type Socket } from 'node:net'
 import type { z } from 'zod'
-import type { ChannelContext } from '../schema-fields.ts'
-import type { Channel, Notification, SendResult } from '../types.ts'
-import { encodeRfc5424Message } from './rfc5424.ts'
+import type { ChannelContext } from './integration-type.ts'
+import { encodeRfc5424Message } from './syslog-format.ts'
+import type { Channel, Notification, SendResult } from './types.ts'
 
 /** Another machine's syslog, as `syslog_server: tcp://10.0.0.9:514` names it. */
 export interface SyslogServer {

@@ -1,19 +1,19 @@
 import { createHash } from 'node:crypto'
 import { isIP } from 'node:net'
 import type { z } from 'zod'
-import type { Log } from '../../../platform/log.ts'
-import type { DeliveryResult } from '../batches.ts'
-import { AdaptiveBatcher } from '../batches.ts'
+import type { Log } from '../../platform/log.ts'
+import type { DeliveryResult } from './adaptive-batcher.ts'
+import { AdaptiveBatcher } from './adaptive-batcher.ts'
 import {
   formatEventTime,
   formatSeverityCounts,
   formatTypeCounts,
   toSingleLine,
   truncateMessage,
-} from '../format.ts'
-import type { ChannelContext } from '../schema-fields.ts'
-import { defineIntegrationType, integrationEntrySchema, requiredStringSchema } from '../schema-fields.ts'
-import type { Notification } from '../types.ts'
+} from './format.ts'
+import type { ChannelContext } from './integration-type.ts'
+import { defineIntegrationType, integrationEntrySchema, requiredStringSchema } from './integration-type.ts'
+import type { Notification } from './types.ts'
 
 const SECURITY_MODES = ['starttls', 'tls', 'none'] as const
 
