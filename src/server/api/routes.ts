@@ -41,7 +41,7 @@ import {
   toFailoverHistoryJson,
 } from '../control/observe/failover-history.ts'
 import { applyServerList, type ServerListChange, waitForPendingLeave } from './cluster/add-server.ts'
-import { runBackupCommand } from './cluster/backup.ts'
+import { createBackupNow } from './cluster/backup.ts'
 import { cancelPendingChanges } from './cluster/cancel.ts'
 import { disableHa } from './cluster/disable-ha.ts'
 import { resetCluster } from './cluster/reset.ts'
@@ -128,7 +128,7 @@ export function createAdminApi(parts: AdminApiDeps): FastifyInstance {
     return streamed(reply, (say) => stepDown(parts, say), call.body)
   })
   server.post<{ Body: JsonRequest }>('/v1/backup', async (call, reply) => {
-    return streamed(reply, (say) => runBackupCommand(parts, say), call.body)
+    return streamed(reply, (say) => createBackupNow(parts, say), call.body)
   })
   server.post<{ Body: RestoreRequest }>('/v1/restore', async (call, reply) => {
     const { file, yes } = call.body ?? {}

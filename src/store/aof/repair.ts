@@ -21,46 +21,52 @@ import { AOF_DIRECTORY } from './format.ts'
  */
 
 const CHUNK_BYTES = 1 << 20
-const [STAR, HASH, DOLLAR, LINE_END] = [42, 35, 36, 10]
+const [ARRAY_PREFIX, ANNOTATION_PREFIX, BULK_PREFIX, NEWLINE] = [42, 35, 36, 10]
 /** A longer line is none of the protocol's: `$<length>`, `*<count>`, or `#TS:<seconds>`. */
-const LINE_BYTES = 64
+const MAX_HEADER_LINE_BYTES = 64
 
 /**
  * Closes the holes in the increments of an append only file whose Redis does not run. Each file is replaced
  * whole.
- * @param dataFolder Redis' `dir`
+ * @param dataDirectory Redis' `dir`
  * @returns how many zeros were taken out, in bytes
  */
-export async function repairAof(dataFolder: string): Promise<number> {
-  let closed = 0
-  for await (const { path, holeBytes } of findAofHoles(dataFolder)) {
+export async function repairAof(dataDirectory: string): Promise<number> {
+  let removedBytes = 0
+  for await (const { path, holeBytes } of findAofHoles(dataDirectory)) {
     const { mode } = await stat(path)
-    const fresh = `${path}.mended`
+    const tempPath = `${path}.mended`
     try {
-      await rm(fresh, { force: true })
-      const target = createWriteStream(fresh, { flags: 'wx', mode, flush: true })
+      await rm(tempPath, { force: true })
+      const target = createWriteStream(tempPath, { flags: 'wx', mode, flush: true })
       await pipeline(stripAofHoles(createReadStream(path)), target)
-      publishFile(fresh, path)
+      publishFile(tempPath, path)
     } catch (error) {
-      await rm(fresh, { force: true })
+      await rm(tempPath, { force: true })
       throw error
     }
-    closed += holeBytes
+    removedBytes += holeBytes
   }
-  return closed
+  return removedBytes
 }
 
 /** The increments that have holes, with how many zeros that are, in bytes. */
-export async function* findAofHoles(dataFolder: string): AsyncGenerator<{ path: string; holeBytes: number }> {
-  const folder = join(dataFolder, AOF_DIRECTORY)
-  const names = existsSync(folder) ? readdirSync(folder).filter((name) => name.endsWith('.incr.aof')) : []
-  for (const path of names.map((name) => join(folder, name))) {
-    const file = increment(path)
+export async function* findAofHoles(
+  dataDirectory: string,
+): AsyncGenerator<{ path: string; holeBytes: number }> {
+  const directory = join(dataDirectory, AOF_DIRECTORY)
+  const names = existsSync(directory)
+    ? readdirSync(directory).filter((name) => name.endsWith('.incr.aof'))
+    : []
+  for (const path of names.map((name) => join(directory, name))) {
+    const file = openIncrementFile(path)
     if (file === undefined) continue
     try {
       // Nearly always there is no zero at all, which is seen as fast as the file can be read.
-      const zeros = hasZeros(file) ? fstatSync(file).size - (await lengthWithout(path, file)) : 0
-      if (zeros > 0) yield { path, holeBytes: zeros }
+      const holeBytes = containsZeroByte(file)
+        ? fstatSync(file).size - (await measureRepairedLength(path, file))
+        : 0
+      if (holeBytes > 0) yield { path, holeBytes: holeBytes }
     } finally {
       closeSync(file)
     }
@@ -68,7 +74,7 @@ export async function* findAofHoles(dataFolder: string): AsyncGenerator<{ path: 
 }
 
 /** What is no file there is for Redis to refuse: root, who looks, waits for no pipe and follows no link. */
-function increment(path: string): number | undefined {
+function openIncrementFile(path: string): number | undefined {
   try {
     return openUntrustedFile(path, true)
   } catch {
@@ -81,71 +87,72 @@ function increment(path: string): number | undefined {
  * is.
  */
 export async function* stripAofHoles(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  const walk = new Walk()
-  for await (const chunk of chunks) yield* walk.over(chunk)
+  const filter = new AofHoleFilter()
+  for await (const chunk of chunks) yield* filter.filterChunk(chunk)
 }
 
 /**
  * Where in the commands of an append only file it is: each is `*<count>`, and so often `$<length>` and as
  * many bytes.
  */
-class Walk {
+class AofHoleFilter {
   private line = ''
   /** Arguments of this command that are to come. */
-  private args = 0
+  private remainingArgs = 0
   /** Bytes of this argument, and of the end of its line, that are to come. */
-  private skip = 0
+  private remainingArgBytes = 0
   /** It is no append only file from here on. */
-  private lost = false
+  private isUnparsable = false
 
   /** What is left of the next bytes. */
-  over(chunk: Buffer): Buffer[] {
-    const left: Buffer[] = []
-    let [at, from] = [0, 0]
-    while (at < chunk.length && !this.lost) {
-      if (this.skip > 0) {
-        const bytes = Math.min(this.skip, chunk.length - at)
-        this.skip -= bytes
-        at += bytes
-      } else if (this.args === 0 && this.line === '' && chunk[at] === 0) {
-        if (at > from) left.push(chunk.subarray(from, at))
-        while (chunk[at] === 0) at++
-        from = at
+  filterChunk(chunk: Buffer): Buffer[] {
+    const output: Buffer[] = []
+    let [offset, outputStart] = [0, 0]
+    while (offset < chunk.length && !this.isUnparsable) {
+      if (this.remainingArgBytes > 0) {
+        const bytes = Math.min(this.remainingArgBytes, chunk.length - offset)
+        this.remainingArgBytes -= bytes
+        offset += bytes
+      } else if (this.remainingArgs === 0 && this.line === '' && chunk[offset] === 0) {
+        if (offset > outputStart) output.push(chunk.subarray(outputStart, offset))
+        while (chunk[offset] === 0) offset++
+        outputStart = offset
       } else {
-        const end = chunk.indexOf(LINE_END, at)
+        const end = chunk.indexOf(NEWLINE, offset)
         const stop = end < 0 ? chunk.length : end + 1
-        this.line += chunk.toString('latin1', at, Math.min(stop, at + LINE_BYTES))
-        at = stop
-        if (end >= 0) this.take(this.line)
-        else if (this.line.length > LINE_BYTES) this.lost = true
+        this.line += chunk.toString('latin1', offset, Math.min(stop, offset + MAX_HEADER_LINE_BYTES))
+        offset = stop
+        if (end >= 0) this.consumeHeaderLine(this.line)
+        else if (this.line.length > MAX_HEADER_LINE_BYTES) this.isUnparsable = true
       }
     }
-    if (from < chunk.length) left.push(chunk.subarray(from))
-    return left
+    if (outputStart < chunk.length) output.push(chunk.subarray(outputStart))
+    return output
   }
 
-  private take(line: string): void {
+  private consumeHeaderLine(line: string): void {
     this.line = ''
-    const first = line.charCodeAt(0)
-    const number = Number(line.slice(1))
-    const inside = this.args > 0
-    if (!inside && first === HASH) return
-    if (first !== (inside ? DOLLAR : STAR) || !Number.isSafeInteger(number) || number < 0) this.lost = true
-    else if (inside) {
-      this.args--
-      this.skip = number + 2
-    } else this.args = number
+    const prefix = line.charCodeAt(0)
+    const count = Number(line.slice(1))
+    const isInCommand = this.remainingArgs > 0
+    if (!isInCommand && prefix === ANNOTATION_PREFIX) return
+    if (prefix !== (isInCommand ? BULK_PREFIX : ARRAY_PREFIX) || !Number.isSafeInteger(count) || count < 0)
+      this.isUnparsable = true
+    else if (isInCommand) {
+      this.remainingArgs--
+      this.remainingArgBytes = count + 2
+    } else this.remainingArgs = count
   }
 }
 
-async function lengthWithout(path: string, file: number): Promise<number> {
+async function measureRepairedLength(path: string, file: number): Promise<number> {
   let length = 0
-  const all = createReadStream(path, { fd: file, autoClose: false, start: 0, highWaterMark: CHUNK_BYTES })
-  for await (const part of stripAofHoles(all)) length += part.length
+  const stream = createReadStream(path, { fd: file, autoClose: false, start: 0, highWaterMark: CHUNK_BYTES })
+  for await (const part of stripAofHoles(stream)) length += part.length
   return length
 }
 
-function hasZeros(file: number): boolean {
+function containsZeroByte(file: number): boolean {
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES)
   for (let bytes = 1; bytes > 0; ) {
     bytes = readSync(file, chunk)

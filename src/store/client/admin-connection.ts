@@ -18,31 +18,31 @@ export interface AdminConnectionContext {
  * is asked over this machine's own address. Rejects with one sentence.
  */
 export async function connectAsAdmin(
-  administered: AdminConnectionContext,
+  context: AdminConnectionContext,
   service: 'redis' | 'sentinel',
-  limits: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'> = {},
+  timeouts: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'> = {},
 ): Promise<Redis> {
-  const redis = await connectRedis(placeOf(administered, service, limits))
+  const redis = await connectRedis(buildAdminOptions(context, service, timeouts))
   // It is not among those that are ended when all connections together take too much memory.
   await redis.call('CLIENT', 'NO-EVICT', 'ON').catch(() => {})
   return redis
 }
 
-function placeOf(
+function buildAdminOptions(
   { paths, address, secrets }: AdminConnectionContext,
   service: 'redis' | 'sentinel',
-  limits: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'>,
+  timeouts: Pick<RedisConnectOptions, 'connectMs' | 'commandMs'>,
 ): RedisConnectOptions {
-  const redis = service === 'redis'
+  const isRedis = service === 'redis'
   if (hasAdminSocket(paths, service)) {
     const login = { username: ADMIN_USER, password: readAdminPassword(paths) ?? '' }
-    return { path: redis ? paths.redisSocket : paths.sentinelSocket, login, ...limits }
+    return { path: isRedis ? paths.redisSocket : paths.sentinelSocket, login, ...timeouts }
   }
   return {
     host: address ?? '127.0.0.1',
-    port: redis ? REDIS_PORT : SENTINEL_PORT,
+    port: isRedis ? REDIS_PORT : SENTINEL_PORT,
     login: { username: LEGACY_ADMIN_USER, password: secrets?.legacyAdmin ?? '' },
-    ...limits,
+    ...timeouts,
   }
 }
 
@@ -52,8 +52,8 @@ function placeOf(
  * its socket.
  */
 export function hasAdminSocket(paths: Paths, service: 'redis' | 'sentinel'): boolean {
-  const startedWith = readIfRegularFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
-  return /^unixsocket /m.test(startedWith) || !/^port \d+$/m.test(startedWith)
+  const config = readIfRegularFile(service === 'redis' ? paths.redisConfig : paths.sentinelConfig) ?? ''
+  return /^unixsocket /m.test(config) || !/^port \d+$/m.test(config)
 }
 
 /** Whether the Redis of this server listens for TLS only: what it was started with, or has written since. */

@@ -5,35 +5,35 @@ import { tables } from '../../tables/index.ts'
 import admission from '../lua/admission.lua'
 import agents from '../lua/agents.lua'
 import batch from '../lua/batch.lua'
-import lines from '../lua/batch-parse.lua'
+import batchParse from '../lua/batch-parse.lua'
 import cluster from '../lua/cluster.lua'
 import decommission from '../lua/decommission.lua'
-import enrolment from '../lua/enrollment.lua'
+import enrollment from '../lua/enrollment.lua'
 import limits from '../lua/limits.lua'
-import names from '../lua/migrate-hostnames.lua'
+import migrateHostnames from '../lua/migrate-hostnames.lua'
 import notifier from '../lua/notifier.lua'
 import prelude from '../lua/prelude.lua'
 import restore from '../lua/restore.lua'
-import tokens from '../lua/settings.lua'
-import openTable from '../lua/table-state.lua'
+import settings from '../lua/settings.lua'
+import tableState from '../lua/table-state.lua'
 import { STORE_FORMAT_VERSION } from './keys.ts'
 
 /** One chunk to Lua: each part sees the locals of those before it. */
-const PARTS = [
-  ...[prelude, admission, limits, agents, lines, openTable, batch, cluster, names],
-  ...[restore, notifier, tokens, decommission, enrolment],
+const LUA_MODULES = [
+  ...[prelude, admission, limits, agents, batchParse, tableState, batch, cluster, migrateHostnames],
+  ...[restore, notifier, settings, decommission, enrollment],
 ]
 
 /** The library's text for this cluster. */
 export function buildLuaLibrary(prefix: string): string {
-  const told = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
-  const named = tables.map(({ name }) => `'${name}'`)
-  return PARTS.join('\n')
+  const eventTables = tables.filter(({ toEvent }) => toEvent).map(({ name }) => `['${name}'] = true`)
+  const tableNames = tables.map(({ name }) => `'${name}'`)
+  return LUA_MODULES.join('\n')
     .replaceAll('@PREFIX@', prefix)
     .replace('@PROTOCOL@', String(PROTOCOL_VERSION))
     .replace('@FORMAT@', STORE_FORMAT_VERSION)
-    .replace('@TOLD@', told.join(', '))
-    .replace('@TABLES@', named.join(', '))
+    .replace('@TOLD@', eventTables.join(', '))
+    .replace('@TABLES@', tableNames.join(', '))
 }
 
 /**
@@ -43,21 +43,21 @@ export function buildLuaLibrary(prefix: string): string {
  * @returns whether it had to be loaded
  */
 export async function loadLuaLibrary(admin: Redis, prefix: string): Promise<boolean> {
-  const wanted = buildLuaLibrary(prefix)
-  const [known] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
-  if (known && digest(String(known[known.indexOf('library_code') + 1])) === digest(wanted)) return false
+  const source = buildLuaLibrary(prefix)
+  const [loaded] = (await admin.call('FUNCTION', 'LIST', 'LIBRARYNAME', 'netq', 'WITHCODE')) as unknown[][]
+  if (loaded && sha256(String(loaded[loaded.indexOf('library_code') + 1])) === sha256(source)) return false
   // A store that is full refuses FUNCTION LOAD, and only the library makes room in it. All three are sent at
   // once: the limit is back, whatever becomes of this process meanwhile.
-  const [, most = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
-  const [, answers] = await Promise.all([
+  const [, maxMemory = '0'] = (await admin.config('GET', 'maxmemory')) as string[]
+  const [, replies] = await Promise.all([
     admin.config('SET', 'maxmemory', 0),
-    admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', wanted).call('FCALL', 'netq_names', 0).exec(),
-    admin.config('SET', 'maxmemory', most),
+    admin.multi().call('FUNCTION', 'LOAD', 'REPLACE', source).call('FCALL', 'netq_names', 0).exec(),
+    admin.config('SET', 'maxmemory', maxMemory),
   ])
-  for (const [error] of answers ?? []) if (error) throw error
+  for (const [error] of replies ?? []) if (error) throw error
   return true
 }
 
-function digest(text: string): string {
+function sha256(text: string): string {
   return createHash('sha256').update(text).digest('hex')
 }

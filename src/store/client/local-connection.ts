@@ -22,7 +22,7 @@ export interface StoreHandle {
 export class LocalRedisConnection<S extends { readonly prefix: string } = ServiceSecrets> {
   private readonly secrets: () => S
   private readonly open: (secrets: S) => Promise<Redis>
-  private attempt: Attempt | undefined
+  private attempt: ConnectAttempt | undefined
   private closed = false
 
   /**
@@ -37,23 +37,23 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
 
   /** Rejects with one sentence if Redis does not answer. */
   async get(): Promise<StoreHandle> {
-    if (this.closed) throw new Error(CLOSED)
+    if (this.closed) throw new Error(CLOSED_MESSAGE)
     const secrets = this.secrets()
-    if (this.attempt?.over || this.attempt?.prefix !== secrets.prefix) this.drop()
-    this.attempt ??= new Attempt(secrets.prefix, this.open(secrets))
-    return this.attempt.opened
+    if (this.attempt?.isDead || this.attempt?.prefix !== secrets.prefix) this.drop()
+    this.attempt ??= new ConnectAttempt(secrets.prefix, this.open(secrets))
+    return this.attempt.handle
   }
 
   /** What `reading` finds, also through a change of role: see `despiteHangUps`. */
-  read<T>(reading: (opened: StoreHandle) => Promise<T>): Promise<T> {
-    return retryOnDisconnect(() => this.get().then(reading))
+  read<T>(run: (handle: StoreHandle) => Promise<T>): Promise<T> {
+    return retryOnDisconnect(() => this.get().then(run))
   }
 
   /**
    * Closes what is open or being opened, for one on which nothing comes any more: who asks next gets another.
    */
   drop(): void {
-    this.attempt?.giveUp()
+    this.attempt?.abandon()
     this.attempt = undefined
   }
 
@@ -67,40 +67,40 @@ export class LocalRedisConnection<S extends { readonly prefix: string } = Servic
 /** ioredis calls it ready for a moment longer than its socket can be written to. */
 const isOpen = ({ status, stream }: Redis) => status === 'ready' && stream.writable
 
-const CLOSED = 'the connection to Redis was closed by this process'
+const CLOSED_MESSAGE = 'the connection to Redis was closed by this process'
 
-class Attempt {
+class ConnectAttempt {
   readonly prefix: string
-  readonly opened: Promise<StoreHandle>
+  readonly handle: Promise<StoreHandle>
   private redis: Redis | undefined
-  private failed = false
-  private givenUp = false
+  private hasFailed = false
+  private isAbandoned = false
 
   constructor(prefix: string, opening: Promise<Redis>) {
     this.prefix = prefix
-    this.opened = this.finish(opening)
+    this.handle = this.finish(opening)
     // Nobody may be waiting for it any more.
-    this.opened.catch(() => {})
+    this.handle.catch(() => {})
   }
 
   /** Whether nothing comes of it, or what came of it has ended. */
-  get over(): boolean {
-    return this.failed || (this.redis !== undefined && !isOpen(this.redis))
+  get isDead(): boolean {
+    return this.hasFailed || (this.redis !== undefined && !isOpen(this.redis))
   }
 
-  giveUp(): void {
-    this.givenUp = true
+  abandon(): void {
+    this.isAbandoned = true
     this.redis?.disconnect()
   }
 
   private async finish(opening: Promise<Redis>): Promise<StoreHandle> {
     try {
       this.redis = await opening
-      if (!this.givenUp) return { redis: this.redis, keys: buildStoreKeys(this.prefix) }
+      if (!this.isAbandoned) return { redis: this.redis, keys: buildStoreKeys(this.prefix) }
       this.redis.disconnect()
-      throw new Error(CLOSED)
+      throw new Error(CLOSED_MESSAGE)
     } catch (error) {
-      this.failed = true
+      this.hasFailed = true
       throw error
     }
   }
@@ -116,27 +116,31 @@ export interface LocalRedisOptions {
   readonly commandMs: number
 }
 
-type Place = Omit<LocalRedisOptions, 'secrets'>
+type SocketOptions = Omit<LocalRedisOptions, 'secrets'>
 
 /** The Redis of this server for who reads it. */
-export function createReaderConnection({ secrets, ...service }: LocalRedisOptions): LocalRedisConnection {
-  return new LocalRedisConnection(secrets, ({ reader }) => connectAsReader(service, reader))
+export function createReaderConnection({ secrets, ...options }: LocalRedisOptions): LocalRedisConnection {
+  return new LocalRedisConnection(secrets, ({ reader }) => connectAsReader(options, reader))
 }
 
 /** One connection for who reads once; the caller disconnects it. Rejects with one sentence. */
-export function connectAsReader(service: Place, password: string): Promise<Redis> {
-  return logIn(service, READER_USER, password)
+export function connectAsReader(options: SocketOptions, password: string): Promise<Redis> {
+  return connectAsUser(options, READER_USER, password)
 }
 
 /** The Redis of this server for the notifier. */
-export function createNotifierConnection({ secrets, ...service }: LocalRedisOptions): LocalRedisConnection {
-  return new LocalRedisConnection(secrets, ({ notifier }) => logIn(service, NOTIFIER_USER, notifier))
+export function createNotifierConnection({ secrets, ...options }: LocalRedisOptions): LocalRedisConnection {
+  return new LocalRedisConnection(secrets, ({ notifier }) => connectAsUser(options, NOTIFIER_USER, notifier))
 }
 
 /**
  * On the unix socket, never on the port: another program may have taken that, and only the configuration says
  * whether it speaks TLS, which has the log-ins of replication and is hidden from the services.
  */
-function logIn({ paths, ...limits }: Place, username: string, password: string): Promise<Redis> {
-  return connectRedis({ path: paths.redisSocket, login: { username, password }, ...limits })
+function connectAsUser(
+  { paths, ...timeouts }: SocketOptions,
+  username: string,
+  password: string,
+): Promise<Redis> {
+  return connectRedis({ path: paths.redisSocket, login: { username, password }, ...timeouts })
 }

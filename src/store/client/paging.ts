@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis'
 
 /** How many letters a portion should have: what is more, Redis and who reads have to hold at once. */
-const LETTERS = 4 * 2 ** 20
+const TARGET_PAGE_CHARS = 4 * 2 ** 20
 
 /**
  * How many entries of a stream, or of a hash, are read at once. Any host on the network can send entries of a
@@ -9,25 +9,25 @@ const LETTERS = 4 * 2 ** 20
  * portion follows from the last, and what could not be read is tried in smaller parts.
  */
 export class AdaptivePageSize {
-  private readonly most: number
-  private next: number
+  private readonly maxCount: number
+  private nextCount: number
 
-  constructor(most: number, first = most) {
-    this.most = most
-    this.next = first
+  constructor(maxCount: number, initialCount = maxCount) {
+    this.maxCount = maxCount
+    this.nextCount = initialCount
   }
 
   /** @returns what was read, and whether that is all there was; rejects as `read` does */
   async read<T>(
     read: (count: number) => Promise<readonly T[]>,
-    lettersOf: (entry: T) => number,
+    countChars: (entry: T) => number,
   ): Promise<{ readonly entries: readonly T[]; readonly isLastPage: boolean }> {
-    const count = this.next
-    this.next = Math.ceil(count / 8)
+    const count = this.nextCount
+    this.nextCount = Math.ceil(count / 8)
     const entries = await read(count)
-    const letters = entries.reduce((sum, entry) => sum + lettersOf(entry), 1)
-    const fitting = Math.ceil(((entries.length + 1) * LETTERS) / letters)
-    this.next = Math.min(this.most, 2 * count, fitting)
+    const chars = entries.reduce((sum, entry) => sum + countChars(entry), 1)
+    const fittingCount = Math.ceil(((entries.length + 1) * TARGET_PAGE_CHARS) / chars)
+    this.nextCount = Math.min(this.maxCount, 2 * count, fittingCount)
     return { entries, isLastPage: entries.length < count }
   }
 }
@@ -36,26 +36,29 @@ export class AdaptivePageSize {
  * Rows asked for at a time: Redis answers nobody else meanwhile, its Sentinels and its replicas neither.
  * 5,000 rows of 200 bytes take it some 3 ms. Any host on the network can push 250,000.
  */
-const ROWS_AT_ONCE = 5000
+const MAX_SCAN_COUNT = 5000
 /** Asked for first, as each may have a megabyte. */
-const FIRST = 4
+const INITIAL_SCAN_COUNT = 4
 
 /**
  * The fields of a hash with their values, in portions, so that Redis answers others in between. What is there
  * from beginning to end comes once.
  */
 export async function* scanHash(redis: Redis, key: string): AsyncGenerator<readonly [string, string]> {
-  const portion = new AdaptivePageSize(ROWS_AT_ONCE, FIRST)
+  const pageSize = new AdaptivePageSize(MAX_SCAN_COUNT, INITIAL_SCAN_COUNT)
   // One that grows or shrinks meanwhile is told of twice.
   const seen = new Set<string>()
   let cursor = '0'
   const read = async (count: number) => {
-    const [next, found] = await redis.hscan(key, cursor, 'COUNT', count)
+    const [next, fieldsAndValues] = await redis.hscan(key, cursor, 'COUNT', count)
     cursor = next
-    return Array.from({ length: found.length / 2 }, (_, i) => [found[2 * i]!, found[2 * i + 1]!] as const)
+    return Array.from(
+      { length: fieldsAndValues.length / 2 },
+      (_, i) => [fieldsAndValues[2 * i]!, fieldsAndValues[2 * i + 1]!] as const,
+    )
   }
   do {
-    const { entries } = await portion.read(read, ([, value]) => value.length)
+    const { entries } = await pageSize.read(read, ([, value]) => value.length)
     for (const entry of entries) {
       if (seen.has(entry[0])) continue
       seen.add(entry[0])

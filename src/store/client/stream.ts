@@ -36,16 +36,16 @@ export async function readStreamPage(
     if (error && !/no such key/.test(error.message)) throw error
     return value
   })
-  const back = Array.isArray(stream) ? oldestLeft(stream) : undefined
+  const oldestRetainedId = Array.isArray(stream) ? parseOldestRetainedId(stream) : undefined
   return {
     replid: new RedisInfo(info).text('master_replid') ?? '',
     entries: entries as RawStreamEntry[],
-    ...(back === undefined ? {} : { oldestRetainedId: back }),
+    ...(oldestRetainedId === undefined ? {} : { oldestRetainedId: oldestRetainedId }),
   }
 }
 
 /** From the answer to XINFO STREAM. */
-function oldestLeft(reply: unknown[]): string | undefined {
+function parseOldestRetainedId(reply: unknown[]): string | undefined {
   const field = (name: string) => reply[reply.indexOf(name) + 1]
   if (Number(field('entries-added')) === Number(field('length'))) return undefined
   const first = field('first-entry') as [string, unknown] | null

@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net'
-import { validateWithSchema } from '../../model/protocol/primitives.ts'
 import { type FunctionReply, functionReplySchema } from '../../model/protocol/store.ts'
+import { validateWithSchema } from '../../model/schemas.ts'
 import { FINGERPRINT_PATTERN } from '../../text/net/fingerprint.ts'
 import type { DialedConnection } from './dial.ts'
 
@@ -26,10 +26,10 @@ export const parseClusterInfo = ([, mark, servers, clusterId]: FunctionReply): C
 })
 
 /** An answer with what it says of certificates, where that can be believed: `secure` is over TLS. */
-export function parseClusterInfoWithPins(answer: FunctionReply, secure: boolean): ClusterInfo {
-  const [, , , , , said, former = ''] = answer
-  const known = { ...parseClusterInfo(answer), previousClusterIds: former.split(' ') }
-  return secure && said ? { ...known, certificates: certificatesIn(said) } : known
+export function parseClusterInfoWithPins(reply: FunctionReply, secure: boolean): ClusterInfo {
+  const [, , , , , pins, previousIds = ''] = reply
+  const info = { ...parseClusterInfo(reply), previousClusterIds: previousIds.split(' ') }
+  return secure && pins ? { ...info, certificates: parseCertificatePins(pins) } : info
 }
 
 /**
@@ -37,18 +37,18 @@ export function parseClusterInfoWithPins(answer: FunctionReply, secure: boolean)
  * say: build f0105f5 cannot.
  */
 export async function fetchClusterInfo({ redis, secure }: DialedConnection): Promise<ClusterInfo> {
-  const reply = await redis.call('FCALL', 'netq_vouched', '0')
+  const raw = await redis.call('FCALL', 'netq_vouched', '0')
   return parseClusterInfoWithPins(
-    validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server'),
+    validateWithSchema(functionReplySchema, raw, 'unexpected reply: not a netq telemetry server'),
     secure,
   )
 }
 
 /** `<address> <fingerprint> <address> <fingerprint> ...`; anything else is no certificate. */
-function certificatesIn(said: string): ReadonlyMap<string, string> {
-  const words = said.split(' ')
-  const pairs = words.flatMap((word, i) =>
-    FINGERPRINT_PATTERN.test(word) ? [[words[i - 1] ?? '', word] as const] : [],
+function parseCertificatePins(pins: string): ReadonlyMap<string, string> {
+  const tokens = pins.split(' ')
+  const pairs = tokens.flatMap((token, i) =>
+    FINGERPRINT_PATTERN.test(token) ? [[tokens[i - 1] ?? '', token] as const] : [],
   )
   return new Map(pairs.filter(([address]) => isIPv4(address)))
 }

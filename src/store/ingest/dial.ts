@@ -22,21 +22,21 @@ export interface DialedConnection {
   readonly secure: boolean
 }
 
-export type Dialer = (to: { readonly host: string; readonly port: number }) => Promise<DialedConnection>
+export type Dialer = (endpoint: { readonly host: string; readonly port: number }) => Promise<DialedConnection>
 
 /** How long a search waits for a connection and for the answer to a question, in milliseconds. */
-const LIMITS = { connectMs: 300, commandMs: 800 }
+const DIAL_TIMEOUTS = { connectMs: 300, commandMs: 800 }
 /** How long TLS is not tried again where its port does not answer at all, in milliseconds. */
-const SILENT_MS = 60_000
+const TLS_BACKOFF_MS = 60_000
 /**
  * How often it must be late until that is believed. A server that a whole fabric comes to at once is
  * late, too: an agent gave it its secret in clear text for one slow handshake.
  */
-const LATE_TIMES = 3
+const MAX_TLS_TIMEOUTS = 3
 
 /** In clear text: for who is no agent. */
-export const dialPlaintext: Dialer = async (to) => ({
-  redis: await connectRedis({ ...to, ...LIMITS }),
+export const dialPlaintext: Dialer = async (endpoint) => ({
+  redis: await connectRedis({ ...endpoint, ...DIAL_TIMEOUTS }),
   secure: false,
 })
 
@@ -50,20 +50,23 @@ export const dialPlaintext: Dialer = async (to) => ({
  * @param vrf the VRF in which the servers are; the default one if left out
  */
 export function createAgentDialer(
-  known: ServerPinStore,
+  pins: ServerPinStore,
   redisPort: number,
   vrf: string | undefined,
-  timeouts = LIMITS,
+  timeouts = DIAL_TIMEOUTS,
 ): Dialer {
-  const way = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
-  const silentUntil = new Map<string, number>()
-  const timesLate = new Map<string, number>()
-  const secure = async (host: string, port: number): Promise<DialedConnection> => {
-    const judge = (socket: TLSSocket) => known.verify(host, getSignerFingerprint(socket))
-    return { redis: await connectRedis({ host, port, verifyCertificate: judge, ...way }), secure: true }
+  const options = { ...timeouts, ...(vrf === undefined ? {} : { vrf }) }
+  const tlsBackoffUntil = new Map<string, number>()
+  const tlsTimeoutCounts = new Map<string, number>()
+  const connectTls = async (host: string, port: number): Promise<DialedConnection> => {
+    const verifyCertificate = (socket: TLSSocket) => pins.verify(host, getSignerFingerprint(socket))
+    return {
+      redis: await connectRedis({ host, port, verifyCertificate: verifyCertificate, ...options }),
+      secure: true,
+    }
   }
-  const clear = async (host: string, port: number): Promise<DialedConnection> => {
-    const redis = await connectRedis({ host, port, ...way })
+  const connectPlaintext = async (host: string, port: number): Promise<DialedConnection> => {
+    const redis = await connectRedis({ host, port, ...options })
     try {
       // Who speaks TLS only takes the connection, and ends it at the first word.
       await redis.ping()
@@ -77,51 +80,51 @@ export function createAgentDialer(
     return { redis, secure: false }
   }
   return async ({ host, port }) => {
-    const place = `${host}:${port}`
+    const endpoint = `${host}:${port}`
     // A Redis that is promoted ends the connections that are being made. To try TLS on its port of clear text
     // then cost 0.8 s, in a fifth of all failovers (measured).
-    const beside = () => retryOnDisconnect(() => secure(host, toTlsPort(port)))
-    const instead = () => secure(host, port)
-    if (known.isPinned(host)) return orAtOnce(beside, instead)
-    const begun = performance.now()
-    const tries = port === redisPort && begun >= (silentUntil.get(place) ?? 0)
+    const connectOnTlsPort = () => retryOnDisconnect(() => connectTls(host, toTlsPort(port)))
+    const connectTlsOnPlainPort = () => connectTls(host, port)
+    if (pins.isPinned(host)) return fallBackIfRefused(connectOnTlsPort, connectTlsOnPlainPort)
+    const startedMs = performance.now()
+    const shouldTryTls = port === redisPort && startedMs >= (tlsBackoffUntil.get(endpoint) ?? 0)
     try {
-      if (tries) return await beside()
+      if (shouldTryTls) return await connectOnTlsPort()
     } catch (error) {
-      if (known.isPinned(host)) throw error
+      if (pins.isPinned(host)) throw error
       // Refused at once, it costs nothing to ask the next time, too.
-      if (performance.now() - begun >= LIMITS.connectMs) {
-        timesLate.set(place, (timesLate.get(place) ?? 0) + 1)
-        if (timesLate.get(place)! < LATE_TIMES) throw error
-        silentUntil.set(place, performance.now() + SILENT_MS)
+      if (performance.now() - startedMs >= DIAL_TIMEOUTS.connectMs) {
+        tlsTimeoutCounts.set(endpoint, (tlsTimeoutCounts.get(endpoint) ?? 0) + 1)
+        if (tlsTimeoutCounts.get(endpoint)! < MAX_TLS_TIMEOUTS) throw error
+        tlsBackoffUntil.set(endpoint, performance.now() + TLS_BACKOFF_MS)
       }
     }
-    return orAtOnce(() => clear(host, port), instead)
+    return fallBackIfRefused(() => connectPlaintext(host, port), connectTlsOnPlainPort)
   }
 }
 
 /** Whether the Redis of a server speaks TLS now; it is known by its certificate then. Never rejects. */
 export async function probeTlsSupport(
-  known: ServerPinStore,
-  to: Parameters<Dialer>[0],
+  pins: ServerPinStore,
+  endpoint: Parameters<Dialer>[0],
   vrf: string | undefined,
 ): Promise<boolean> {
-  const dialled = await createAgentDialer(known, to.port, vrf)(to).catch(() => undefined)
-  dialled?.redis.disconnect()
-  return dialled?.secure === true
+  const connection = await createAgentDialer(pins, endpoint.port, vrf)(endpoint).catch(() => undefined)
+  connection?.redis.disconnect()
+  return connection?.secure === true
 }
 
 /**
  * The second way, if the first one was refused at once: what does not answer will not in another way either.
  * If neither goes, the first one says why.
  */
-async function orAtOnce<T>(first: () => Promise<T>, second: () => Promise<T>): Promise<T> {
-  const begun = performance.now()
+async function fallBackIfRefused<T>(primary: () => Promise<T>, fallback: () => Promise<T>): Promise<T> {
+  const startedMs = performance.now()
   try {
-    return await first()
+    return await primary()
   } catch (error) {
-    if (performance.now() - begun >= LIMITS.connectMs) throw error
-    return second().catch(() => {
+    if (performance.now() - startedMs >= DIAL_TIMEOUTS.connectMs) throw error
+    return fallback().catch(() => {
       throw error
     })
   }

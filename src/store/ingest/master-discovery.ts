@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Redis } from 'ioredis'
-import { validateWithSchema } from '../../model/protocol/primitives.ts'
 import { masterAddressReplySchema, roleReplySchema } from '../../model/protocol/store.ts'
+import { validateWithSchema } from '../../model/schemas.ts'
 import { errorMessage } from '../../platform/log.ts'
 import { SENTINEL_MASTER_NAME, SENTINEL_PORT } from '../client/constants.ts'
 import { type DialedConnection, type Dialer, dialPlaintext } from './dial.ts'
@@ -15,7 +15,7 @@ export class MasterNotFoundError extends Error {
   constructor(tried: DiscoveryAttempts) {
     super(
       Object.entries(tried)
-        .map(([ip, { why }]) => `${ip}: ${why}`)
+        .map(([ip, { why: reason }]) => `${ip}: ${reason}`)
         .join('; '),
     )
     this.tried = tried
@@ -23,15 +23,15 @@ export class MasterNotFoundError extends Error {
 }
 
 /** The same while it is being learned. */
-class Learned {
-  readonly tries: Record<string, { why: string; at: number }> = {}
+class AttemptLog {
+  readonly attempts: Record<string, { why: string; at: number }> = {}
 
-  note(ip: string, why: string): void {
-    this.tries[ip] = { why, at: Date.now() }
+  record(ip: string, reason: string): void {
+    this.attempts[ip] = { why: reason, at: Date.now() }
   }
 
-  forget(ip: string): void {
-    delete this.tries[ip]
+  remove(ip: string): void {
+    delete this.attempts[ip]
   }
 }
 
@@ -45,7 +45,7 @@ export interface MasterConnection {
 }
 
 /** What a server answered when it was asked for its role: that it is the master, or what else. */
-interface Answer {
+interface RoleResult {
   readonly master?: Omit<MasterConnection, 'tried'>
   readonly why?: string
   /** Whom a replica follows, if that is one of the servers. */
@@ -57,7 +57,7 @@ interface Answer {
  * Redis that was killed and started again takes connections at once, and says nothing while it loads: when a
  * search waited for it, 11 of 42 failovers took 1.1 to 3.9 s, the others 0.35 (measured).
  */
-const PATIENCE_MS = 100
+const ROLE_REPLY_WAIT_MS = 100
 
 /**
  * Finds the master as the network's user does: asks all Sentinels side by side, believes what a majority of
@@ -69,14 +69,14 @@ export class MasterFinder {
   private readonly servers: readonly string[]
   private readonly port: number
   private readonly dial: Dialer
-  private readonly mayBeAlone: () => boolean
+  private readonly allowStandalone: () => boolean
   private readonly connections = new Map<string, Promise<DialedConnection>>()
   /** Those that were asked for their role and have not answered yet, by address: the next search goes on. */
-  private readonly asked = new Map<string, Promise<Answer>>()
+  private readonly pendingRoleQueries = new Map<string, Promise<RoleResult>>()
 
   /**
    * @param dial how a server is connected to
-   * @param mayBeAlone whether, while no Sentinel watches anything, any of the servers is taken that says it
+   * @param allowStandalone whether, while no Sentinel watches anything, any of the servers is taken that says it
    * is the master: HA was turned off, and it goes on alone. The other servers say the same of themselves
    * then, so the caller has to know its cluster, and to look again where it has found a stranger.
    */
@@ -84,29 +84,29 @@ export class MasterFinder {
     servers: readonly string[],
     port: number,
     dial: Dialer = dialPlaintext,
-    mayBeAlone: () => boolean = () => false,
+    allowStandalone: () => boolean = () => false,
   ) {
     this.servers = servers
-    this.mayBeAlone = mayBeAlone
+    this.allowStandalone = allowStandalone
     this.port = port
     this.dial = dial
   }
 
   /** One attempt. Rejects with NoMaster. */
   async find(): Promise<MasterConnection> {
-    const learned = new Learned()
-    const { ip, silent } = await this.agreedMaster(learned)
-    const named = ip ?? this.only(silent)
-    const first = await this.askRole(named, learned, silent)
+    const log = new AttemptLog()
+    const { ip, noSentinelAnswered } = await this.pollSentinels(log)
+    const candidate = ip ?? this.pickStandaloneCandidate(noSentinelAnswered)
+    const first = await this.queryRole(candidate, log, noSentinelAnswered)
     // In a switchover the former master knows its successor before the Sentinels do.
     const master =
       first.master ??
-      (await this.askRole(first.follows, learned, silent)).master ??
-      (silent ? undefined : await this.promoted(named))
-    if (!master) throw new MasterNotFoundError(learned.tries)
+      (await this.queryRole(first.follows, log, noSentinelAnswered)).master ??
+      (noSentinelAnswered ? undefined : await this.findPromotedReplica(candidate))
+    if (!master) throw new MasterNotFoundError(log.attempts)
     this.close(master.redis)
-    learned.forget(master.ip)
-    return { ...master, tried: learned.tries }
+    log.remove(master.ip)
+    return { ...master, tried: log.attempts }
   }
 
   /**
@@ -116,11 +116,11 @@ export class MasterFinder {
   async checkOtherSentinels(
     master: string,
   ): Promise<{ readonly tried: DiscoveryAttempts; readonly agree: boolean }> {
-    const learned = new Learned()
+    const log = new AttemptLog()
     const others = this.servers.filter((server) => server !== master)
-    const named = await Promise.all(others.map((server) => this.askSentinel(server, learned)))
+    const reportedMasters = await Promise.all(others.map((server) => this.querySentinel(server, log)))
     this.close()
-    return { tried: learned.tries, agree: named.every((ip) => ip === master) }
+    return { tried: log.attempts, agree: reportedMasters.every((ip) => ip === master) }
   }
 
   /**
@@ -128,66 +128,76 @@ export class MasterFinder {
    * failover they read the roles once a second, and until then name the dead one. It is safe to believe it:
    * what counts as acknowledged is what a replica has, and the replica can follow only one.
    */
-  private async promoted(named: string | undefined): Promise<Answer['master']> {
-    const answers = this.servers
-      .filter((server) => server !== named)
-      .map(async (server) => (await this.roleOf(server, 1)).master)
-    const isOne = async (answer: (typeof answers)[number]) => (await answer) ?? Promise.reject(new Error())
-    const first = await Promise.any(answers.map(isOne)).catch(() => undefined)
-    for (const answer of answers) void answer.then((late) => late !== first && late?.redis.disconnect())
+  private async findPromotedReplica(excluded: string | undefined): Promise<RoleResult['master']> {
+    const results = this.servers
+      .filter((server) => server !== excluded)
+      .map(async (server) => (await this.fetchRole(server, 1)).master)
+    const requireMaster = async (result: (typeof results)[number]) =>
+      (await result) ?? Promise.reject(new Error())
+    const first = await Promise.any(results.map(requireMaster)).catch(() => undefined)
+    for (const result of results) void result.then((other) => other !== first && other?.redis.disconnect())
     return first
   }
 
   /**
    * Asks the server that should be the master. One that takes its time is asked no second time: its answer is
    * taken by a later search.
-   * @param alone there is nobody else to ask: it is waited for
+   * @param waitForReply there is nobody else to ask: it is waited for
    */
-  private async askRole(ip: string | undefined, learned: Learned, alone: boolean): Promise<Answer> {
+  private async queryRole(
+    ip: string | undefined,
+    log: AttemptLog,
+    waitForReply: boolean,
+  ): Promise<RoleResult> {
     if (ip === undefined) return {}
-    const asked = this.asked.get(ip) ?? this.roleOf(ip)
-    this.asked.set(ip, asked)
-    const late = { why: `${ip}:${this.port} has not responded yet` }
-    const answer = await (alone ? asked : Promise.race([asked, delay(PATIENCE_MS, late, { ref: false })]))
-    if (answer !== late) this.asked.delete(ip)
-    if (answer.why !== undefined) learned.note(ip, answer.why)
-    return answer
+    const query = this.pendingRoleQueries.get(ip) ?? this.fetchRole(ip)
+    this.pendingRoleQueries.set(ip, query)
+    const timedOut = { why: `${ip}:${this.port} has not responded yet` }
+    const result = await (waitForReply
+      ? query
+      : Promise.race([query, delay(ROLE_REPLY_WAIT_MS, timedOut, { ref: false })]))
+    if (result !== timedOut) this.pendingRoleQueries.delete(ip)
+    if (result.why !== undefined) log.record(ip, result.why)
+    return result
   }
 
-  /** @param replicas how many a master has to have */
-  private async roleOf(ip: string, replicas = 0): Promise<Answer> {
+  /** @param minReplicas how many a master has to have */
+  private async fetchRole(ip: string, minReplicas = 0): Promise<RoleResult> {
     try {
-      const { redis, secure, reply } = await this.ask(ip, this.port, 'ROLE')
-      const { role, follows, ...found } = validateWithSchema(
+      const { redis, secure, reply } = await this.sendCommand(ip, this.port, 'ROLE')
+      const { role, follows, ...rest } = validateWithSchema(
         roleReplySchema,
         reply,
         'sent an invalid ROLE reply',
       )
-      if (role === 'master' && found.replicas < replicas) return { why: 'has no replica' }
+      if (role === 'master' && rest.replicas < minReplicas) return { why: 'has no replica' }
       if (role === 'master') {
         // It is the caller's now.
         this.connections.delete(`${ip}:${this.port}`)
         return { master: { ip, redis, secure } }
       }
-      const why = `is a ${role === 'slave' ? 'replica' : role}, not the master`
-      return { why, follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined }
+      const reason = `is a ${role === 'slave' ? 'replica' : role}, not the master`
+      return {
+        why: reason,
+        follows: role === 'slave' && this.servers.includes(follows ?? '') ? follows : undefined,
+      }
     } catch (error) {
       return { why: errorMessage(error) }
     }
   }
 
-  /** @param but the one connection that goes on, where there is one */
-  close(but?: Redis): void {
-    for (const opening of this.connections.values()) disconnect(opening)
+  /** @param keep the one connection that goes on, where there is one */
+  close(keep?: Redis): void {
+    for (const connecting of this.connections.values()) disconnect(connecting)
     this.connections.clear()
-    for (const asked of this.asked.values())
-      void asked.then(({ master }) => master?.redis !== but && master?.redis.disconnect())
-    this.asked.clear()
+    for (const query of this.pendingRoleQueries.values())
+      void query.then(({ master }) => master?.redis !== keep && master?.redis.disconnect())
+    this.pendingRoleQueries.clear()
   }
 
   /** The server to be asked without a Sentinel: of several another one every time. */
-  private only(silent: boolean): string | undefined {
-    if (this.servers.length > 1 && !(silent && this.mayBeAlone())) return undefined
+  private pickStandaloneCandidate(noSentinelAnswered: boolean): string | undefined {
+    if (this.servers.length > 1 && !(noSentinelAnswered && this.allowStandalone())) return undefined
     return this.servers[Math.floor(Math.random() * this.servers.length)]
   }
 
@@ -195,37 +205,37 @@ export class MasterFinder {
    * Resolves as soon as a majority agrees, so that one server that does not answer costs no time. `silent`:
    * no Sentinel named anybody.
    */
-  private agreedMaster(learned: Learned): Promise<{ ip?: string; silent: boolean }> {
-    const needed = Math.floor(this.servers.length / 2) + 1
+  private pollSentinels(log: AttemptLog): Promise<{ ip?: string; noSentinelAnswered: boolean }> {
+    const majority = Math.floor(this.servers.length / 2) + 1
     const votes = new Map<string, number>()
     return new Promise((resolve) => {
-      let open = this.servers.length
+      let outstanding = this.servers.length
       for (const server of this.servers) {
-        void this.askSentinel(server, learned).then((ip) => {
+        void this.querySentinel(server, log).then((ip) => {
           if (ip !== undefined) {
             const count = (votes.get(ip) ?? 0) + 1
             votes.set(ip, count)
-            if (count >= needed) resolve({ ip, silent: false })
+            if (count >= majority) resolve({ ip, noSentinelAnswered: false })
           }
-          open -= 1
-          if (open === 0) resolve({ silent: votes.size === 0 })
+          outstanding -= 1
+          if (outstanding === 0) resolve({ noSentinelAnswered: votes.size === 0 })
         })
       }
     })
   }
 
   /** Whom the Sentinel of this server names; that, or why it does not answer, is noted. */
-  private async askSentinel(server: string, learned: Learned): Promise<string | undefined> {
-    const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
+  private async querySentinel(server: string, log: AttemptLog): Promise<string | undefined> {
+    const command = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', SENTINEL_MASTER_NAME] as const
     try {
-      const { reply } = await this.ask(server, SENTINEL_PORT, ...question)
+      const { reply } = await this.sendCommand(server, SENTINEL_PORT, ...command)
       if (!reply) throw new Error(`${server}:${SENTINEL_PORT} is not monitoring a master`)
       const [ip] = validateWithSchema(
         masterAddressReplySchema,
         reply,
         `${server}:${SENTINEL_PORT} returned an invalid master address`,
       )
-      learned.note(
+      log.record(
         server,
         ip === server
           ? 'its Sentinel reports it as the master'
@@ -233,7 +243,7 @@ export class MasterFinder {
       )
       return ip
     } catch (error) {
-      learned.note(server, `Sentinel at ${errorMessage(error)}`)
+      log.record(server, `Sentinel at ${errorMessage(error)}`)
       return undefined
     }
   }
@@ -242,34 +252,34 @@ export class MasterFinder {
    * One connection each, also while it is being opened: the next search does not wait for the answers of this
    * one.
    */
-  private async ask(
+  private async sendCommand(
     server: string,
     port: number,
     ...[name, ...args]: [string, ...string[]]
   ): Promise<DialedConnection & { reply: unknown }> {
     const key = `${server}:${port}`
-    const opening = this.connections.get(key) ?? this.dial({ host: server, port })
-    this.connections.set(key, opening)
+    const connecting = this.connections.get(key) ?? this.dial({ host: server, port })
+    this.connections.set(key, connecting)
     try {
-      const { redis, secure } = await opening
+      const { redis, secure } = await connecting
       const reply = await redis.call(name, ...args).catch((error: unknown) => {
-        const why = errorMessage(error)
+        const reason = errorMessage(error)
         // Some say it themselves (store/client/connection.ts).
-        throw new Error(why.startsWith(key) ? why : `${key}: ${why}`)
+        throw new Error(reason.startsWith(key) ? reason : `${key}: ${reason}`)
       })
       return { redis, secure, reply }
     } catch (error) {
-      if (this.connections.get(key) === opening) {
+      if (this.connections.get(key) === connecting) {
         this.connections.delete(key)
-        disconnect(opening)
+        disconnect(connecting)
       }
       throw error
     }
   }
 }
 
-function disconnect(opening: Promise<DialedConnection>): void {
-  opening.then(
+function disconnect(connecting: Promise<DialedConnection>): void {
+  connecting.then(
     ({ redis }) => redis.disconnect(),
     () => {},
   )

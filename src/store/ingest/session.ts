@@ -3,10 +3,10 @@ import type { Redis } from 'ioredis'
 import { parseQuotaReason, quotaReasons } from '../../model/messages/quota-reasons.ts'
 import { explainWriteRejection } from '../../model/messages/write-errors.ts'
 import type { Batch } from '../../model/protocol/batch.ts'
-import { validateWithSchema } from '../../model/protocol/primitives.ts'
 import { type FunctionReply, functionReplySchema, parseStoreProtocol } from '../../model/protocol/store.ts'
 import { PROTOCOL } from '../../model/protocol/version.ts'
 import type { AgentInfo } from '../../model/queries/store-reader.ts'
+import { validateWithSchema } from '../../model/schemas.ts'
 import { type ClusterInfo, parseClusterInfo, parseClusterInfoWithPins } from './cluster-info.ts'
 
 /** The store will never take this batch; `reason` says why. Nothing of it was applied. */
@@ -29,8 +29,8 @@ export class RestoreInProgressError extends Error {}
  */
 export class RetryLaterError extends Error {
   readonly waitMs: number
-  constructor(sentence: string, waitMs: number) {
-    super(sentence)
+  constructor(message: string, waitMs: number) {
+    super(message)
     this.waitMs = waitMs
   }
 }
@@ -52,12 +52,12 @@ export interface AgentCredentials {
  * How long a WAIT for the first replica may take; past it the master may be cut off, so the agent looks
  * again.
  */
-const WAIT_MS = 600
+const REPLICA_ACK_TIMEOUT_MS = 600
 
 /** How long to leave a master whose memory is full, in milliseconds: it makes room once a second. */
-const FULL_MS = 500
+const OUT_OF_MEMORY_RETRY_MS = 500
 /** An agent is sent away for no longer, in milliseconds, whatever who says so would have. */
-const AWAY_MS = 60_000
+const MAX_RETRY_DELAY_MS = 60_000
 
 /**
  * One agent's conversation with one master. Anything that rejects, other than BatchRefused, NotNow and
@@ -91,15 +91,17 @@ export class IngestSession {
    */
   async hello(now: number, { secret, token }: AgentCredentials = {}): Promise<ClusterInfo> {
     // Redis tells its functions nothing of a connection: where the agent is, it says itself.
-    const presented = secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
-    const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...presented]
-    const [reply] = await this.run([hello])
-    const answer = answerIn(reply)
-    const standing = parseClusterInfoWithPins(answer, this.secure)
-    this.protocol = parseStoreProtocol(answer)
-    this.highAvailability = standing.servers.length > 1
-    if (this.highAvailability) this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
-    return standing
+    const credentialArgs =
+      secret === undefined ? [] : [secret, this.redis.stream?.localAddress ?? '', token ?? '']
+    const hello = ['netq_hello', this.host, this.agent, this.id, String(now), ...credentialArgs]
+    const [reply] = await this.runPipeline([hello])
+    const parsed = parseFunctionReply(reply)
+    const cluster = parseClusterInfoWithPins(parsed, this.secure)
+    this.protocol = parseStoreProtocol(parsed)
+    this.highAvailability = cluster.servers.length > 1
+    if (this.highAvailability)
+      this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+    return cluster
   }
 
   /**
@@ -112,37 +114,39 @@ export class IngestSession {
   async push(batches: readonly Batch[], resentUpTo: number): Promise<ClusterInfo> {
     const calls =
       this.protocol >= PROTOCOL.localAdministration
-        ? [this.callFor(batches, resentUpTo)]
-        : batches.map((batch) => this.callForOne(batch, resentUpTo))
-    const replies = await this.run(calls, this.highAvailability ? 1 : 0)
+        ? [this.buildPushCall(batches, resentUpTo)]
+        : batches.map((batch) => this.buildLegacyApplyCall(batch, resentUpTo))
+    const replies = await this.runPipeline(calls, this.highAvailability ? 1 : 0)
     const replicas = this.highAvailability ? Number(replies.pop()) : 0
-    let standing: ClusterInfo | undefined
+    let cluster: ClusterInfo | undefined
     for (const [i, reply] of replies.entries()) {
-      const answer = answerIn(reply, batches[i])
-      if (answer[0] === 'REFUSED') throw refusalOf(answer, batches)
-      standing = parseClusterInfo(answer)
-      if (answer[0] === 'GAP') {
-        const { lastAppliedSeq } = standing
+      const parsed = parseFunctionReply(reply, batches[i])
+      if (parsed[0] === 'REFUSED') throw toRejectionError(parsed, batches)
+      cluster = parseClusterInfo(parsed)
+      if (parsed[0] === 'GAP') {
+        const { lastAppliedSeq } = cluster
         throw new Error(
           `batch ${batches.find(({ seq }) => seq > lastAppliedSeq)?.seq} does not follow the store's last applied batch ${lastAppliedSeq}`,
         )
       }
     }
-    if (!this.highAvailability && standing!.servers.length > 1) {
+    if (!this.highAvailability && cluster!.servers.length > 1) {
       // The cluster was formed since the hello: from now on one replica has to confirm, beginning with this.
       this.highAvailability = true
-      this.require(Number(await this.redis.call('WAIT', 1, WAIT_MS)))
-    } else this.require(replicas)
-    return standing!
+      this.requireReplicaAck(Number(await this.redis.call('WAIT', 1, REPLICA_ACK_TIMEOUT_MS)))
+    } else this.requireReplicaAck(replicas)
+    return cluster!
   }
 
   /** "I live", with what the agent says of itself. */
   async sendHeartbeat(now: number, info: AgentInfo): Promise<ClusterInfo> {
-    const [reply] = await this.run([['netq_beat', this.host, this.id, String(now), JSON.stringify(info)]])
-    const standing = parseClusterInfoWithPins(answerIn(reply), this.secure)
+    const [reply] = await this.runPipeline([
+      ['netq_beat', this.host, this.id, String(now), JSON.stringify(info)],
+    ])
+    const cluster = parseClusterInfoWithPins(parseFunctionReply(reply), this.secure)
     // The cluster may have been formed since the hello: what comes from now on has to be confirmed.
-    this.highAvailability ||= standing.servers.length > 1
-    return standing
+    this.highAvailability ||= cluster.servers.length > 1
+    return cluster
   }
 
   /**
@@ -163,7 +167,7 @@ export class IngestSession {
     return new Promise((resolve) => this.redis.once('end', () => resolve()))
   }
 
-  private callFor(batches: readonly Batch[], resentUpTo: number): string[] {
+  private buildPushCall(batches: readonly Batch[], resentUpTo: number): string[] {
     const args = batches.flatMap(({ prev, seq, time, payload }) => [
       ...[String(prev), String(seq), String(time)],
       ...[seq <= resentUpTo ? 'resent' : '', payload],
@@ -171,7 +175,7 @@ export class IngestSession {
     return ['netq_push', this.host, this.id, ...args]
   }
 
-  private callForOne({ prev, seq, time, payload }: Batch, resentUpTo: number): string[] {
+  private buildLegacyApplyCall({ prev, seq, time, payload }: Batch, resentUpTo: number): string[] {
     const numbers = [prev, seq, time].map(String)
     const resent = seq <= resentUpTo ? ['resent'] : []
     return ['netq_apply', this.host, this.id, ...numbers, payload, ...resent]
@@ -180,61 +184,67 @@ export class IngestSession {
   /**
    * The calls and, with `replicas`, a WAIT for them, in one write; replies in order (errors in their place).
    */
-  private async run(calls: readonly string[][], replicas = 0): Promise<unknown[]> {
+  private async runPipeline(calls: readonly string[][], replicas = 0): Promise<unknown[]> {
     const pipeline = this.redis.pipeline()
     for (const [name, ...args] of calls) pipeline.call('FCALL', name!, '0', ...args)
-    if (replicas > 0) pipeline.call('WAIT', replicas, WAIT_MS)
+    if (replicas > 0) pipeline.call('WAIT', replicas, REPLICA_ACK_TIMEOUT_MS)
     const results = (await pipeline.exec()) ?? []
     return results.map(([error, value]) => error ?? value)
   }
 
-  private require(replicas: number): void {
+  private requireReplicaAck(replicas: number): void {
     if (this.highAvailability && !(replicas >= 1))
-      throw new Error(`no replica of ${this.ip} acknowledged the write within ${WAIT_MS} ms`)
+      throw new Error(`no replica of ${this.ip} acknowledged the write within ${REPLICA_ACK_TIMEOUT_MS} ms`)
   }
 }
 
 /**
  * What a function answers. Throws what its refusal means to the agent.
- * @param one the batch that it was given, where it was one
+ * @param batch the batch that it was given, where it was one
  */
-function answerIn(reply: unknown, one?: Batch): FunctionReply {
+function parseFunctionReply(reply: unknown, batch?: Batch): FunctionReply {
   if (!(reply instanceof Error))
     return validateWithSchema(functionReplySchema, reply, 'unexpected reply: not a netq telemetry server')
   const { message } = reply
-  if (one && /REFUSED/.test(message))
-    throw new BatchRejectedError(one.seq, message.replace(/^.*REFUSED /, ''))
+  if (batch && /REFUSED/.test(message))
+    throw new BatchRejectedError(batch.seq, message.replace(/^.*REFUSED /, ''))
   if (/NAMEINUSE|FOREIGN/.test(message))
     throw new HostnameConflictError(message.replace(/^.*(NAMEINUSE|FOREIGN) /, ''))
   if (/^NOTADMITTED /.test(message)) throw new ApprovalRequiredError(message.replace('NOTADMITTED ', ''))
   if (/^RESTORING /.test(message)) throw new RestoreInProgressError(message.replace('RESTORING ', ''))
-  const [, code, limit, wait] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
+  const [, code, limit, waitMs] = /^LIMITED (\w+) (\d+) (\d+)/.exec(message) ?? []
   if (code !== undefined)
-    throw new RetryLaterError(limitedWords(code, Number(limit)), Math.min(Number(wait), AWAY_MS))
+    throw new RetryLaterError(
+      describeQuota(code, Number(limit)),
+      Math.min(Number(waitMs), MAX_RETRY_DELAY_MS),
+    )
   if (message.startsWith('OOM'))
-    throw new RetryLaterError('the master is rejecting updates: its memory is full', FULL_MS)
-  throw new Error(refusalWords(message))
+    throw new RetryLaterError('the master is rejecting updates: its memory is full', OUT_OF_MEMORY_RETRY_MS)
+  throw new Error(describeRedisError(message))
 }
 
 /** What netq_push says of a malformed batch; it is one of those that it was given. */
-function refusalOf([, , , , , number, reason = '']: FunctionReply, batches: readonly Batch[]): Error {
-  const refused = batches.find(({ seq }) => seq === Number(number))
-  return refused
-    ? new BatchRejectedError(refused.seq, reason)
+function toRejectionError(
+  [, , , , , rejectedSeq, reason = '']: FunctionReply,
+  batches: readonly Batch[],
+): Error {
+  const rejected = batches.find(({ seq }) => seq === Number(rejectedSeq))
+  return rejected
+    ? new BatchRejectedError(rejected.seq, reason)
     : new Error('the store rejected a batch that was not in the request')
 }
 
-function limitedWords(code: string, limit: number): string {
-  const limitation = parseQuotaReason(code, limit)
-  const why = limitation ? quotaReasons.format(limitation) : `a limit was reached (${code}: ${limit})`
-  return `the servers are rejecting updates from this host: ${why}`
+function describeQuota(code: string, limit: number): string {
+  const quota = parseQuotaReason(code, limit)
+  const reason = quota ? quotaReasons.format(quota) : `a limit was reached (${code}: ${limit})`
+  return `the servers are rejecting updates from this host: ${reason}`
 }
 
 /** Redis' own refusals in an operator's words. */
-function refusalWords(message: string): string {
+function describeRedisError(message: string): string {
   if (message.startsWith('READONLY')) return 'the server is now a replica'
-  const why = explainWriteRejection(message)
-  if (why !== undefined) return `the master is rejecting writes: ${why}`
+  const reason = explainWriteRejection(message)
+  if (reason !== undefined) return `the master is rejecting writes: ${reason}`
   if (/Function not found/.test(message))
     return 'the master is not ready yet (its Redis functions are not loaded)'
   return message

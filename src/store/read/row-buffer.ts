@@ -4,12 +4,12 @@ import type { StoredRow } from '../../tables/core/table.ts'
 import { parseStoredRow } from './stored-row.ts'
 
 /** Letters of the rows that are read for an answer, at most; in memory they take some eight times as much. */
-const LETTERS = 64 * 2 ** 20
+const MAX_BUFFERED_CHARS = 64 * 2 ** 20
 
-interface Held {
+interface HostRows {
   /** By the place of their table among those that were asked for. */
   readonly rows: readonly StoredRow[][]
-  letters: number
+  chars: number
 }
 
 /**
@@ -18,66 +18,66 @@ interface Held {
  * asked for alone keeps what there is room for.
  */
 export class RowBuffer {
-  private readonly tables: number
+  private readonly tableCount: number
   private readonly onMissing: MissingRowsCallback
-  private readonly hosts = new Map<string, Held>()
-  private readonly closed = new Set<string>()
-  private letters = 0
+  private readonly hosts = new Map<string, HostRows>()
+  private readonly droppedHosts = new Set<string>()
+  private chars = 0
 
-  constructor(tables: number, onMissing: MissingRowsCallback = () => {}) {
-    this.tables = tables
+  constructor(tableCount: number, onMissing: MissingRowsCallback = () => {}) {
+    this.tableCount = tableCount
     this.onMissing = onMissing
   }
 
   /** Whether a host had to give way. */
   get isFull(): boolean {
-    return this.closed.size > 0
+    return this.droppedHosts.size > 0
   }
 
-  /** @param table its place among those that were asked for */
-  add(hostname: string, table: number, stored: StoredRowText): void {
-    if (this.closed.has(hostname)) return
+  /** @param tableIndex its place among those that were asked for */
+  add(hostname: string, tableIndex: number, stored: StoredRowText): void {
+    if (this.droppedHosts.has(hostname)) return
     const row = parseStoredRow(hostname, stored)
     if (!row) {
       this.onMissing(hostname, 'no-row')
       return
     }
-    const held = this.hosts.get(hostname) ?? this.begun(hostname)
-    held.rows[table]!.push(row)
-    held.letters += stored.row.length
-    this.letters += stored.row.length
-    if (this.letters > LETTERS) this.makeRoom()
+    const hostRows = this.hosts.get(hostname) ?? this.addHost(hostname)
+    hostRows.rows[tableIndex]!.push(row)
+    hostRows.chars += stored.row.length
+    this.chars += stored.row.length
+    if (this.chars > MAX_BUFFERED_CHARS) this.evictLargestHost()
   }
 
   /** Its rows are not looked at, as there would be no room for them. */
   skipHost(hostname: string): void {
-    if (!this.closed.has(hostname)) this.close(hostname)
+    if (!this.droppedHosts.has(hostname)) this.markDropped(hostname)
   }
 
   /** By their tables; those of each host together, in this order. */
   collect(hostnames: readonly string[]): StoredRow[][] {
-    return Array.from({ length: this.tables }, (_, table) =>
-      hostnames.flatMap((hostname) => this.hosts.get(hostname)?.rows[table] ?? []),
+    return Array.from({ length: this.tableCount }, (_, tableIndex) =>
+      hostnames.flatMap((hostname) => this.hosts.get(hostname)?.rows[tableIndex] ?? []),
     )
   }
 
-  private begun(hostname: string): Held {
-    const held = { rows: Array.from({ length: this.tables }, () => []), letters: 0 }
-    this.hosts.set(hostname, held)
-    return held
+  private addHost(hostname: string): HostRows {
+    const hostRows = { rows: Array.from({ length: this.tableCount }, () => []), letters: 0 }
+    this.hosts.set(hostname, hostRows)
+    return hostRows
   }
 
-  private makeRoom(): void {
+  private evictLargestHost(): void {
     const [first, ...others] = this.hosts
-    const [hostname, { letters }] = others.reduce((a, b) => (b[1].letters > a[1].letters ? b : a), first!)
-    this.close(hostname)
+    const [hostname, { chars }] = others.reduce((a, b) => (b[1].chars > a[1].chars ? b : a), first!)
+    this.markDropped(hostname)
     if (others.length === 0) return
     this.hosts.delete(hostname)
-    this.letters -= letters
+    this.chars -= chars
   }
 
-  private close(hostname: string): void {
-    this.closed.add(hostname)
+  private markDropped(hostname: string): void {
+    this.droppedHosts.add(hostname)
     this.onMissing(hostname, 'no-room')
   }
 }

@@ -3,26 +3,29 @@ import type { StoreHealth } from '../../model/queries/store-reader.ts'
 import { formatIsoSeconds } from '../../text/parse/time.ts'
 import { MASTER_HEARTBEAT_STALE_MS } from '../client/replication.ts'
 
-type Copy = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
+type ReplicaState = Pick<StoreHealth, 'isMaster' | 'markerTime' | 'past'>
 
 /**
  * Whether this server's copy is too old to be taken for the state of now. Times in milliseconds since the
  * epoch.
  */
-export function isReplicaStale(copy: Pick<Copy, 'markerTime'>, now: number): boolean {
-  return now - copy.markerTime > MASTER_HEARTBEAT_STALE_MS
+export function isReplicaStale(replica: Pick<ReplicaState, 'markerTime'>, now: number): boolean {
+  return now - replica.markerTime > MASTER_HEARTBEAT_STALE_MS
 }
 
 /** What an operator has to know before believing the answer, of this server's copy and its clock. */
-export function buildReplicaWarnings(copy: Copy, now: number): Warning[] {
-  return [...(copy.past ? pastNotes(copy.past) : []), ...buildStalenessWarnings(copy, now)]
+export function buildReplicaWarnings(replica: ReplicaState, now: number): Warning[] {
+  return [
+    ...(replica.past ? buildHistoryWarnings(replica.past) : []),
+    ...buildStalenessWarnings(replica, now),
+  ]
 }
 
-function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Warning[] {
-  const known = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
-  if (!gap) return [known]
+function buildHistoryWarnings({ at, server, gap }: NonNullable<ReplicaState['past']>): Warning[] {
+  const asOf = queryWarnings.create('as-of', { time: formatIsoSeconds(at), server })
+  if (!gap) return [asOf]
   return [
-    known,
+    asOf,
     queryWarnings.create('past-unknown', {
       from: formatIsoSeconds(gap.from),
       until: formatIsoSeconds(gap.until),
@@ -32,14 +35,14 @@ function pastNotes({ at, server, gap }: NonNullable<Copy['past']>): Warning[] {
 }
 
 /** Of that, only whether the copy reaches up to this moment. */
-export function buildStalenessWarnings(copy: Copy, now: number): Warning[] {
-  const seconds = (now - copy.markerTime) / 1000
-  if (copy.isMaster && isReplicaStale(copy, now))
-    return [queryWarnings.create('no-writes', copy.markerTime > 0 ? { seconds } : {})]
-  if (copy.markerTime <= 0) return [queryWarnings.create('no-copy')]
-  if (isReplicaStale(copy, now))
-    return [queryWarnings.create('stale', { seconds, ...(copy.past ? { ofPast: true } : {}) })]
-  if (copy.markerTime - now > MASTER_HEARTBEAT_STALE_MS)
+export function buildStalenessWarnings(replica: ReplicaState, now: number): Warning[] {
+  const seconds = (now - replica.markerTime) / 1000
+  if (replica.isMaster && isReplicaStale(replica, now))
+    return [queryWarnings.create('no-writes', replica.markerTime > 0 ? { seconds } : {})]
+  if (replica.markerTime <= 0) return [queryWarnings.create('no-copy')]
+  if (isReplicaStale(replica, now))
+    return [queryWarnings.create('stale', { seconds, ...(replica.past ? { ofPast: true } : {}) })]
+  if (replica.markerTime - now > MASTER_HEARTBEAT_STALE_MS)
     return [queryWarnings.create('clock-behind', { seconds: -seconds })]
   return []
 }

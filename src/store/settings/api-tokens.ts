@@ -4,7 +4,7 @@ import type { ApiToken, TokenEdit, TokenOutcome } from '../../model/settings/api
 import type { StoreHandle } from '../client/local-connection.ts'
 import { waitForReplicaAck } from '../client/replication.ts'
 
-const FORM = /^netq_[\w-]{43}$/
+const API_TOKEN_PATTERN = /^netq_[\w-]{43}$/
 
 /** A token that nobody can guess: 32 bytes by chance. */
 export const generateApiToken = () => `netq_${randomBytes(32).toString('base64url')}`
@@ -23,7 +23,7 @@ export async function readApiToken(
   token: string,
 ): Promise<ApiToken | undefined> {
   // It is looked up by its digest: how long that takes says nothing of it.
-  const text = FORM.test(token) ? await redis.hget(keys.tokens, hashApiToken(token)) : null
+  const text = API_TOKEN_PATTERN.test(token) ? await redis.hget(keys.tokens, hashApiToken(token)) : null
   return text === null ? undefined : (JSON.parse(text) as ApiToken)
 }
 
@@ -38,12 +38,12 @@ export async function readApiTokens({ redis, keys }: StoreHandle): Promise<ApiTo
  */
 export async function applySettingEdit(
   redis: Redis,
-  servers: number,
+  clusterSize: number,
   edit: TokenEdit,
 ): Promise<TokenOutcome> {
   const [kind, ...args] = argumentsOf(edit)
   const outcome = (await redis.call('FCALL', 'netq_token', 0, kind, ...args)) as TokenOutcome
-  if (!(await waitForReplicaAck(redis, servers)))
+  if (!(await waitForReplicaAck(redis, clusterSize)))
     throw new Error(
       `no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show ${SHOWN[kind]}`,
     )

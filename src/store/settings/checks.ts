@@ -18,18 +18,21 @@ export async function readBlueprint({ redis, keys }: StoreHandle): Promise<Expec
  * Rejects like `blueprintIn`.
  */
 export async function readCustomChecks({ redis, keys }: StoreHandle): Promise<CustomCheck[]> {
-  const [all, list] = await Promise.all([redis.hgetall(keys.checks), redis.hget(keys.cluster, 'servers')])
-  const servers = list?.split(' ') ?? []
-  const found = new Map<string, CustomCheck>()
-  for (const [name, text] of Object.entries(all).sort()) {
+  const [fields, serverList] = await Promise.all([
+    redis.hgetall(keys.checks),
+    redis.hget(keys.cluster, 'servers'),
+  ])
+  const servers = serverList?.split(' ') ?? []
+  const checks = new Map<string, CustomCheck>()
+  for (const [name, text] of Object.entries(fields).sort()) {
     const server = name.slice(formatCustomChecksField('').length)
     if (name === BLUEPRINT_FIELD || (servers.length > 1 && !servers.includes(server))) continue
     for (const check of JSON.parse(text) as CustomCheck[]) {
-      const other = found.get(check.name)
-      if (JSON.stringify(other) === JSON.stringify(check)) continue
-      const own = other ? `${check.name} of ${server}` : check.name
-      found.set(own, { ...check, name: own })
+      const existing = checks.get(check.name)
+      if (JSON.stringify(existing) === JSON.stringify(check)) continue
+      const uniqueName = existing ? `${check.name} of ${server}` : check.name
+      checks.set(uniqueName, { ...check, name: uniqueName })
     }
   }
-  return [...found.values()]
+  return [...checks.values()]
 }

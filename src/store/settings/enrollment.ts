@@ -21,11 +21,11 @@ export async function readEnrollmentSettings({
   redis,
   keys,
 }: StoreHandle): Promise<{ choice: EnrollmentMode; tokens: ApiToken[] }> {
-  const [said, tokens] = await Promise.all([
+  const [storedMode, tokens] = await Promise.all([
     redis.hget(keys.enrolment, 'choice'),
     redis.hvals(keys.enrolmentTokens),
   ])
-  const choice = ENROLLMENT_MODES.find((one) => one === said) ?? 'open'
+  const choice = ENROLLMENT_MODES.find((mode) => mode === storedMode) ?? 'open'
   return { choice, tokens: tokens.map((text) => JSON.parse(text) as ApiToken) }
 }
 
@@ -35,25 +35,25 @@ export async function readEnrollmentSettings({
  */
 export async function applyEnrollmentEdit(
   redis: Redis,
-  servers: number,
+  clusterSize: number,
   edit: EnrollmentEdit,
 ): Promise<EnrollmentOutcome> {
-  const outcome = await carriedOut(redis, edit)
-  if (!(await waitForReplicaAck(redis, servers)))
+  const outcome = await runEnrollmentEdit(redis, edit)
+  if (!(await waitForReplicaAck(redis, clusterSize)))
     throw new Error(
       'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show enrollment',
     )
   return outcome
 }
 
-async function carriedOut(redis: Redis, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
+async function runEnrollmentEdit(redis: Redis, edit: EnrollmentEdit): Promise<EnrollmentOutcome> {
   const call = async (name: string, ...args: string[]) => String(await redis.call('FCALL', name, 0, ...args))
-  const token = async (...args: string[]) => {
+  const editToken = async (...args: string[]) => {
     const outcome = await call('netq_token', 'enrolment-tokens', ...args)
     return { outcome: outcome as EnrollmentOutcome['outcome'], changed: [] }
   }
-  if (edit.do === 'add') return token('add', edit.token.name, edit.digest, JSON.stringify(edit.token))
-  if (edit.do === 'del') return token('del', edit.name)
+  if (edit.do === 'add') return editToken('add', edit.token.name, edit.digest, JSON.stringify(edit.token))
+  if (edit.do === 'del') return editToken('del', edit.name)
   if (edit.do === 'choose') {
     await call('netq_enrolment', edit.choice)
     return { outcome: 'OK', changed: [] }

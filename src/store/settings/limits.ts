@@ -6,9 +6,9 @@ import { waitForReplicaAck } from '../client/replication.ts'
  * Sets a limit on the master, and returns once a replica has it, where there are any. Rejects if that cannot
  * be proven.
  */
-export async function writeLimit(redis: Redis, servers: number, edit: LimitEdit): Promise<void> {
+export async function writeLimit(redis: Redis, clusterSize: number, edit: LimitEdit): Promise<void> {
   await redis.call('FCALL', 'netq_limit', 0, toLimitField(edit), String(edit.amount ?? ''))
-  if (!(await waitForReplicaAck(redis, servers)))
+  if (!(await waitForReplicaAck(redis, clusterSize)))
     throw new Error(
       'no replica acknowledged the change within 1 s, so it may not have been saved. To check, run: netq config ts show limits',
     )

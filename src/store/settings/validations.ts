@@ -1,4 +1,4 @@
-import { VALIDATION_KEY_PREFIX } from '../../model/events/validation-events.ts'
+import { VALIDATION_KEY_PREFIX } from '../../model/events/system-events.ts'
 import {
   type Validation,
   type ValidationResult,
@@ -18,9 +18,9 @@ export async function readValidations({ redis, keys }: StoreHandle): Promise<Val
 }
 
 /** All that are made, with what came of them the last time. Rejects like `validationsIn`. */
-export async function readValidationResults(opened: StoreHandle): Promise<ValidationStatus[]> {
-  const all = withBuiltinValidations(await readValidations(opened))
-  const { redis, keys } = opened
+export async function readValidationResults(store: StoreHandle): Promise<ValidationStatus[]> {
+  const all = withBuiltinValidations(await readValidations(store))
+  const { redis, keys } = store
   const texts = await redis.hmget(keys.observed, ...all.map(({ name }) => formatValidationResultField(name)))
   return all.map(({ name, check, every }, i) => ({
     ...{ name, check, every },

@@ -10,7 +10,7 @@ import { ProgressReporter } from '../core/progress.ts'
 const LOOK_MS = 1000
 
 /** One more backup of the store of this server. @returns the exit status of the command */
-export async function runBackupCommand(
+export async function createBackupNow(
   { paths }: { readonly paths: Paths },
   say: EmitProgress,
 ): Promise<number> {
